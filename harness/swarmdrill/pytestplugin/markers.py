@@ -7,7 +7,7 @@ import inspect
 import os
 import re
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Any, Literal, TypeVar, get_args
 
@@ -51,11 +51,17 @@ class Shape:
 
     def problem(self) -> Message:
         """What is wrong with it; empty where nothing is."""
-        for name, number in (("managers", self.managers), ("workers", self.workers)):
-            if number is not None and not _is_a_number(number):
+        numbers: dict[str, object] = {"managers": self.managers, "workers": self.workers}
+        for name, number in numbers.items():
+            if isinstance(number, str):
                 return said("{name}={number!r}: a number, without quotes", name=name, number=number)
-        if isinstance(self.engine, str) and (problem := _unknown_engine(self.engine)):
-            return problem
+            if number is not None and (problem := _wrong_type(int, **{name: number})):
+                return problem
+        for name, engine in (("engine", self.engine), ("engine_after", self.engine_after)):
+            if engine is None or callable(engine):
+                continue
+            if problem := _wrong_type(str, **{name: engine}) or _unknown_engine(engine):
+                return problem
         if self.managers is not None and not 1 <= self.managers <= 7:
             return said("{managers} managers: a swarm here has 1 to 7", managers=self.managers)
         if self.managers is not None and self.managers % 2 == 0 and not self.even_managers:
@@ -124,6 +130,12 @@ def scenario(
         ... def test_every_manager_answers(cluster: Cluster) -> None:
         ...     assert cluster.leader() in cluster.managers
     """
+    if problem := (
+        _wrong_type(str, id=id, title=title)
+        or _wrong_type(Iterable, claims=claims, needs=needs)
+        or _wrong_type(Shape, shape=shape or Shape())
+    ):
+        raise refusal(_place(), problem)
     about = About(
         id=id,
         title=quoted(title),
@@ -160,6 +172,8 @@ def case(
     Raises:
         pytest.Collector.CollectError: where the claims are unknown or the shape is no good.
     """
+    if problem := _wrong_type(Iterable, claims=claims or ()) or _wrong_type(Shape, shape=shape or Shape()):
+        raise refusal(_place(), problem)
     about = AboutCase(None if claims is None else _texts(claims), shape, _place())
     if problem := _unknown_claims(about.claims or ()) or (shape.problem() if shape else UNSAID):
         raise refusal(about.place, problem)
@@ -188,7 +202,7 @@ def _problem(about: About) -> Message:
         return said("scenario {id!r} has no title", id=about.id)
     if about.severity not in get_args(Severity):
         return said("severity {severity!r}: choose one of {known:,}", severity=about.severity, known=get_args(Severity))
-    if not _is_a_number(about.restarts) or about.restarts < 0:
+    if _wrong_type(int, restarts=about.restarts) or about.restarts < 0:
         return said("restarts={restarts!r}: how often, 0 or more", restarts=about.restarts)
     return _unknown_claims(about.claims) or _unknown_needs(about.needs) or about.shape.problem()
 
@@ -210,9 +224,12 @@ def _unknown_claims(claims: tuple[str, ...]) -> Message:
     )
 
 
-def _is_a_number(given: object) -> bool:
-    """Whoever writes a scenario need not check its types."""
-    return isinstance(given, int)
+def _wrong_type(kind: type, **given: object) -> Message:
+    """Name the first argument that is not of that type. Not every author of a scenario runs a type checker."""
+    for name, value in given.items():
+        if not isinstance(value, kind) or isinstance(value, bool):
+            return said("{name}={value}: its type has to be {kind}", name=name, value=repr(value), kind=kind.__name__)
+    return UNSAID
 
 
 def _unknown_engine(version: str) -> Message:
