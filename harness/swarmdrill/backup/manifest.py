@@ -10,7 +10,7 @@ from swarmdrill.base.messages import Message, said
 
 @dataclass(frozen=True)
 class File:
-    """A file as it matters for a restore: `size` in bytes, `digest` by BLAKE2b in hex, `mode` in octal."""
+    """A file as it matters for a restore: `size` in bytes, `digest` of its content in hex, `mode` in octal."""
 
     size: int
     digest: str

@@ -30,6 +30,9 @@ HERE = Path(__file__).parent
 GRACE_SECONDS = 30
 # What a plan calls the Vagrant home that all labs of its provider share, where they do.
 SHARED_HOME = "vagrant_home"
+# Ruby's heap begins too small for Vagrant, which then collects garbage for a quarter of its time. Ruby 3.3 renamed the
+# first variable to the second (ruby(1), "GC environment").
+LARGE_HEAP = {"RUBY_GC_HEAP_INIT_SLOTS": "1000000", "RUBY_GC_HEAP_0_INIT_SLOTS": "1000000"}
 
 
 class _TimedVagrant(vagrant.Vagrant):
@@ -69,6 +72,7 @@ def environment(lab: Lab) -> dict[str, str]:
     other's locks; but where machines are made from a box, the one home that has it.
     """
     return {
+        **LARGE_HEAP,
         **hosts.of_lab(lab).environment(),
         "SWARMDRILL_LAB": str(lab.directory),
         leftovers.MARK: lab.mark(),

@@ -22,7 +22,8 @@ def read_manifest(machine: Machine, directory: str) -> Manifest:
     Raises CommandFailed where the directory is absent, LabBroken where files come and go meanwhile.
     """
     listed = machine.run(
-        f"cd {directory} && find . -type f -printf '%P\\t%s\\t%m\\n' && echo && find . -type f -exec b2sum {{}} +",
+        f"cd {directory} && find . -type f -printf '%P\\t%s\\t%m\\n' && echo && "
+        "find . -type f -exec digest-files {} +",
         why=said("manifest of the copy"),
     ).stdout.splitlines()
     border = listed.index("")

@@ -1,7 +1,9 @@
 """Reading a manifest: the commands that a machine is sent, run here with the programs of this host."""
 
 import hashlib
+import shlex
 import subprocess
+import sys
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -10,11 +12,16 @@ import pytest
 from swarmdrill.backup.manifest import File
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import quoted
+from swarmdrill.machines.build.rootfs import NODES
 from swarmdrill.machines.ssh import Completed
 from swarmdrill.swarm.files import read_manifest
 from swarmdrill.swarm.shell import CommandFailed
 
 CERTIFICATE = "certificates/swarm-node.crt"
+DIGEST_FILES = shlex.join([sys.executable, "-IS", str(NODES / "common/usr/local/sbin/digest-files")])
+# Of a file that says "content": its only block after that block's offset, and its size.
+DIGEST = hashlib.blake2b(bytes(8) + b"content" + bytes(7) + b"\x07").hexdigest()
+BLOCK = 1 << 16
 
 
 @dataclass
@@ -25,6 +32,7 @@ class ThisMachine:
     name: str = "manager1"
 
     def run(self, command: str, *, why: str = "") -> Completed:
+        command = command.replace("digest-files", DIGEST_FILES)
         done = subprocess.run(["sh", "-c", command], capture_output=True, text=True)
         if done.returncode:
             raise CommandFailed(quoted(done.stderr))
@@ -56,19 +64,19 @@ class TestReadManifest:
             "\ttab",
             "a'b\"c$d*",
             "-n",
+            "back\\slash",
             "ü",
         ],
     )
     def test_any_name_that_a_line_can_hold(self, tmp_path: Path, name: str) -> None:
         self.tree(tmp_path, **{name: "content", "other": ""})
         manifest = read_manifest(ThisMachine(), str(tmp_path))
-        assert manifest[name] == File(7, hashlib.blake2b(b"content").hexdigest(), "640")
+        assert manifest[name] == File(7, DIGEST, "640")
         assert manifest.keys() == {name, "other"}
 
-    @pytest.mark.parametrize("name", ["new\nline", "back\\slash"])
-    def test_names_that_b2sum_escapes_are_refused_not_misread(self, tmp_path: Path, name: str) -> None:
+    def test_a_name_of_two_lines_is_refused_not_misread(self, tmp_path: Path) -> None:
         """A limit: Docker makes no such files."""
-        self.tree(tmp_path, **{name: "content"})
+        self.tree(tmp_path, **{"new\nline": "content"})
         with pytest.raises((LabBroken, ValueError)):
             read_manifest(ThisMachine(), str(tmp_path))
 
@@ -88,12 +96,19 @@ class TestReadManifest:
         assert read_manifest(ThisMachine(), str(tmp_path / "copy")) != one
 
     def test_a_file_that_vanishes_meanwhile(self, tmp_path: Path) -> None:
-        digest = hashlib.blake2b(b"content").hexdigest()
         self.tree(tmp_path, gone="content", stays="x")
         with pytest.raises(LabBroken, match=r"manager1: .*/gone vanished"):
-            read_manifest(ThisMachine({f"{digest}  ./gone\n": ""}), str(tmp_path))
+            read_manifest(ThisMachine({f"{DIGEST}  ./gone\n": ""}), str(tmp_path))
 
     def test_a_file_that_appears_meanwhile(self, tmp_path: Path) -> None:
         self.tree(tmp_path, new="content", stays="x")
         with pytest.raises(LabBroken, match=r"manager1: .*/new appeared"):
             read_manifest(ThisMachine({"new\t7\t640\n": ""}), str(tmp_path))
+
+    def test_every_change_among_zeros_changes_the_digest(self, tmp_path: Path) -> None:
+        size = 3 * BLOCK + 1
+        planted = [bytes(at) + b"x" + bytes(size - at - 1) for at in (0, BLOCK - 1, BLOCK, 2 * BLOCK, 3 * BLOCK)]
+        contents = [*planted, *map(bytes, (0, 1, BLOCK, 2 * BLOCK, size))]
+        for number, content in enumerate(contents):
+            (tmp_path / str(number)).write_bytes(content)
+        assert len({file.digest for file in read_manifest(ThisMachine(), str(tmp_path)).values()}) == len(contents)

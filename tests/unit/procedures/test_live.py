@@ -12,7 +12,7 @@ def test_hot_copies_are_of_one_moment_each() -> None:
 
     def run(name: str, line: str) -> Completed:
         typed.append(f"{name} {'copies' if line.startswith('cp -r') else 'reads'}")
-        return Completed(0, "\n" if "b2sum" in line else "", "", 0.0)
+        return Completed(0, "\n" if "digest-files" in line else "", "", 0.0)
 
     names = ("manager1", "manager2")
     backup = HotBackup("/hot").backup(cluster(*(machine(n, run=lambda line, n=n: run(n, line)) for n in names)))

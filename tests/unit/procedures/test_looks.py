@@ -126,7 +126,9 @@ def test_a_backup_has_the_files_of_each_copy_and_what_is_read_in_it() -> None:
     look = on_machine(a_backup())
 
     def run(line: str) -> Completed:
-        return Completed(0, "state.json\t7\t600\n\n0ff  ./state.json\n", "", 0.0) if "b2sum" in line else look(line)
+        return (
+            Completed(0, "state.json\t7\t600\n\n0ff  ./state.json\n", "", 0.0) if "digest-files" in line else look(line)
+        )
 
     backup = backup_in("/copy", [pretended.machine(name, run=run) for name in ("manager1", "manager2")])
     assert backup.manifests == {name: {"state.json": File(7, "0ff", "600")} for name in ("manager1", "manager2")}

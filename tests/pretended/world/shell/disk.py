@@ -68,7 +68,7 @@ def interrupted_copy(_: "World", daemon: Daemon, match: re.Match[str], stdin: st
     return ""
 
 
-@line(r"cd (\S+) && find \. -type f -printf '%P\\t%s\\t%m\\n' && echo && find \. -type f -exec b2sum \{\} \+")
+@line(r"cd (\S+) && find \. -type f -printf '%P\\t%s\\t%m\\n' && echo && find \. -type f -exec digest-files \{\} \+")
 def manifest(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     found = daemon.files.below(match[1])
     listed = "".join(f"{path}\t{file.size}\t{file.mode}\n" for path, file in found.items())
