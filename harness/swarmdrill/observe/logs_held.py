@@ -118,14 +118,14 @@ def settled(cluster: Cluster) -> LogsHeld:
     writes = _writes(cluster)
     leader = cluster.leader()
 
-    def look() -> Answer[LogsHeld]:
+    def alike_or_split() -> Answer[LogsHeld]:
         found = compare(cluster, leader, cluster.managers)
         # Two entries that Raft takes for one are never mended.
         is_split = any(first_split(log, found.logs[leader.name]) for log in found.logs.values())
         return Done(found) if found.alike or is_split else NotYet(found.describe())
 
     try:
-        found = cluster.wait(said("all managers hold the same log"), look, seconds=ALIKE_SECONDS)
+        found = cluster.wait(said("all managers hold the same log"), alike_or_split, seconds=ALIKE_SECONDS)
     except ConditionNotMet as problem:
         trace.observe(said("not all managers hold the same log"), of_error(problem))
         found = compare(cluster, cluster.leader(), cluster.managers)
@@ -187,9 +187,9 @@ def shared(cluster: Cluster) -> HeldLog:
     """
     leader = cluster.leader()
 
-    def look() -> Answer[HeldLog]:
+    def alike() -> Answer[HeldLog]:
         found = compare(cluster, leader, cluster.managers)
         shortest = min(found.logs.values(), key=lambda log: log.last_index)
         return Done(shortest) if found.alike else NotYet(found.describe())
 
-    return cluster.wait(said("all managers hold the same log"), look, seconds=ALIKE_SECONDS)
+    return cluster.wait(said("all managers hold the same log"), alike, seconds=ALIKE_SECONDS)

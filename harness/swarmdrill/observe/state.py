@@ -165,20 +165,20 @@ def wait_named(engine: Engine, before: ClusterState, fields: Collection[str]) ->
     Raises ConditionNotMet with those that are not named after 30 s (scaled).
     """
 
-    def look() -> Answer[Message]:
+    def all_named() -> Answer[Message]:
         found = compared(before, state_of(engine))
         named = {field: [each for each in found if each.concerns(field)] for field in fields}
         if missing := [field for field, concerned in named.items() if not concerned]:
             return NotYet(said("not named: {fields:,}", fields=missing))
         return Done(in_turn(concerned[0].shortly() for concerned in named.values()))
 
-    return engine.wait(said("the loss of {fields:,} is named", fields=fields), look, seconds=SETTLED_SECONDS)
+    return engine.wait(said("the loss of {fields:,} is named", fields=fields), all_named, seconds=SETTLED_SECONDS)
 
 
 def _read_until(
     engine: Engine, holds: Callable[[ClusterState], bool], *, seconds: float = SETTLED_SECONDS
 ) -> ClusterState:
-    def read() -> Answer[ClusterState]:
+    def whole_and_as_wanted() -> Answer[ClusterState]:
         try:
             state = _read_state(engine)
         except EngineRefused as problem:
@@ -188,7 +188,9 @@ def _read_until(
             raise
         return Done(state) if holds(state) else NotYet(said("it is another one"))
 
-    return engine.wait(said("the cluster's state is read from {engine}", engine=engine), read, seconds=seconds)
+    return engine.wait(
+        said("the cluster's state is read from {engine}", engine=engine), whole_and_as_wanted, seconds=seconds
+    )
 
 
 def _read_state(engine: Engine) -> ClusterState:

@@ -70,7 +70,7 @@ def _held(leader: Machine, foretold: Sequence[Mapping[tuple[str, str], HeldObjec
     """
     last: list[tuple[int, Sequence[Message]]] = []
 
-    def look() -> Answer[None]:
+    def as_foretold() -> Answer[None]:
         try:
             held = held_by(leader)
         except EngineRefused as problem:
@@ -80,7 +80,7 @@ def _held(leader: Machine, foretold: Sequence[Mapping[tuple[str, str], HeldObjec
         return NotYet(in_turn(last[0][1])) if last[0][1] else Done(None)
 
     try:
-        leader.engine.wait(said("the managers hold what is read in their backups"), look, seconds=READY_SECONDS)
+        leader.engine.wait(said("the managers hold what is read in their backups"), as_foretold, seconds=READY_SECONDS)
     except ConditionNotMet:
         if not last:
             raise

@@ -54,12 +54,12 @@ def _expect(cluster: Cluster, begun: Begun, what: Message, expected: Outlook) ->
     """Look until the swarm is not healing any more."""
     remembered = [begun]
 
-    def look() -> Answer[Judged]:
+    def checker_is_certain() -> Answer[Judged]:
         found = judge(cluster, remembered[-1])
         remembered.append(found.begun)
         return NotYet(_describe(found)) if found.outlook is Outlook.HEALING else Done(found)
 
-    found = cluster.wait(said("the checker is certain"), look, seconds=SETTLED_SECONDS)
+    found = cluster.wait(said("the checker is certain"), checker_is_certain, seconds=SETTLED_SECONDS)
     return Tried(what, found.outlook is expected, _describe(found))
 
 

@@ -180,7 +180,7 @@ class Judge:
         managers = [each for each in self._recovery.managers() if each.name in have_state]
         listed = {node.hostname for view in views(cluster) for node in view.nodes if node.reachability}
 
-        def look() -> Answer[None]:
+        def logs_alike() -> Answer[None]:
             leader = next((view.leader for view in views(cluster) if view.leader), "")
             if not leader:
                 return NotYet(said("nobody leads"))
@@ -188,7 +188,7 @@ class Judge:
             return Done(None) if found.alike else NotYet(found.describe())
 
         try:
-            cluster.wait(said("the managers hold the same log"), look, seconds=ALIKE_SECONDS)
+            cluster.wait(said("the managers hold the same log"), logs_alike, seconds=ALIKE_SECONDS)
         except ConditionNotMet as problem:
             yield Reason(Cause.MANAGERS_DISAGREE, first_line_of(problem))
 

@@ -62,7 +62,7 @@ class WayBack:
         """Wait until a manager names a leader; not where no engine is in a swarm any more."""
         inactive_since: list[float] = []
 
-        def look() -> Answer[str]:
+        def somebody_leads() -> Answer[str]:
             seen = views(self.cluster)
             if leader := next((view.leader for view in seen if view.leader), None):
                 return Done(leader)
@@ -76,12 +76,12 @@ class WayBack:
             return Never(why) if waited > SETTLED_SECONDS else NotYet(why)
 
         what = said("a manager names a leader")
-        return self.reach(said("leader"), lambda: self.cluster.wait(what, look, seconds=ELECTION_SECONDS))
+        return self.reach(said("leader"), lambda: self.cluster.wait(what, somebody_leads, seconds=ELECTION_SECONDS))
 
     def complete(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> bool:
         """Wait until nothing is wrong with the members, as `problems` says of what a manager lists."""
 
-        def look() -> Answer[None]:
+        def nodes_ready() -> Answer[None]:
             nodes = next((view.nodes for view in views(self.cluster) if view.leader), ())
             wrong = problems(nodes)
             if not wrong:
@@ -89,7 +89,7 @@ class WayBack:
             return NotYet(in_turn(wrong)) if self._may_heal(nodes) else Never(in_turn(wrong))
 
         what = said("every machine is a member, and ready")
-        return self.reach(said("nodes ready"), lambda: self.cluster.wait(what, look, seconds=READY_SECONDS))
+        return self.reach(said("nodes ready"), lambda: self.cluster.wait(what, nodes_ready, seconds=READY_SECONDS))
 
     def _may_heal(self, nodes: Sequence[NodeView]) -> bool:
         """Whether an engine that runs is still on its way into the swarm, or the swarm has not noticed it yet."""

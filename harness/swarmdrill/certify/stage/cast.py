@@ -93,11 +93,11 @@ class Cast:
 def leading(cluster: Cluster) -> Machine:
     """The machine that leads, once a manager names one. Raises ConditionNotMet where none does for 30 s (scaled)."""
 
-    def look() -> Answer[Machine]:
+    def somebody_leads() -> Answer[Machine]:
         name = leader_of(cluster)
         return Done(cluster.machine(name)) if name else NotYet(said("no manager names a leader"))
 
-    return cluster.wait(said("somebody leads"), look, seconds=LED_SECONDS)
+    return cluster.wait(said("somebody leads"), somebody_leads, seconds=LED_SECONDS)
 
 
 def leader_of(cluster: Cluster) -> str:
@@ -128,11 +128,11 @@ def members(cluster: Cluster) -> Sequence[NodeView]:
     For a moment nobody may answer: that is no swarm without members.
     """
 
-    def look() -> Answer[Sequence[NodeView]]:
+    def nodes_listed() -> Answer[Sequence[NodeView]]:
         seen = next((view for view in views(cluster) if view.leader), None)
         return Done(seen.nodes) if seen else NotYet(said("no manager names a leader"))
 
-    return cluster.wait(said("a manager lists the nodes"), look, seconds=LED_SECONDS)
+    return cluster.wait(said("a manager lists the nodes"), nodes_listed, seconds=LED_SECONDS)
 
 
 def through(cluster: Cluster) -> Machine:

@@ -135,7 +135,7 @@ class RestoredBackup:
             self.problems.append(said("no cluster can be forced from it: {why}", why=reply.text))
 
     def _is_led(self) -> bool:
-        def look() -> Answer[None]:
+        def somebody_leads() -> Answer[None]:
             seen = views(self._cluster)
             if any(view.leader for view in seen):
                 return Done(None)
@@ -145,7 +145,7 @@ class RestoredBackup:
             return NotYet(said("{views:;}", views=[view.describe() for view in seen]))
 
         try:
-            self._cluster.wait(said("the swarm has a leader"), look, seconds=ELECTION_SECONDS)
+            self._cluster.wait(said("the swarm has a leader"), somebody_leads, seconds=ELECTION_SECONDS)
         except ConditionNotMet as problem:
             require_none(self._cluster)
             self.problems.append(first_line_of(problem))
