@@ -8,10 +8,10 @@ SHELL := /bin/bash
 PYTHON ?= python3
 TOX := .venv/bin/tox run --quiet --quiet --current-env --workdir .swarmdrill/tox
 # For pytest: make scenarios ARGS="-k quorum --keep=failed"
-ARGS ?=
+ARGS =
 PASS = $(if $(strip $(MORE) $(ARGS)),-- $(strip $(MORE) $(ARGS)))
 # For `make bench`: a commit that HEAD is compared with.
-BASE ?=
+BASE =
 
 # Every setting of `swarmdrill --help`, without its --; N is the number of clusters that are drilled side by side, or auto.
 SETTINGS := PROVIDER PROCEDURE DOCKER_HOST ENGINE MANAGERS WORKERS CLIENT EVEN_MANAGERS KEEP EXPORT PAUSE REUSE REPEAT EXAMPLES \
