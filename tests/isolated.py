@@ -1,7 +1,9 @@
 """Run pytest where nothing of this host can be seen: `python tests/isolated.py tests/unit -n 2`.
 
-bubblewrap makes a root that has this Python with its libraries, the checkout and /bin/sh, all read-only, and an empty
-/tmp. There are no programs, no devices but /dev/null and its like, no home, no user names, no environment, no locale,
+bubblewrap makes a root that has this Python, the directory of shared libraries, the checkout and /bin/sh, all
+read-only, and an empty /tmp.
+
+There are no programs, no devices but /dev/null and its like, no home, no user names, no environment, no locale,
 an odd time zone, another host name, and one network interface, which is down. The user is nobody, without capabilities.
 Memory, processors, load and the time since the start are those of a computer that nobody has. That holds for what a
 test starts as well.
@@ -109,12 +111,20 @@ def fenced(arguments: Sequence[str], scratch: Path) -> Iterator[str]:
 
 def _libraries() -> list[str]:
     """Where this Python and what it is linked with lie, the outer directories first; its program is one of them."""
-    programs = set(_programs())
-    paths = {sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib")}
-    paths |= {sys.prefix, "/usr/lib", "/usr/lib64", "/lib", "/lib64"}
+    paths = {sys.prefix, *(sysconfig.get_path(name) for name in ("stdlib", "platstdlib", "purelib", "platlib"))}
     if sys.base_prefix != "/usr":
         paths.add(sys.base_prefix)
-    return sorted({path for path in paths if not Path(path).is_symlink()} | programs)
+    # What lies in these is there already, and bubblewrap 0.12 refuses to mount anything on a link.
+    programs = {each for each in _programs() if not any(Path(each).is_relative_to(path) for path in paths)}
+    return sorted(paths | programs | set(_shared_libraries()))
+
+
+def _shared_libraries() -> Iterator[str]:
+    """The directories of shared libraries, and their loader. The rest of /usr/lib has programs, units and locales."""
+    architecture = sysconfig.get_config_var("MULTIARCH") or ""
+    for top in (Path("/usr"), Path("/")):
+        if not (top / "lib").is_symlink():
+            yield from map(str, (top / "lib" / architecture, top / "lib64", *top.glob("lib/ld-*")))
 
 
 def _programs() -> Iterator[str]:
@@ -122,8 +132,7 @@ def _programs() -> Iterator[str]:
     path = Path(sys.executable)
     while path.is_symlink():
         path = Path(os.path.normpath(path.parent / path.readlink()))
-        if not path.is_relative_to(sys.prefix):
-            yield str(path)
+        yield str(path)
     yield os.path.realpath(path)
 
 

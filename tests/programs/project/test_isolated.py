@@ -17,7 +17,7 @@ SEEN = {
     "users": ("import pwd; print(len(pwd.getpwall()))", "0"),
     "environment": (
         "import os; print(sorted(os.environ))",
-        "['LC_CTYPE', 'PATH', 'PWD', 'PYTHONPYCACHEPREFIX', 'TZ']",
+        "['PATH', 'PWD', 'PYTHONPYCACHEPREFIX', 'TZ']",
     ),
     "time zone": ("import time; print(time.tzname)", "('ODD', 'ODD')"),
     "files": (
@@ -25,6 +25,10 @@ SEEN = {
         "False False",
     ),
     "programs": ("import os; print(os.listdir('/bin'), os.path.exists('/usr/bin/env'))", "['sh'] False"),
+    "programs, locales and the release beside the libraries": (
+        "import os; print({'apt', 'git-core', 'locale', 'os-release', 'systemd'} & {*os.listdir('/usr/lib')})",
+        "set()",
+    ),
     "processes": ("import os; print([each for each in os.listdir('/proc') if each.isdigit()])", "['1', '2']"),
     "what a program that it starts sees": (
         "import subprocess; subprocess.run(['/bin/sh', '-c', 'read all < /proc/meminfo; echo $all; ! test -e /etc'])",
@@ -45,3 +49,19 @@ def test_it_shows_a_computer_that_nobody_has(fence: list[str], seen: str) -> Non
     done = subprocess.run([*fence, sys.executable, "-c", code], capture_output=True, text=True)
     assert (done.returncode, done.stderr) == (0, "")
     assert done.stdout.startswith(expected)
+
+
+def test_a_python_outside_of_usr_whose_program_is_a_link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """As pyenv installs it: the virtual environment's link leads to another link."""
+    base, environment = tmp_path / "python", tmp_path / "venv"
+    base.mkdir()
+    environment.mkdir()
+    (base / "python3.11").touch()
+    (base / "python3").symlink_to("python3.11")
+    (environment / "python").symlink_to(base / "python3")
+    with monkeypatch.context() as patch:
+        for name, path in (("base_prefix", base), ("prefix", environment), ("executable", environment / "python")):
+            patch.setattr(sys, name, str(path))
+        fence = list(isolated.fenced((), tmp_path))
+    done = subprocess.run([*fence, "/bin/sh", "-c", 'test -f "$0"', environment / "python"], capture_output=True)
+    assert (done.returncode, done.stderr) == (0, b"")
