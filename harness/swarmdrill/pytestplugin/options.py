@@ -1,7 +1,8 @@
 """The options of `swarmdrill` in pytest: a long name that nobody else has, and the short one where nobody else took it.
 
 Pytest asks plugins for their options before it loads any conftest.py, and ends where two name the same. So the options
-are added when the first conftest files are loaded, after whatever those and other plugins have.
+are added when the first conftest files are loaded, after whatever those and other plugins have. A deeper conftest.py
+is loaded later still, so a short name is added only where the command line uses it.
 """
 
 import argparse
@@ -25,6 +26,7 @@ DRILLED = {
     AS_HOST: "whether ports are published by the machine that runs the task alone",
 }
 SCENARIO_NAMES = ("--scenario", "--swarmdrill-scenario")
+_SHORT_NAMES = {SCENARIO: SCENARIO_NAMES[0], **{each.dest: each.flag for each in OPTIONS}}
 # The names that a value may follow as a word of its own.
 _WITH_VALUE = frozenset(
     (*SCENARIO_NAMES, *(name for each in OPTIONS if not each.is_flag for name in (each.flag, each.long_flag)))
@@ -40,7 +42,7 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     parser.addini(projects.CONFTEST, help="for `swarmdrill drill`: the project's conftest.py", default="")
     parser.addini(_ORIGINS, help="for `swarmdrill drill`: by what name a refusal calls an option", type="args")
     if any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin()):
-        _add(parser)
+        _add(parser, unused=set())
 
 
 @pytest.hookimpl(wrapper=True)
@@ -52,13 +54,20 @@ def pytest_load_initial_conftests(
     try:
         return (yield)
     finally:
-        _add(parser)
+        _add(parser, unused=_unused(args))
 
 
-def _add(parser: pytest.Parser) -> None:
+def _unused(args: Sequence[str]) -> set[str]:
+    """The short names that the command line does not have. The help shows all of them, and `@FILE` may have any."""
+    if any(word in ("-h", "--help") or word.startswith("@") for word in args):
+        return set()
+    return set(_SHORT_NAMES.values()) - {word.partition("=")[0] for word in args}
+
+
+def _add(parser: pytest.Parser, *, unused: set[str]) -> None:
     """All options, in one group."""
     group = parser.getgroup("swarmdrill", "the lab that scenarios run on")
-    taken = _taken(parser)
+    taken = _taken(parser).keys() | unused
     for option in OPTIONS:
         names = [name for name in (option.flag, option.long_flag) if name not in taken]
         if option.is_flag:
@@ -101,20 +110,23 @@ def _typed(dest: str) -> str:
     return f"{dest}_typed"
 
 
+def handed_on(config: pytest.Config) -> dict[str, str]:
+    """The origin of each option that a `swarmdrill` command has decided for this session, by the option's `dest`."""
+    return dict(each.split("=", 1) for each in config.getini(_ORIGINS))
+
+
 def flag_of(config: pytest.Config, dest: str) -> str:
     """The option as its user says it: by the name that was typed, else by the first that is swarmdrill's."""
-    handed_on: dict[str, str] = dict(each.split("=", 1) for each in config.getini(_ORIGINS))
-    if dest in handed_on:
-        return handed_on[dest]
-    names = next(each.names() for group in config._parser._groups for each in group.options if each.dest == dest)
+    short = _SHORT_NAMES[dest]
+    name = short if _taken(config._parser).get(short, dest) == dest else f"--{dest.replace('_', '-')}"
     typed: str | None = getattr(config.option, _typed(dest), None)
-    return typed or names[0]
+    return handed_on(config).get(dest) or typed or name
 
 
-def _taken(parser: pytest.Parser) -> set[str]:
-    """The names that others have. Pytest 8 finds out that two have one only when it parses, so it cannot be tried."""
+def _taken(parser: pytest.Parser) -> dict[str, str]:
+    """The `dest` of every option, by each of its names. Pytest 8 notices a name twice only when it parses."""
     groups = [*parser._groups, parser._anonymous]
-    return {name for group in groups for option in group.options for name in option.names()}
+    return {name: option.dest for group in groups for option in group.options for name in option.names()}
 
 
 def _take_values_out_of_paths(config: pytest.Config, args: Sequence[str]) -> None:

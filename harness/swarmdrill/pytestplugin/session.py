@@ -9,7 +9,7 @@ import pytest
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.settings import OPTIONS, Settings, claims_of
 from swarmdrill.base.settings.files import beside
-from swarmdrill.pytestplugin.options import flag_of
+from swarmdrill.pytestplugin.options import flag_of, handed_on
 
 if TYPE_CHECKING:
     from swarmdrill.swarm.logs import LogMark
@@ -73,7 +73,10 @@ def claims_file(config: pytest.Config) -> Path | None:
 
 
 def _given(config: pytest.Config) -> Mapping[str, Any]:
-    return {option.name: config.getoption(option.dest) for option in OPTIONS}
+    """What the command line says. A `swarmdrill` command hands on a default by its origin alone."""
+    origins = handed_on(config)
+    defaults = {option.name: option.default for option in OPTIONS if option.dest in origins}
+    return {option.name: config.getoption(option.dest) or defaults.get(option.name) for option in OPTIONS}
 
 
 def _ini(config: pytest.Config) -> Callable[[str], str | None]:

@@ -200,6 +200,16 @@ def test_options_that_others_have_are_theirs(project: Path, where: str, workers:
     assert "ERROR: --swarmdrill-managers '2': an even number" in refused.stderr
 
 
+def test_a_conftest_that_is_loaded_late_keeps_its_options_too(project: Path) -> None:
+    deep = project / "package" / "tests"
+    deep.mkdir(parents=True)
+    (project / "test_plain.py").rename(deep / "test_plain.py")
+    (deep / "conftest.py").write_text(FOREIGN)
+    done = session(project, *PLUGIN, "-s")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert f"foreign: {[False] * len(SHORT)}" in done.stdout
+
+
 @pytest.mark.parametrize("name", ["flag", "long_flag"])
 def test_long_and_short_names_are_the_same_option(project: Path, name: str) -> None:
     given = {option: True if option.is_flag else option.default for option in OPTIONS}

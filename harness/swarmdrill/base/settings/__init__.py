@@ -4,7 +4,7 @@ import math
 import os
 import re
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -57,7 +57,7 @@ class Settings:
     address or "auto"; `timeout_scale` is a factor. All paths are absolute; `claims` is None where there are only
     swarmdrill's, `profile` where there is none. `pause` is None where nothing waits. `shard` is None for a run that is
     not shared. `origin` says by option name where the value is from, as a message names it: `--managers`,
-    `SWARMDRILL_MANAGERS`, `swarmdrill_managers`.
+    `SWARMDRILL_MANAGERS`, `swarmdrill_managers`. `named` has the names of the options that somebody gave a value.
     """
 
     provider: str
@@ -83,6 +83,7 @@ class Settings:
     shard: Shard | None = None
     profile: Path | None = None
     origin: Mapping[str, str] = field(default_factory=lambda: {o.name: o.flag for o in OPTIONS}, compare=False)
+    named: frozenset[str] = field(default=frozenset(), compare=False)
 
     @property
     def machines(self) -> int:
@@ -106,17 +107,21 @@ class Settings:
         """
         values: dict[str, str] = {}
         origin: dict[str, str] = {}
+        named: set[str] = set()
         for option in OPTIONS:
             flag = (flags or {}).get(option.name, option.flag)
-            origin[option.name], values[option.name] = _chosen(option, given, ini, flag)
-        return _checked(values, origin)
+            origin[option.name], text = _chosen(option, given, ini, flag)
+            values[option.name] = text or option.default
+            if text:
+                named.add(option.name)
+        return replace(_checked(values, origin), named=frozenset(named))
 
 
 def claims_of(given: Mapping[str, Any], ini: Callable[[str], str | None]) -> Path | None:
     """The file of claims alone, of what `Settings.read` takes; nothing is checked, and no other setting is read."""
     (option,) = (each for each in OPTIONS if each.name == "claims")
     _, named = _chosen(option, given, ini, option.flag)
-    return _file(named)
+    return _file(named or option.default)
 
 
 def _file(named: str) -> Path | None:
@@ -147,15 +152,14 @@ def _pause(text: str) -> Pause | None:
 
 
 def _chosen(option: Option, given: Mapping[str, Any], ini: Callable[[str], str | None], flag: str) -> tuple[str, str]:
-    """Where the value of an option comes from, and the value; of a default, the flag that would change it."""
+    """Where the value of an option comes from, and the value. Without a value: its flag, and an empty text."""
     raw = given.get(option.name)
     candidates = (
         (flag, "yes" if raw is True else raw),
         (option.variable, os.environ.get(option.variable)),
         (option.ini, ini(option.ini)),
-        (flag, option.default),
     )
-    return next((where, str(value)) for where, value in candidates if value not in (None, ""))
+    return next(((where, str(value)) for where, value in candidates if value not in (None, "")), (flag, ""))
 
 
 def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:

@@ -29,6 +29,8 @@ def pytest_arguments(given: Iterable[str], wanted: Mapping[str, str], settings: 
     """
     given = list(given)
     options = {**_options(settings), **wanted}
+    # A setting with an origin and no option has its default, whatever pytest finds in a variable or an ini file.
+    origins = [*(_origin(each, settings) for each in OPTIONS if each.name in settings.named), *options.values()]
     named = named_files(given)
     root = _root(named) if named else scenarios.parent
     apart = [
@@ -40,7 +42,7 @@ def pytest_arguments(given: Iterable[str], wanted: Mapping[str, str], settings: 
         # Files of two projects can have the same name.
         *(f"--rootdir={root}", f"--confcutdir={root}", "--import-mode=importlib", "-o", "console_output_style=classic"),
         *("-o", f"cache_dir={settings.state_dir / 'pytest'}", *_plugin()),
-        *("-o", f"swarmdrill_origins={shlex.join(options.values())}"),
+        *("-o", f"swarmdrill_origins={shlex.join(origins)}"),
         # This command has loaded modules already that pytest would rather have rewritten; no scenario is among them.
         *("-W", "ignore:Module already imported so cannot be rewritten:pytest.PytestAssertRewriteWarning"),
     ]
@@ -105,11 +107,13 @@ def _options(settings: Settings) -> dict[str, str]:
     With each stands where it is from, which a refusal names: `swarmdrill_keep=SWARMDRILL_KEEP`.
     """
     return {
-        option.long_flag if option.is_flag else f"{option.long_flag}={text}": (
-            f"{option.dest}={settings.origin[option.name]}"
-        )
+        option.long_flag if option.is_flag else f"{option.long_flag}={text}": _origin(option, settings)
         for option, text in typed(settings).items()
     }
+
+
+def _origin(option: Option, settings: Settings) -> str:
+    return f"{option.dest}={settings.origin[option.name]}"
 
 
 def typed(settings: Settings) -> dict[Option, str]:

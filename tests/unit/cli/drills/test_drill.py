@@ -63,6 +63,11 @@ def test_the_projects_settings_count_and_everything_is_left_in_the_project(
     assert state_removal.remove() == [], "`swarmdrill clean` knows all that a drill leaves"
 
 
+def test_an_option_wins_over_a_variable_also_with_its_default_value(project: Path) -> None:
+    done = drill(project, "-k", "all-well", "--engine=26.1.5", "--workers=0", "-s", SWARMDRILL_ENGINE="28.5.2")
+    assert "engine 26.1.5 workers 0 " in done.stdout
+
+
 @pytest.mark.parametrize(
     ("arguments", "expected"),
     [
