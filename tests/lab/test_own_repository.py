@@ -61,6 +61,7 @@ def test_its_scenarios_run_and_leave_results_and_no_lab(
     assert len(list(reports.glob("allure-results/*-result.json"))) == len(SCENARIOS)
     assert len(list(reports.glob("events*.jsonl"))) == max(parallel, 1)
     assert list((theirs.root / ".swarmdrill").glob("labs/run-*")) == []
+    assert (theirs.root / ".swarmdrill" / ".gitignore").read_text().splitlines()[-1] == "*"
     assert held_by_docker(theirs.root) == []
     assert checkout() == before
 

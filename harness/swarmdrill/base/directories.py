@@ -18,6 +18,8 @@ _DIRECTORY = os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
 # The file that makes a directory a state directory, and what it says.
 STATE_MARK = "SWARMDRILL.TAG"
 _STATE_TEXT = "swarmdrill keeps its state in this directory; `swarmdrill clean` removes it.\n"
+GIT_IGNORE = ".gitignore"
+_IGNORE_TEXT = "# Written by swarmdrill: this directory has the private keys of labs.\n*\n"
 
 
 def claim_state(directory: Path) -> None:
@@ -45,6 +47,18 @@ def claim_state(directory: Path) -> None:
         raise UsageProblem(
             said("no state can be kept in {directory}: {problem}", directory=directory, problem=problem)
         ) from None
+
+
+def hide_from_git(state: Path) -> None:
+    """Keep a state directory out of the repository that it lies in. A .gitignore that is there stays as it is."""
+    with suppress(FileExistsError, FileNotFoundError), (state / GIT_IGNORE).open("x", encoding="ascii") as file:
+        file.write(_IGNORE_TEXT)
+
+
+def is_hidden_from_git(state: Path) -> bool:
+    """Whether the state directory has the .gitignore that `hide_from_git` writes."""
+    file = state / GIT_IGNORE
+    return file.is_file() and file.read_text(errors="replace") == _IGNORE_TEXT
 
 
 def contents(directory: Path) -> list[Path]:
@@ -96,7 +110,7 @@ def opened(path: Path) -> Iterator[int]:
 
 @contextmanager
 def opened_in(parent: int, path: Path) -> Iterator[int]:
-    """A descriptor of the directory `path` in the directory `parent`, which is open. Raises as `opened` does."""
+    """A descriptor of the directory `path` in the directory `parent`, which is open. Raises OSError for a link."""
     descriptor = _open_below(parent, path.name, path, os.O_RDONLY)
     try:
         yield descriptor

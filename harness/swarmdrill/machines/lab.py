@@ -127,7 +127,7 @@ class Lab:
     def lock(self, purpose: Purpose = Purpose.USE) -> Iterator[None]:
         """Hold the lab for this process. Raises UsageProblem, naming the holder, when another process holds it.
 
-        Who locks a lab that he did not make proves first that it is one (`removal`): from now on it looks like one.
+        The lock makes any directory look like a lab. Prove the ownership of a lab that you did not make (`removal`).
         """
         ownership.settle(self.directory.parent)
         with locks.held(self.lock_file, said("lab '{lab}'", lab=self.directory.name), purpose):

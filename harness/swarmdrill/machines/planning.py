@@ -3,6 +3,7 @@
 from dataclasses import replace
 from pathlib import Path
 
+from swarmdrill.base.directories import hide_from_git
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import Settings
@@ -52,6 +53,7 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         docker_host=provider.host.engine,
         definition=_definition(provider.definition),
     )
+    hide_from_git(settings.state_dir)
     _make_key(lab)
     lab.store(plan)
     return plan

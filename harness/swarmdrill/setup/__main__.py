@@ -61,6 +61,7 @@ def check(provider: str, docker_host: str) -> ExitStatus:
 
 def set_up(provider: str, docker_host: str) -> ExitStatus:
     """Install what is missing; an error is one message with the command to paste."""
+    from swarmdrill.base import directories, places
     from swarmdrill.base.errors import ExitStatus
     from swarmdrill.base.settings import how_to
     from swarmdrill.setup import install, requirements, steps
@@ -68,6 +69,7 @@ def set_up(provider: str, docker_host: str) -> ExitStatus:
     this = how_to("setup")
     try:
         install.set_up(requirements.table(provider, docker_host), drill=how_to("drill", provider))
+        directories.hide_from_git(places.state())
     except steps.UserMustAct as problem:
         print(f"{this}: {problem}", file=sys.stderr)
         return ExitStatus.BAD_REQUEST

@@ -13,7 +13,7 @@ from swarmdrill.swarm.machine import ENDED, Machine
 def killed(cluster: Cluster) -> Sequence[str]:
     """The machines whose engines do not run, and ended without a word of their own; by name.
 
-    Who is told to end says so in its log, and so does who gives up. Machines that nobody reaches are left out.
+    An engine writes a line to its log when it is stopped, and when it fails. Unreachable machines are left out.
     """
     return [name for name, was in cluster.on_each(_was_killed, cluster.machines).items() if was]
 
@@ -31,7 +31,7 @@ def _was_killed(machine: Machine) -> bool:
         _, began, last = machine.engine_log(0).rpartition(FIRST_WORDS)
     except LabBroken:
         return False
-    # Who gives up before it has a log prints why, without logrus's time; Go's own lines begin with the year.
+    # An engine that fails early prints the reason without logrus's time. Go's own lines begin with the year.
     lines = last.partition("\n")[2].splitlines()
     gave_up = bool(lines) and not lines[-1].startswith(("time=", "20"))
     return bool(began) and not gave_up and not any(words in last for words in (TOLD_TO_END, ENDED, *LAST_WORDS))

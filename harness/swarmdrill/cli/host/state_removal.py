@@ -13,7 +13,15 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from swarmdrill.base import locks, places
-from swarmdrill.base.directories import STATE_MARK, contents, is_state, mounted_below, owner
+from swarmdrill.base.directories import (
+    GIT_IGNORE,
+    STATE_MARK,
+    contents,
+    is_hidden_from_git,
+    is_state,
+    mounted_below,
+    owner,
+)
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, said
 from swarmdrill.machines.lab import LABS
@@ -66,11 +74,12 @@ def remove() -> list[Message]:
         return []
     if contents(state) and not is_state(state):
         return [_stays(state, said("swarmdrill did not make it"))]
-    mark = state / STATE_MARK
-    left = [line for path in contents(state) if path not in (mark, state / KEYS) for line in _removed(path)]
+    marks = [*([state / GIT_IGNORE] if is_hidden_from_git(state) else []), state / STATE_MARK]
+    left = [line for path in contents(state) if path not in (*marks, state / KEYS) for line in _removed(path)]
     if not left and not (state / KEYS).exists():
-        # The last to go: without it nothing else could.
-        mark.unlink(missing_ok=True)
+        # The last to go: they protect whatever stays.
+        for mark in marks:
+            mark.unlink(missing_ok=True)
         if not state.is_symlink() and not state.is_mount():
             state.rmdir()
     return left

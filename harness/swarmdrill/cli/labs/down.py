@@ -12,13 +12,14 @@ from swarmdrill.machines.lab import labs_here
 
 
 def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Take down the labs of the state directory; one that another process uses is left alone and named: a failure."""
+    """Take down the labs of the state directory. A lab that has to stay is named, and the command fails."""
     announce()
     reap(settings)
     status = ExitStatus.GOOD
     for lab in labs_here():
         if ownership.doubt(lab.id, str(lab.directory)):
-            continue  # `reap` named it
+            status = ExitStatus.FAILED  # `reap` named it
+            continue
         try:
             with lab.lock():
                 removal.take_down(lab, Clock(settings.timeout_scale))

@@ -8,10 +8,12 @@ import pytest
 from pretended.hosts import host
 from pretended.programs import only_shims
 from pretended.things_of_labs import PretendedProvider, made, provide
+from swarmdrill.base.directories import hide_from_git
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.host import clean as clean_verb
+from swarmdrill.cli.labs import down
 from swarmdrill.host.services import ServiceAnswer
 from swarmdrill.machines import hosts, removal
 
@@ -39,7 +41,23 @@ def clean(*arguments: str) -> int:
     return clean_verb.run(parser.parse_args(arguments), Settings.read({}, lambda _: None))
 
 
+def test_down_fails_where_a_lab_has_to_stay(provider: PretendedProvider, here: Path) -> None:
+    moved = made(provider, here, "default", kept=True).directory.rename(here / "run-1-c0ffee")
+    assert down.run(argparse.Namespace(), Settings.read({}, lambda _: None)) == 1
+    assert moved.exists()
+
+
 class TestClean:
+    @pytest.mark.usefixtures("provider")
+    @pytest.mark.parametrize("users", [False, True], ids=["swarmdrill's", "the user's"])
+    def test_only_its_own_gitignore_goes(self, here: Path, users: bool) -> None:
+        here.mkdir(parents=True, exist_ok=True)
+        if users:
+            (here.parent / ".gitignore").write_text("*\n")
+        hide_from_git(here.parent)
+        assert (here.parent / ".gitignore").read_text().endswith("*\n")
+        assert (clean(), here.parent.exists()) == (int(users), users)
+
     def test_labs_of_this_checkout_go_and_of_others_the_dead_ones(
         self, provider: PretendedProvider, here: Path, elsewhere: Path, capsys: pytest.CaptureFixture[str]
     ) -> None:
