@@ -105,7 +105,7 @@ def test_a_setting_that_there_is_not_is_refused(checkout: Path) -> None:
 
 
 def test_a_variable_of_the_environment_is_no_setting(checkout: Path) -> None:
-    _, calls, _ = run(checkout, "make", "scenarios", REGISTRY="their own", ENGINE="diesel")
+    _, calls, _ = run(checkout, "make", "scenarios", REGISTRY="their own", ENGINE="diesel", ARGS="--only=catalogue")
     assert calls[1] == "tox scenarios  SWARMDRILL_N=auto"
 
 
