@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     )
     from swarmdrill.backup.inspector.source import read_backup as read_backup
 
-# Where each is; nothing of it is loaded before somebody asks, since most who import from here want something else.
+# The module of each name. It is loaded on first use, because most importers of this package do not need it.
 _PLACES = {
     "BackupSet": "several",
     "Inspection": "inspection",

@@ -31,7 +31,7 @@ def stands(log: HeldLog, before: HeldLog, after: HeldLog) -> Fate:
 
     ALIKE where it has all that the leader had before, and nothing that the leader has not after. Else DIVERGED where it
     has another entry than the leader under the same index and term, FROZEN where it has less or others. A manager that
-    only lags for a moment is FROZEN too: whoever asks asks again.
+    only lags for a moment is FROZEN too: the caller has to ask again.
     """
     if first_split(log, after):
         return Fate.DIVERGED

@@ -42,7 +42,7 @@ class LogEntry:
 
 @dataclass(frozen=True)
 class HardState:
-    """What a manager must not forget: its `term`, the Raft id of whom it voted for (0: nobody), what is committed.
+    """What a manager must not forget: its `term`, the Raft id that it voted for (0: nobody), what is committed.
 
     `commit` may lag behind while the engine runs: etcd writes it to the disk with the next entry.
     """
@@ -68,7 +68,7 @@ class HeldLog:
         raft_id: the manager's id in Raft, 0 where the log does not say it.
         node_id: the node's id in the swarm.
         entries: in the order of their indexes, without a gap. Older ones may be in a snapshot only.
-        state: what was written last of it.
+        state: the hard state that was written last.
         snapshots: the places of all snapshots that the log speaks of, the oldest first.
         torn: where the last write did not come to its end; empty where it did.
         lost: where more follows that no engine reads (`wal.RecordReader`); empty where nothing does.
@@ -114,8 +114,8 @@ class HeldLog:
 def read_log(segments: Sequence[Segment]) -> HeldLog:
     """Read the log that the segments are, whatever order they are given in.
 
-    An entry takes the place of an earlier one with the same index, and all that came after that one are void: so a
-    follower replaces what its leader does not have.
+    An entry replaces an earlier entry with the same index, and voids all entries after the replaced one. In this way a
+    follower drops entries that its leader does not have.
 
     Raises:
         DamagedLog: a segment is missing, or a record is not what was written.

@@ -55,7 +55,7 @@ class Frame(NamedTuple):
 def frames(content: bytes | bytearray, offset: int = 0) -> Iterator[Frame]:
     """The records that begin in `content`, which is a file's beginning; the last one may end behind it.
 
-    `offset` is where one of them begins, for who knows those before it.
+    `offset` is the start of a frame, for a caller that has already read the earlier frames.
     """
     while offset + LENGTH_BYTES <= len(content):
         (field,) = struct.unpack_from("<Q", content, offset)

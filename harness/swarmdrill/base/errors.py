@@ -23,7 +23,7 @@ class ExitStatus(IntEnum):
     # Only the lab or this host failed, so nothing is said of Docker.
     LAB_BROKE = 3
     INTERRUPTED = 130  # 128 + SIGINT, as a shell has it
-    UNREAD = 141  # 128 + SIGPIPE: whoever read the output has gone
+    UNREAD = 141  # 128 + SIGPIPE: the reader of the output has gone
 
 
 class Told(Exception):

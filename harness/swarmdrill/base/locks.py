@@ -109,7 +109,7 @@ def turn(directory: Path, what: Message, *, timeout: float) -> Iterator[int]:
 
 @contextmanager
 def one_of(directory: Path, places: int, what: Message, *, timeout: float) -> Iterator[None]:
-    """Wait for one of so many places in `directory`, which is created, and hold it. Who comes first has one first.
+    """Wait for one of so many places in `directory`, which is created, and hold it. First come, first served.
 
     `what` says in the progress what is waited for. Raises LabBroken after `timeout` seconds.
     """

@@ -54,8 +54,8 @@ Argument: TypeAlias = "str | int | float | os.PathLike[str] | BaseException | Na
 class Message(str):
     """An English sentence that knows its `key` and `args`; made by `said`, `quoted` and `from_record`.
 
-    It is a `str`, so that whoever only shows it needs to know nothing. What is made from it by `+`, an f-string or
-    a method of `str` is a plain text again, which no event takes.
+    It is a `str`, so code that only shows it needs no special handling. What is made from it by `+`, an f-string or a
+    method of `str` is a plain text again, which no event takes.
     """
 
     key: str

@@ -21,7 +21,7 @@ CHECKOUT = _checkout()
 
 
 def project() -> Path:
-    """The directory that is worked in: the checkout for whoever is anywhere in it, else the working directory."""
+    """The project's directory: the checkout if the working directory is inside it, else the working directory."""
     here = Path.cwd()
     return CHECKOUT if CHECKOUT is not None and here.is_relative_to(CHECKOUT) else here
 

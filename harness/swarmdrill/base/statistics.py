@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from math import sqrt
 from statistics import NormalDist
 
-# What is longer is cut in the head of a table; the line above it has all of it.
+# A longer text is cut in the head of a table. The line above the table shows it in full.
 LONGEST_HEAD = 24
 # A factor with more values than this is a list of the trials rather than a distinction.
 MOST_VALUES = 8

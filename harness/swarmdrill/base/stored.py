@@ -34,7 +34,7 @@ def _if_text(value: object) -> object:
 
 # What a program or a person wrote: any text, of which nothing is lost.
 Text = Annotated[str, BeforeValidator(_if_text)]
-# The same for whoever reads it: without tokens and keys.
+# The same text for display: tokens and keys are redacted.
 ShownText = Annotated[Text, AfterValidator(redact)]
 
 

@@ -73,7 +73,7 @@ def scenario_finished(name: str, trial: int | None, title: Message, *, status: s
 
 
 def status_of(error: BaseException) -> StepStatus:
-    """What was to be refused was; what was not as expected failed; everything else is a broken lab or harness."""
+    """An expected refusal is REFUSED, an unmet expectation FAILED. Any other error means a broken lab or harness."""
     if isinstance(error, _refusal.get()):
         return StepStatus.REFUSED
     return StepStatus.FAILED if is_expectation(error) else StepStatus.BROKEN

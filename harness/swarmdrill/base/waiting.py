@@ -113,7 +113,7 @@ def stays(what: Message, condition: Condition[Message], *, seconds: float, clock
 
 
 def reached(wait: Callable[[], Message]) -> tuple[bool, Message]:
-    """Whether `wait`, which says what it saw, reaches what it waits for; what it saw, or why not.
+    """Call `wait`. Return True and its observation if its condition is met, else False and the reason.
 
     Raises ConditionNotMet where it was ended by an answer that may be of a moment alone.
     """

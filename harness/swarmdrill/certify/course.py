@@ -24,7 +24,7 @@ RUNNING_SECONDS = 120
 
 @dataclass(frozen=True)
 class Order:
-    """What is drilled: the user's drill, with his compose files by stack, and with the class that it names."""
+    """The user's drill, with its compose files by stack and the class that it names."""
 
     drill: ReadDrill
     stacks: Mapping[str, ComposeFile]
@@ -37,7 +37,7 @@ class Course:
     """A drill that goes on.
 
     Args:
-        cast: who plays which part; it changes when backups begin and machines are lost.
+        cast: which machine plays which part; it changes when backups begin and machines are lost.
         service: the harness's own, with a task on every machine: whether tasks find each other is asked there.
         expected: how many answers of each probe have to be good.
         struck: whether the disaster has begun.

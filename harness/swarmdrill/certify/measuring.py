@@ -13,7 +13,7 @@ from swarmdrill.certify.request.drill_file import Targets
 from swarmdrill.certify.watch.pulse import Pulse, Sample, outages
 from swarmdrill.certify.watch.serving import together
 
-# What tells whether users were served again; what else is missing has reasons of its own.
+# These tell whether users were served again. Anything else that is missing has its own reasons.
 _DECIDING = {"leader", "users served", "services run"}
 
 

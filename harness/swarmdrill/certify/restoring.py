@@ -17,7 +17,7 @@ from swarmdrill.swarm.cluster import Cluster
 
 
 def known(course: Course) -> Before:
-    """What has to be back: what was there when the last backup began, by whom, and how many probes are good."""
+    """The facts to check after a restore: the state when the last backup began, node ids, and counts of good probes."""
     last, cluster = course.backups[-1], course.cast.cluster
     newest = held_by(leading(cluster)).newness
     return Before(

@@ -82,7 +82,7 @@ def _stopped(cluster: Cluster) -> Sequence[str]:
 
 
 def look_at_backups(course: Course) -> None:
-    """Say what the two backups did to the engines, and what is wrong with what the second left."""
+    """Report how the two backups affected the engines, and the flaws in the files of the second backup."""
     course.watched = flaws.watched(course.cast.cluster)
     managers = [machine.name for machine in course.cast.cluster.managers]
     of_engines: dict[tuple[Cause, str], Reason] = {}

@@ -108,7 +108,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     except ConditionNotMet as problem:
         return _complain(of_error(problem), ExitStatus.FAILED)
     except BrokenPipeError:
-        # Whoever read the output has enough, as in `swarmdrill status | head`; the interpreter must not try it again.
+        # The reader closed the pipe, as in `swarmdrill status | head`. The interpreter must not write to it again.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
         return ExitStatus.UNREAD
     except OSError as problem:

@@ -15,7 +15,7 @@ _BACK, _END = "b", "q"
 
 @dataclass(frozen=True)
 class Pace:
-    """Who waits for whom: `seconds` between pages, or a key where it is None."""
+    """When the next page is shown: after `seconds`, or after a key press if `seconds` is None."""
 
     seconds: float | None
     language: str
@@ -50,7 +50,7 @@ def show(page: Page, pace: Pace) -> str:
 
 
 def play(title: Message, pages: Sequence[Page], pace: Pace) -> None:
-    """All pages; whoever waits for keys can go back."""
+    """Show all pages. A viewer who turns the pages with keys can also go back."""
     say(f"== {translated(title, pace.language)} ==")
     if pace.seconds is None:
         say(translated(KEYS, pace.language))

@@ -65,7 +65,7 @@ def write(file: Path, about: Mapping[str, Any], records: Iterable[Mapping[str, A
 
 
 def needed(records: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
-    """What a story tells: phases, what was typed in them, what was seen and said of it.
+    """The records that a story needs: phases, their commands, observations and verdicts.
 
     Files that were there for the run alone are called by their last name.
     """

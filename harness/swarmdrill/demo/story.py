@@ -124,7 +124,7 @@ class Storyteller:
         return [*(f"     {line}" for line in lines[:SHOWN_LINES]), *more]
 
     def _asked(self, event: VerdictGiven) -> Page:
-        """What was expected is a question; what was seen, and what is known of the claim, its answer."""
+        """Show the expectation as a question. The answer is the observation and the known facts about the claim."""
         question = said("Does it come about? {expected}", expected=event.expected)
         outcome = said("seen: {observed}", observed=event.observed)
         # Each is explained once.

@@ -14,7 +14,7 @@ _BALLAST = "swarmdrill-ballast"
 def fill_disk(machine: Machine, directory: str, *, leaving: int) -> None:
     """Take all free space of the file system of `directory` but `leaving` megabytes; `free_disk` gives it back.
 
-    What is reserved for root counts as free, since it is root who writes there (statfs(2): f_bfree, not f_bavail).
+    Space reserved for root counts as free, because root writes there (statfs(2): f_bfree, not f_bavail).
     """
     machine.taken.add(Taken.DISK)
     machine.run(

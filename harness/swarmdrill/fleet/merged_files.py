@@ -90,7 +90,7 @@ def _suites(path: Path) -> list[ElementTree.Element]:
 
 
 def _environment(parts: Sequence[Part]) -> dict[str, str]:
-    """What Allure shows of the whole: what all parts have in common, and what they differ in, by commas."""
+    """The environment that Allure shows for all parts. Values that differ between parts are joined by commas."""
     runs = [part.stored.run for part in parts]
     values = {name: dict.fromkeys(str(getattr(run, name)) for run in runs) for name in _ENVIRONMENT}
     return {**{name: ", ".join(found) for name, found in values.items()}, "shards": str(len(parts))}

@@ -45,7 +45,7 @@ def split(labels: Sequence[str], expected: Sequence[Expected], shards: int, boot
 
 
 def digest(planned: Sequence[Sequence[str]]) -> str:
-    """The digest of who drills what: 12 hexadecimal digits, the same in every shard that splits alike."""
+    """The digest of the assignment to shards: 12 hexadecimal digits, the same in every shard that splits alike."""
     lines = (f"{number} {times} {name}" for number, part in enumerate(planned) for name, times in _counted(part))
     return sha256("\n".join(lines).encode()).hexdigest()[:_DIGITS]
 

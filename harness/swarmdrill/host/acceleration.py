@@ -40,7 +40,7 @@ class Acceleration:
 def of_this_host() -> Acceleration:
     """What runs machines here; found out once per boot of this host, and again when a box brings a kernel to try.
 
-    It is remembered in the state directory where there is one: who only looks makes none.
+    The result is cached in the state directory, if that exists: a read-only command must not create it.
     """
     memory = places.state() / MEMORY
     kernel = next(places.boxes().glob("*/vmlinuz"), None)

@@ -76,7 +76,7 @@ def examine_any() -> ToolFinding:
 
 
 def examine() -> ToolFinding:
-    """Whether set-up took a client, and that one still works."""
+    """Whether set-up chose a client, and the client still works."""
     if not os.access(link(), os.X_OK):
         return ToolFinding(problem="none is chosen")
     found = tools.examine(str(link().readlink()), minimum=MINIMUM)

@@ -19,7 +19,7 @@ def ask(host: Host) -> ServiceAnswer:
 
 
 def containers(host: Host) -> tuple[str, ...]:
-    """The names of all containers that run on it now, whoever's they are. Raises ClientFailed where it does not say."""
+    """The names of all containers running on it, of any owner. Raises ClientFailed if the engine does not list them."""
     return tuple(host.docker("ps", "--format", "{{.Names}}").split())
 
 

@@ -72,7 +72,7 @@ def packages() -> dict[str, str]:
 class SourceTree(TypedDict):
     """The commit that the code is of, and whether nothing but docs/ differs; "" and None where that is not known.
 
-    Runs and nights are stored in docs/, also those that are going on: what is there does not change what runs.
+    Runs and nights are stored in docs/, even unfinished ones. Files in docs/ do not change the code that runs.
     """
 
     commit: str

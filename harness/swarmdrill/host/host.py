@@ -1,6 +1,6 @@
 """A computer that labs are on: which docker client and engine are used there, and how programs are started.
 
-Whoever acts on a computer has one of these, so that no module means "this computer" silently. The engine is said to
+All code that acts on a computer gets a `Host`, so that no module means "this computer" silently. The engine is said to
 the client in every call: what DOCKER_HOST or a context says has been looked up once, when the host was made.
 """
 

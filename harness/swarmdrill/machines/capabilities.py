@@ -49,7 +49,7 @@ def lacking(provider: Able, needs: Sequence[str]) -> str:
 
 
 def of_virtual_machines(need: str) -> tuple[bool, str]:
-    """What virtual machines have, whoever runs them."""
+    """The capabilities of virtual machines, under any hypervisor."""
     return {
         SERVICE_VIPS: (True, "the machines' own kernel has IPVS"),
         SNAPSHOTS: (True, "of disk and memory, of all machines at one point in time"),

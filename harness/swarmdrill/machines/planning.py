@@ -78,7 +78,7 @@ def _definition(file: Path) -> str:
 
 
 def require_shape(lab: Lab, settings: Settings) -> None:
-    """Raise UsageProblem when a planned lab is not what is asked for: what is found on it would be said of another."""
+    """Raise UsageProblem when a planned lab differs from the request: results would be reported for the wrong lab."""
     plan = lab.plan()
     asked = (settings.provider, settings.engine, settings.managers, settings.workers, settings.client is not None)
     roles = [node.role for node in plan.nodes]

@@ -56,7 +56,7 @@ class Provider(Protocol):
     host: Host
 
     def __init__(self, host: Host) -> None:
-        """Look at nothing, so that whoever only asks for the name has it at once."""
+        """Examine nothing here, so that a caller that only needs the name gets it at once."""
 
     @property
     def service(self) -> str:
@@ -115,7 +115,7 @@ class Provider(Protocol):
         """Of each machine of the lab that ended by itself, the end of what it said, by name. Raises LabBroken."""
 
     def remove_disks(self, lab: str, machines: Sequence[str]) -> None:
-        """Remove what is left of machines that Vagrant has destroyed: what an exchange would have kept."""
+        """Remove the disks of machines that Vagrant has destroyed. An exchange would have kept these disks."""
 
     def remove_lab(self, lab: str, directory: str | None) -> None:
         """Remove everything that belongs to the lab, whatever state it is in. Raises LabBroken.

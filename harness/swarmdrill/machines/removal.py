@@ -135,9 +135,9 @@ def _labels(host: Host) -> list[Label]:
 def reap(host: Host) -> tuple[Stranger, ...]:
     """Remove every lab that nobody uses and nobody asked to keep: those of processes that died, on all known hosts.
 
-    When it returns they are gone, whoever removed them: for a lab that another checkout is just removing it waits.
-    The value is what says that it is of a lab and is not provably so, and labs whose machines nobody can ask for: they
-    are left alone, and the user is told.
+    The labs are gone when this returns: if another checkout is removing one, this waits for it. Returns the things that
+    claim to belong to a lab without proof, and the labs whose machines cannot be queried. Both are left alone, and the
+    user is told.
     """
     with removing():
         found = survey(host)

@@ -138,7 +138,7 @@ class Remote:
         connection = await self._connected()
         started = time.monotonic()
         try:
-            # Who reads has to get an end of it too where there is nothing: asyncssh sends none after an empty `input`.
+            # The command must get an end of file even without input: asyncssh sends none after an empty `input`.
             given: dict[str, Any] = {"input": stdin} if stdin else {"stdin": asyncssh.DEVNULL}
             done = await connection.run(
                 _bounded(command, timeout), **given, timeout=timeout + 2 * GRACE_SECONDS, errors="replace"

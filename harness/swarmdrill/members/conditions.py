@@ -142,7 +142,7 @@ class Elections:
     wins: int
 
     def describe(self) -> Message:
-        """One line: who stood how often, and how many elections were won."""
+        """One line: how often each manager stood for election, and how many elections were won."""
         return said(
             "{managers:,} stood for election {times} times since and won {wins}",
             managers=self.managers,

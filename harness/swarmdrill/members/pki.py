@@ -16,7 +16,7 @@ RENEWED_SECONDS = 60
 
 
 def certificate(machine: Machine) -> Identity:
-    """Who the machine is by its certificate, which lies in its state directory and is not secret."""
+    """The machine's identity from its certificate, which lies in its state directory and is not secret."""
     why = said("read the node's certificate")
     return read_identity(machine.run(f"cat {SWARM_DIR}/{CERTIFICATE}", why=why).stdout.encode())
 

@@ -37,7 +37,7 @@ class EngineChange:
 def to_newest(run: str) -> EngineChange:
     """From the run's engine to the newest in the catalogue; to that from the one before it where it is the run's.
 
-    Raises UsageProblem where the run's engine is in no catalogue, as the others do.
+    Raises UsageProblem when the run's engine is in no catalogue.
     """
     known = list(releases.releases())
     releases.release(run)
@@ -53,7 +53,7 @@ def back(run: str) -> EngineChange:
 def from_oldest(run: str, version: int = 0) -> EngineChange:
     """From the oldest engine in the catalogue to the run's, or to the first later one that is `version`, such as 25.
 
-    Raises as `to_newest` does.
+    Raises UsageProblem when the run's engine is in no catalogue.
     """
     oldest, *others = releases.releases()
     releases.release(run)

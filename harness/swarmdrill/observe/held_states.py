@@ -1,6 +1,6 @@
 """Two states of a swarm, the one that was backed up and the newest: which of them managers show, and which they hold.
 
-What a manager shows is its leader's state. What it holds is in its own log.
+A manager shows its leader's state. Its own state is in its own log.
 """
 
 from collections.abc import Mapping
@@ -47,7 +47,7 @@ NOBODY_LEADS = said("no leader")
 
 @dataclass(frozen=True)
 class NextLeader:
-    """Who leads after a change of leader, "" where nobody does, and which state all managers show then."""
+    """The leader after a change of leader ("" if there is none), and which state all managers show then."""
 
     name: str
     shown: Message
@@ -129,7 +129,7 @@ def common_state(found: Mapping[str, Holds]) -> Message:
 
 
 def let_another_lead(cluster: Cluster) -> NextLeader:
-    """Stop the leader until another manager leads; say who that is and which state all show then, or that nobody leads.
+    """Stop the leader until another manager leads; return the new leader, if any, and the state that all then show.
 
     The former leader's engine is started again in any case. Raises ConditionNotMet where another one leads, and not all
     managers get ready.
@@ -146,6 +146,6 @@ def let_another_lead(cluster: Cluster) -> NextLeader:
 
 
 def describe(found: Mapping[str, Holds]) -> Message:
-    """One line: who has what."""
+    """One line: which manager has which state."""
     each = [said("{machine} has {state}", machine=name, state=holds) for name, holds in found.items()]
     return said("{managers:,}", managers=each)

@@ -38,11 +38,11 @@ class LeaderWatch:
 
 
 def undecided(mark: LogMark) -> int:
-    """How many entries the first election after a start of all managers decides: some who can win have them, some not.
+    """How many entries depend on the first election after all managers start: only some possible winners have them.
 
-    A manager wins with the votes of a majority, and those vote for it whose logs do not end after its own (etcd raft,
-    `isUpToDate`). What was acknowledged is in a majority's logs, so engines that are stopped leave undecided only what
-    was under way. `mark` is of all managers, from before that start. Raises LabBroken where a log tells of no start.
+    A manager wins with the votes of a majority. A manager votes for a candidate unless its own log ends later (etcd
+    raft, `isUpToDate`). Acknowledged entries are in a majority's logs, so stopping the engines leaves only entries in
+    flight undecided. `mark` is of all managers, from before that start. Raises LabBroken where a log tells of no start.
     """
     began = [all_starts(name, text)[0] for name, text in mark.since().items()]
     ends = sorted((start.last_term, start.last_index) for start in began)

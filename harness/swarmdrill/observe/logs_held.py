@@ -1,7 +1,7 @@
 """What every manager holds, read from its own log on its disk: a manager that is asked answers with its leader's state.
 
-A manager that runs writes all the time, so logs are never compared by one look at each: whoever compares waits until
-they are alike, and only what does not become so in time is a finding.
+A running manager writes all the time, so one look at each log is not enough. A comparison waits until the logs are
+alike. Only a difference that remains at the time limit is a finding.
 """
 
 from collections.abc import Mapping, Sequence
@@ -55,7 +55,7 @@ class LogsHeld:
         return not any(continues(log, earlier) for log in self.logs.values())
 
     def describe(self) -> Message:
-        """One line: how far each log goes, and who does not hold the leader's."""
+        """One line: how far each log goes, and which managers do not hold the leader's."""
         each = [
             said(
                 "{machine}'s log: {entries} entries to term {term}",
@@ -111,9 +111,9 @@ def compare(cluster: Cluster, leader: Machine, managers: Sequence[Machine]) -> L
 def settled(cluster: Cluster) -> LogsHeld:
     """What all managers hold once they hold the same, or do not come to that within 30 s (scaled).
 
-    The leader is told to make a config first, so that there is something to get: who does not get it is FROZEN. Where
-    it can commit nothing for the time of several elections, it is STUCK. Raises ConditionNotMet where the managers name
-    no leader.
+    The leader is told to make a config first, so that there is an entry to replicate. A manager that does not get it is
+    FROZEN. A leader that can commit nothing for the time of several elections is STUCK. Raises ConditionNotMet where
+    the managers name no leader.
     """
     writes = _writes(cluster)
     leader = cluster.leader()
@@ -138,8 +138,9 @@ def settled(cluster: Cluster) -> LogsHeld:
 def wait_alike(cluster: Cluster) -> Message:
     """Wait until all managers hold the same log; return how far each goes.
 
-    A manager that is asked for its state answers with its leader's, also where it gets nothing from that any more.
-    Raises ConditionNotMet where they do not come to that, and as `settled` does.
+    A manager answers with its leader's state, even when it no longer gets entries from the leader. Raises
+    ConditionNotMet when the logs still differ after 30 s (scaled), the leader can commit nothing, or the managers do
+    not agree on a leader.
     """
     found = settled(cluster)
     if not found.alike:
@@ -150,8 +151,11 @@ def wait_alike(cluster: Cluster) -> Message:
 def expect_newest(cluster: Cluster, newest: HeldLog) -> LogsHeld:
     """The verdicts once one manager was restored: every one's own log has the newest state (D6), and all the same (R2).
 
-    Who was a moment behind when all were stopped can be left behind for good (R22); anything worse is unexpected.
-    Returns what they hold. Raises as `settled` and `verdicts.expect` do.
+    A manager that lagged when all were stopped can stay behind for good (R22); anything worse is unexpected. Returns
+    the managers' logs.
+
+    Raises ConditionNotMet when the managers do not agree on a leader, ClaimRefuted when a verdict is unexpectedly
+    negative, and LabBroken when a machine does not vouch for itself.
     """
     found = settled(cluster)
     seen = found.describe()

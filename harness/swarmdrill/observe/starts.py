@@ -51,7 +51,7 @@ class Restart:
         return predict_running(logs, leader, [restored], {restored: grown.last_index})
 
     def factors(self, histories: Histories) -> Mapping[Message, Message]:
-        """What may tell one outcome from another: who stood first, who began first, how far apart the logs are."""
+        """Factors that may explain an outcome: the first candidate, the first to start, the gap between the logs."""
         oldest = min(self.positions.values(), key=_newness)
         newest = max(self.positions.values(), key=_newness)
         first = said("nobody")
@@ -68,7 +68,7 @@ class Restart:
 def _head_start(positions: Collection[StartPosition]) -> Message:
     """How long before or after the first manager with an older log the first one with the newest began, to 0.5 s.
 
-    Who begins earlier stands for election earlier, by as much: the time-outs are drawn alike.
+    A manager that starts earlier stands for election that much earlier: all draw their time-outs in the same way.
     """
     newest = max(map(_newness, positions))
     older = [at.time for at in positions if _newness(at) != newest]
@@ -111,7 +111,7 @@ def all_starts(name: str, log: str) -> tuple[StartPosition, ...]:
 
 
 def last_start(name: str, log: str) -> StartPosition:
-    """Where the manager's log stood at its last start. Raises LabBroken as `all_starts` does."""
+    """Where the manager's log stood at its last start. Raises LabBroken when the engine log shows no start of Raft."""
     return all_starts(name, log)[-1]
 
 

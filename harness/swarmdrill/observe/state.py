@@ -111,9 +111,9 @@ def state_of(engine: Engine) -> ClusterState:
     Beside that it has the tasks of each service by slot or node, and digests of the join tokens and the unlock key.
     What secrets hold no manager tells: `workload.canaries` reads it where it is used.
 
-    An object that goes away while it is read is "not found": what was read until then is of no single moment, and all
-    of it is read again, as where the swarm has no leader for now. Raises ConditionNotMet when that goes on for 30 s
-    (scaled).
+    An object that goes away while it is read is "not found". The objects read so far then belong to no single moment,
+    so the whole state is read again. The same happens while the swarm has no leader. Raises ConditionNotMet when that
+    goes on for 30 s (scaled).
     """
     return _read_until(engine, lambda _: True)
 
@@ -140,8 +140,8 @@ def state_again(
 ) -> ClusterState:
     """Read the state until it is the same as before, for at most 30 s (scaled), and return what was read last.
 
-    For after a restart: nodes report, and tasks get their places, one after another. `part` is what of it is to be the
-    same, and what is returned.
+    For after a restart: nodes report, and tasks get their places, one after another. `part` selects the part of the
+    state that must be the same; that part is returned.
     """
     last: list[ClusterState] = []
 
@@ -288,7 +288,7 @@ def compared(before: ClusterState, after: ClusterState) -> tuple[Difference, ...
 
 
 def changes(before: ClusterState, after: ClusterState) -> Message:
-    """What changed between two states on one line, for the evidence of a verdict; reports get all of it."""
+    """The changes between two states on one line, as evidence for a verdict. Reports get the full difference."""
     found = compared(before, after)
     if not found:
         return said("{number} objects, the same in every field", number=len(after.objects))

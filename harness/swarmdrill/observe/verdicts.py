@@ -35,7 +35,7 @@ class Judgement:
     Args:
         engine: the version whose expectations count; "" for those that every version has.
         doubts: says why the lab cannot be judged now, UNSAID where it can (`observe.vouching.doubts`).
-        leads: says who leads the swarm, once anybody does; UNSAID where nobody does for as long as elections take.
+        leads: names the swarm's leader as soon as there is one; UNSAID if none appears in the time that elections take.
         named: the claims that the scenario names: no other is judged. None where it names none and may judge all.
         owed: those of them that this case of it checks: it has to come to a verdict on one at the least.
         surprises: verdicts that are not what the registry expects. They fail the scenario at its end, whatever it does
@@ -233,7 +233,7 @@ def expecting(claims: tuple[str, ...], expected: Message) -> Iterator[list[Messa
 
 @contextmanager
 def relying_on(claims: tuple[str, ...], expected: Message) -> Iterator[None]:
-    """What all scenarios have done by a verb: where it is not as expected, that refutes these claims, whoever calls it.
+    """Wrap an action that all scenarios share: an unexpected result refutes these claims, in any calling scenario.
 
     Those that the scenario does not name are no business of it. That the block ends well is no verdict: it is one
     condition of several, and the scenario has its own.

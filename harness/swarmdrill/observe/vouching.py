@@ -89,7 +89,7 @@ def doubts(cluster: Cluster) -> Message:
 
 
 def leads(cluster: Cluster) -> Message:
-    """Who leads, as soon as any manager says that somebody does; UNSAID where none does within 120 s (scaled)."""
+    """Name the leader as soon as any manager reports one; UNSAID if none does within 120 s (scaled)."""
 
     def somebody() -> Answer[Message]:
         views = cluster.views().values()

@@ -44,6 +44,6 @@ class Procedure(Protocol):
 
         Raises:
             CommandFailed: a step failed on a machine.
-            UnfaithfulRestore: what lies on a machine is not what was backed up.
+            UnfaithfulRestore: the files on a machine differ from the backup.
             ConditionNotMet: no leader comes back.
         """

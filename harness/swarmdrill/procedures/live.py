@@ -52,7 +52,7 @@ def _nothing(cluster: Cluster, machine: Machine) -> None:
 
 
 class RollingBackup:
-    """Managers are backed up one after another, as a cautious operator does who wants no downtime.
+    """Managers are backed up one after another, as a cautious operator would do to avoid downtime.
 
     Args:
         between: what happens in the swarm before a manager is backed up.
@@ -87,7 +87,8 @@ class _OnHotCopies(DocumentSteps):
 class HotBackup:
     """The state directories are copied to `directory` while the engines run: one, which is read back, then the next.
 
-    Who types it does so, or whose timers are not exactly the same: nothing is stopped, so nobody waits for the others.
+    This happens when an operator types the commands, or when timers differ slightly. No engine is stopped, so no
+    machine waits for the others.
     """
 
     def __init__(self, directory: str = BACKUP_DIR) -> None:

@@ -92,7 +92,7 @@ def _require_serial(settings: Settings) -> None:
 
 
 def remember_sources(items: Iterable[pytest.Item]) -> None:
-    """Take the digests of the scenarios' sources now that they are loaded: who drills may go on writing."""
+    """Take the digests of the scenarios' sources now that they are loaded: the user may edit them during a drill."""
     for item in items:
         if about_of(item):
             sources.digest_of(item.path)

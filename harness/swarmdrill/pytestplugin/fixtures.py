@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from swarmdrill.workload.stack import Stack
 
 
-# Not `settings`: a plugin that is in everybody's sessions takes no name that others have (pytest-django has that one).
+# Not `settings`: pytest-django uses that name. This plugin is loaded in every session, so its names must not collide.
 @pytest.fixture(scope="session")
 def drill_settings(pytestconfig: pytest.Config) -> Settings:
     """What the run was asked for."""

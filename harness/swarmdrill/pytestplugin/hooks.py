@@ -1,8 +1,8 @@
 """The pytest plugin: its markers, and the moment from which on a session is a drill.
 
-Pytest loads it in every session of whoever has swarmdrill installed, so it asks nothing and loads nothing of the lab
-until a session is known to drill. A session that runs its tests itself knows it when it has collected them: one of them
-is a scenario, or asks for the fixture `cluster`. A controller of parallel workers never collects, and opens its reports
+Pytest loads it in every session wherever swarmdrill is installed, so it asks nothing and loads nothing of the lab until
+a session is known to drill. A session that runs its tests itself knows it when it has collected them: one of them is a
+scenario, or asks for the fixture `cluster`. A controller of parallel workers never collects, and opens its reports
 before they do: it looks into the test files (`collecting.foresight`).
 """
 
@@ -97,7 +97,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 
 def _only_looks(config: pytest.Config) -> bool:
-    """Whether pytest was asked what it would do, and does nothing of it."""
+    """Whether pytest was only asked to show what it would do."""
     looks = ("collectonly", "showfixtures", "show_fixtures_per_test", "setupplan")
     return any(getattr(config.option, name, False) for name in looks)
 

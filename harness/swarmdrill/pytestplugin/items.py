@@ -143,7 +143,7 @@ def _gets(item: pytest.Item, name: str) -> bool:
 
 
 def _fixture(item: pytest.Item, name: str) -> Any:
-    """The fixture that it gets by that name, whoever's it is; None where it asks for none, or there is none."""
+    """The item's fixture of that name, wherever it is defined; None if it is not requested or does not exist."""
     if name not in getattr(item, "fixturenames", ()):
         return None
     fixtures = getattr(getattr(item, "_fixtureinfo", None), "name2fixturedefs", {}).get(name)

@@ -31,11 +31,11 @@ class Lease:
     _lock: ExitStack
 
     def reset(self) -> None:
-        """Bring the cluster back to an empty swarm. Raises what shows that it cannot be."""
+        """Bring the cluster back to an empty swarm. Raises LabBroken when a machine cannot be brought back."""
         reset(self.cluster)
 
     def end(self) -> None:
-        """Take the lab down, or leave it to whoever lent it."""
+        """Take the lab down, unless it is borrowed."""
         with self._lock:
             self.cluster.close()
             if not self.borrowed:

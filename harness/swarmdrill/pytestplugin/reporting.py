@@ -192,7 +192,7 @@ class Reporting:
         for report in terminalreporter.stats.get("broken", []):
             terminalreporter.write_sep("_", f"broken in {report.when}: {report.nodeid}", red=True)
             terminalreporter.write_line(redaction.redact(report.longreprtext))
-        # Who interrupts a session ends tear-downs; how those scenarios ended is known, and no outcome is left out.
+        # An interrupt cuts tear-downs short. The outcomes of those scenarios are known, so record them too.
         for phases in self._phases.values():
             if "call" in phases or not all(report.passed for report in phases.values()):
                 self._record(phases)

@@ -106,7 +106,7 @@ class Prediction:
 
 
 def voters(name: str, logs: Mapping[str, Log]) -> tuple[str, ...]:
-    """Who would vote for `name`: members with a log that is not newer, to whom it is a member.
+    """The members that would vote for `name`: their log is not newer, and they know `name` as a member.
 
     Source: `raft.go` Step (MsgVote), SwarmKit `raft.go` ProcessRaftMessage (drops an unknown member's request).
     """
@@ -233,7 +233,7 @@ def _if_first(name: str, logs: Mapping[str, Log]) -> tuple[Fate | None, Message]
 def _sure_votes(name: str, ahead: Iterable[str], term: int, logs: Mapping[str, Log]) -> int:
     """On whose votes one of those ahead can count: their own, and that of the leader of `term` that stepped down.
 
-    That one's log ends with an entry of `term`, which can make it newer than a log that is longer.
+    That leader's log ends with an entry of `term`, which can make it newer than a log that is longer.
     """
     own = len([other for other in ahead if logs[other].newness <= logs[name].newness])
     return own + (term <= logs[name].last_term)
@@ -253,7 +253,7 @@ def _ahead(name: str, logs: Mapping[str, Log]) -> list[str]:
 
 
 def _keeping(name: str, logs: Mapping[str, Log]) -> list[str]:
-    """Who has more committed than is in the log of `name`: no leader can make it take that back."""
+    """The managers that have committed more than the log of `name` holds. No leader can make them take that back."""
     return [other for other in _ahead(name, logs) if logs[other].commit > logs[name].last_index]
 
 

@@ -69,8 +69,9 @@ class ReplicatedLog:
     def try_append(self, index: int, term: int, entries: Sequence[Entry], commit: int) -> bool:
         """Append a leader's entries behind entry `index` of `term`; false if that entry is not in this log.
 
-        An entry that is there with the same term is believed to be the leader's and kept, whatever is in it. From the
-        first that differs in its term on, the leader's replace what was there. Raises Panic if that one is committed.
+        An entry that is there with the same term is believed to be the leader's and kept, whatever is in it. The
+        leader's entries replace the log from the first entry whose term differs. Raises Panic if that entry is
+        committed.
         Source: `log.go` maybeAppend, findConflict, append.
         """
         if self.term(index) != term:

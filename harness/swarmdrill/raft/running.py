@@ -24,8 +24,8 @@ def predict_running(
 
     Args:
         logs: every manager's, the restored ones' as restored.
-        leader: who led when they were stopped.
-        restored: who was restored.
+        leader: the manager that led when they were stopped.
+        restored: the managers that were restored.
         matched: for each restored follower, the last entry that it had before; the leader has acknowledged that.
     Raises:
         ValueError: if a restored follower is not in `matched`, or the leader not in `logs`.

@@ -48,7 +48,7 @@ class SimulatedCluster:
         rng: draws start times, delays and election time-outs.
     Attributes:
         now: seconds since the first manager can have started.
-        first_candidate: who stood for election first.
+        first_candidate: the manager that stood for election first.
         panicked: what each panicked manager said; it stays down.
     """
 

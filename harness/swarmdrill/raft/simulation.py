@@ -81,8 +81,8 @@ class SimulatedRun:
 
     Args:
         seconds: until all followed one leader.
-        first: who stood for election first.
-        leader: who led in the end.
+        first: the manager that stood for election first.
+        leader: the manager that led in the end.
         candidacies: how often anybody stood.
     """
 

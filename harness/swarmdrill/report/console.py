@@ -41,7 +41,7 @@ _STATUS_COLOURS = {
 }
 
 _WORDS = {StepStatus.REFUSED: said("refused, as expected"), StepStatus.BROKEN: said("broken")}
-# Under this name a command registers who tells what happens, in the place of a Console.
+# Under this name a command registers its own reporter of events, which replaces the Console.
 TELLER = "swarmdrill-teller"
 
 

@@ -110,7 +110,7 @@ def _require(path: Path, sign: re.Pattern[str], option: str, directory: Path) ->
 
 
 def remove(reports: Path, results: Path | None) -> None:
-    """Remove what the last run wrote, which may have had other workers; what is not this product's stays.
+    """Remove the files of the last run, which may have had other workers. Files of other programs stay.
 
     The arguments are those of `require_own`.
     """

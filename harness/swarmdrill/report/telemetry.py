@@ -22,7 +22,7 @@ def traces() -> Traces | None:
     """What sends traces to the collector that the environment names; None without one, or without the extra `otel`."""
     if any(variables().get(name) for name in ENDPOINTS):
         with suppress(ImportError):
-            # A fifth of a second, which nobody pays who has no collector.
+            # The import takes a fifth of a second, so it happens only when there is a collector.
             from swarmdrill.report.spans import to_collector  # noqa: PLC0415
 
             return to_collector()

@@ -23,7 +23,7 @@ COLOURS = ("#e69f00", "#56b4e9", "#f0e442", "#cc79a7", "#9ad0b9", "#d9a384", "#8
 
 @dataclass(frozen=True)
 class TimelineBar:
-    """A part in its lane: where it is drawn, in pixels, its colour, and what is written on it and told of it."""
+    """A part in its lane: its position in pixels, its colour, its label and its description."""
 
     left: float
     width: float

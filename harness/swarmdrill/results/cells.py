@@ -150,7 +150,7 @@ class ClaimRow:
 
     @property
     def finding(self) -> CellFinding:
-        """What all columns together say; what differs between versions varies."""
+        """The finding of all columns together. A result that differs between versions counts as varying."""
         found = {cell.finding for cell in self.cells} - {CellFinding.NOT_CHECKED}
         if not found:
             return CellFinding.NOT_CHECKED

@@ -21,7 +21,7 @@ from swarmdrill.base.stored import CLOSED, problem
 
 REGISTRY = Path(__file__).with_name("claims.toml")
 ClaimKind = Literal["claim", "trouble"]
-# What a claim can be expected to be; unknown is what no one expects.
+# The outcomes that can be expected of a claim. Unknown is never expected.
 Expectable = Literal["held", "refuted", "varied"]
 Day = Annotated[str, Field(pattern=r"^([0-9]{4}-[0-9]{2}-[0-9]{2})?$")]
 NonEmpty = Annotated[str, Field(min_length=1)]

@@ -1,6 +1,6 @@
 """The claims against the engine versions and providers they were checked on, from stored runs.
 
-What today's sources found is evidence. What sources found that changed since is counted apart
+Results of the current sources are evidence. Results of sources that have changed since are counted separately
 (`swarmdrill.results.ledger`).
 """
 

@@ -230,7 +230,7 @@ def write(stored: StoredRun, directory: Path) -> Path:
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / f"{stored.run.id}.json"
     document = writable({"schema": SCHEMA, **STORED.dump_python(stored)})
-    # Whoever reads the directory meanwhile sees all of the file or none.
+    # A concurrent reader of the directory sees the whole file or no file.
     unfinished = path.with_suffix(".tmp")
     unfinished.write_text(json.dumps(document, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
     return unfinished.replace(path)

@@ -17,7 +17,7 @@ from swarmdrill.base import places
 BELOW = frozenset(
     ("workload", "faults", "swarm", "machines", "report", "setup", "backup", "results", "host", "raft", "base")
 )
-# What pytest gives to a scenario is imported by no line of it: the lab's doubts and the procedure that is drilled.
+# A scenario does not import the modules behind its fixtures: the lab's doubts and the procedure that is drilled.
 GIVEN = {"cluster": "swarmdrill.observe.vouching", "procedure": "swarmdrill.procedures.loading"}
 _PACKAGE = "swarmdrill"
 # Enough to tell sources apart, and short enough for a table.

@@ -24,7 +24,7 @@ class Action:
     """Something that is done.
 
     Args:
-        managers: whom it concerns, where that is not all: who is backed up or restored.
+        managers: the managers that are backed up or restored, if the action does not concern all.
         mark: by what the state shows that it was changed; given by `steps_of`.
     """
 
@@ -44,8 +44,9 @@ def steps_of(drawn: Iterable[Action], names: Sequence[str]) -> tuple[Action, ...
     """What is really done for actions that were drawn without regard to each other.
 
     All managers are stopped before a restore and started before what needs a leader, and at the end: no sequence leaves
-    fewer than a majority running. Left out is what has no sense: to restore what was not backed up, to start what runs,
-    to restart the leader where no two others can elect another. Each change gets a mark of its own.
+    fewer than a majority running. Senseless steps are left out: restoring a manager without a backup, starting a
+    running manager, and restarting the leader when no two others can elect a new one. Each change gets a mark of its
+    own.
 
     Args:
         names: all managers.

@@ -7,7 +7,7 @@ from swarmdrill.base.errors import ClaimRefuted
 from swarmdrill.base.messages import Message, said
 from swarmdrill.raft.model import Fate, Log, Prediction
 
-# What says from where the logs stand what a start can lead to: `raft.model.predict`, or one that is planted in a test.
+# A function that predicts the outcomes of a start from the logs: `raft.model.predict`, or one that a test plants.
 Model = Callable[[Mapping[str, Log]], Prediction]
 
 
@@ -67,7 +67,7 @@ class Ledger:
 
     Args:
         names: all managers; they hold nothing yet.
-        leader: who leads them.
+        leader: their leader.
     """
 
     def __init__(self, names: Sequence[str], leader: str) -> None:
@@ -97,7 +97,7 @@ class Ledger:
         self.goes_on(seen)
 
     def goes_on(self, seen: Seen, without: str = "") -> None:
-        """Somebody may have become the leader meanwhile, but not `without`, who was stopped."""
+        """Any manager may have become the leader meanwhile, except `without`, which was stopped."""
         same = seen.leader == self.seen.leader
         able = [seen.leader] if same else [name for name in self.directories if name != without]
         self._rules(seen, [self.directories[name].holding for name in able], surely_followed=self.in_line)

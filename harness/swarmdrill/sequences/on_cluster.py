@@ -57,7 +57,7 @@ class ClusterSubject:
         return tuple(machine.name for machine in self._cluster.managers)
 
     def look(self) -> Seen:
-        """Who leads, and what all managers show: a mark is the beginning of a config's name."""
+        """The leader, and what all managers show: a mark is the beginning of a config's name."""
         self._cluster.leader()
         self._cluster.wait_ready()
         leader = self._cluster.leader()

@@ -23,7 +23,7 @@ class Subject(Protocol):
         """All managers."""
 
     def look(self) -> Seen:
-        """Wait until all managers are ready and agree; who leads, and what they show."""
+        """Wait until all managers are ready and agree; return the leader and what they show."""
 
     def make(self, step: Action) -> None:
         """Change the state so that it has the step's mark: deploy a stack, or a simple change."""

@@ -179,7 +179,7 @@ class _Judge:
         return True
 
     def contradiction_of(self, drawn: Sequence[Action]) -> Message:
-        """In what a sequence contradicts the model, as far as it was played; what comes after that does not matter."""
+        """How a sequence contradicts the model, as far as it was played. Later steps do not matter."""
         steps = steps_of(drawn, self._names)
         beginnings = (steps[:number] for number in range(1, len(steps) + 1))
         return next((self._contradictions[each] for each in beginnings if each in self._contradictions), UNSAID)

@@ -34,7 +34,7 @@ class SimulatedSubject:
         return self._names
 
     def look(self) -> Seen:
-        """Who leads, and which marks are committed in its log."""
+        """The leader, and the marks that are committed in its log."""
         self._elect()
         self._cluster.settle()
         self._elect()

@@ -50,8 +50,8 @@ def started_by_us(daemons: Sequence[Daemon] | None = None) -> bool:
 def stop(daemons: Sequence[Daemon] | None = None) -> bool:
     """Stop the libvirt that the set-up of this checkout started, and no other; return whether it was stopped.
 
-    It stays while any virtual machine runs, whoever's that is: without libvirt nobody could manage it.
-    Waits for its end. Raises StepFailed when it does not end within 60 s.
+    libvirt keeps running while any user's virtual machine runs: that machine could not be managed without it. Waits for
+    its end. Raises StepFailed when it does not end within 60 s.
     """
     if not started_by_us(daemons) or machines():
         return False

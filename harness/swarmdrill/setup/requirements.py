@@ -152,7 +152,7 @@ _ALWAYS: tuple[Requirement, ...] = (
 )
 
 
-# Only who has the tests needs it.
+# Needed only in a checkout, which has the tests.
 _CHECKOUT = (
     Requirement(
         "bubblewrap",

@@ -23,7 +23,7 @@ from swarmdrill.swarm.views import View, view_of
 
 T = TypeVar("T")
 WORKLOAD = "nginx:latest"
-# Ten labs that boot at the same time need more than one minute; who waits that long in vain has a broken lab.
+# Ten labs that boot at the same time need more than one minute. A lab that exceeds this limit is broken.
 ENGINE_SECONDS = 180
 # SwarmKit draws its election time-out between 10 and 20 s and may need several rounds.
 ELECTION_SECONDS = 120
@@ -145,7 +145,7 @@ class Cluster:
     def ask_managers(self, ask: Callable[[Engine], T], holds: Callable[[T], bool]) -> tuple[T, ...]:
         """What the first manager's engine says, and once that `holds`, what every manager's does.
 
-        Who waits for all of them asks one until then, which costs least.
+        A wait for all managers therefore asks only the first until its answer holds, which costs least.
         """
         first = ask(self.client)
         if not holds(first):
@@ -171,9 +171,9 @@ class Cluster:
         return self.machine(leader)
 
     def led(self) -> tuple[Machine, ...]:
-        """The leader, and after it the other managers. Who needs both asks once: an election may come between.
+        """The leader, then the other managers. Call this once to get both: an election may come between two calls.
 
-        Raises ConditionNotMet as `leader` does.
+        Raises ConditionNotMet when the managers do not agree on a leader in time.
         """
         leader = self.leader()
         return (leader, *(machine for machine in self.managers if machine != leader))

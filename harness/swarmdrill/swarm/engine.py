@@ -51,10 +51,10 @@ class Engine:
     where only a yes will do (`Reply.or_raise`, `ask`). Where the daemon does not answer, EngineSilent is raised; where
     its machine cannot be reached, MachineUnreachable: both are facts about the lab. Every call is bounded and recorded.
 
-    There are four ways to it. `listed` asks the engine's API what it lists, for who asks again and again: that takes a
-    tenth of what a client takes. `docker` runs the client of this host, through a tunnel of the engine's socket.
-    `typed` types a command on the machine, as a document has it, with the machine's own client. `ask` lets
-    python-on-whales do it, which has names for options.
+    There are four ways to it. `listed` asks the engine's API what it lists, for callers that poll: that takes a tenth
+    of what a client takes. `docker` runs the client of this host, through a tunnel of the engine's socket. `typed`
+    types a command on the machine, as a document has it, with the machine's own client. `ask` lets python-on-whales do
+    it, which has names for options.
     """
 
     def __init__(self, shell: Shell, sockets: Path, client: str) -> None:
@@ -162,7 +162,8 @@ class Engine:
     def type_until(self, file: str, line: str, *, why: Message = UNSAID) -> None:
         """Type `docker LINE` on the machine again and again, in the background, until `file` is there, and remove that.
 
-        In `line`, `$n` is how often it was typed; so is what it reads. What it prints is lost, and how it ends.
+        In `line`, `$n` counts the runs. The command also gets this number on stdin. Its output and exit status are
+        discarded.
         """
         self._shell.run(
             f"rm -f {file}; nohup sh -c 'n=0; while [ ! -e {file} ]; do n=$((n + 1)); "

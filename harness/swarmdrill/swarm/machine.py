@@ -16,7 +16,7 @@ ENGINE_LOG = "/var/log/docker.log"
 # What the engine said that was there before this one; positions count from its beginning.
 EARLIER_LOG = f"{ENGINE_LOG}.1"
 
-# Said there by who ends an engine without a word. A machine has to vouch for every other such end.
+# The drill writes this to the engine log when it kills an engine. A machine must vouch for every other silent end.
 ENDED = "ended by the drill"
 _TELL_ENDED = f"echo '{ENDED}' >> {ENGINE_LOG}"
 
@@ -25,7 +25,7 @@ ANSWER_SECONDS = 10
 # An engine that starts loads what it knows of containers and networks; beside ten labs that took more than a minute.
 START_SECONDS = 180
 
-# Why a command is run that stops or starts an engine: who times a restart knows it by that.
+# The `why` of commands that stop or start an engine. The code that times a restart recognises them by it.
 STOPS = said("stop the docker service")
 STARTS = said("start the docker service")
 
@@ -46,7 +46,7 @@ class Machine:
     """A machine by its plan, its shell and its engine. Commands run as root.
 
     It is known by its name: seen at another address (`Cluster.at`), it is the same machine. `taken` is what the
-    scenario has taken from it and not given back; whoever takes or gives says so there.
+    scenario has taken from it and not given back; code that takes or gives back something records it there.
     """
 
     node: Node
@@ -87,7 +87,7 @@ class Machine:
         return self.shell.run(command, why=why, check=check, timeout=timeout, stdin=stdin)
 
     def stop_docker(self) -> None:
-        """Stop the docker service; returns when it has stopped. docker.socket stays: who asks there starts it again.
+        """Stop the docker service; returns when it has stopped. docker.socket stays: a request to it restarts docker.
 
         Raises CommandFailed when the engine runs all the same: it did not stop in the time that its unit gives it, or
         somebody asked. systemctl alone says status 0 of both.
@@ -110,8 +110,8 @@ class Machine:
     def start_docker(self) -> None:
         """Start the docker service; returns when the engine is ready, has failed, or after 20 s where no manager leads.
 
-        An engine that fails on what it finds says so in its log, for whoever asks. Raises CommandFailed when it was not
-        even started: systemctl alone says status 1 of both.
+        An engine that fails on the state that it finds says so in its log, where the caller can read it. Raises
+        CommandFailed when the engine was not even started: systemctl alone gives status 1 in both cases.
         """
         self.taken.discard(Taken.ENGINE)
         start = "systemctl start docker || systemctl is-failed --quiet docker"

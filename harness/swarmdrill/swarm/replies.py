@@ -144,7 +144,7 @@ class Reply:
         return tuple(json.loads(line) for line in self.or_raise().splitlines())
 
     def describe(self) -> Message:
-        """One line: who was asked what, and what came back."""
+        """One line: the machine, the command, and the answer."""
         if self.done:
             return said("{machine}, {command}: done", machine=self.machine, command=self.command)
         return said(

@@ -30,7 +30,7 @@ def on_each(action: Callable[[Machine], T], machines: Sequence[Machine]) -> dict
     if len(errors) == 1:
         raise next(iter(errors.values()))
     if errors and all(isinstance(error, ConditionNotMet) and error.momentary for error in errors.values()):
-        raise next(iter(errors.values()))  # they all say the same, and whoever judges has to know that it may pass
+        raise next(iter(errors.values()))  # all say the same, and the verdict must know that the error is momentary
     if errors and all(isinstance(error, ConditionNotMet) for error in errors.values()):
         raise ConditionNotMet(in_turn(map(str, errors.values())))
     if errors and all(isinstance(error, UsageProblem) for error in errors.values()):

@@ -78,7 +78,7 @@ def _condition(node: NodeView) -> str:
 
 
 def leader_of(views: Iterable[View]) -> str | None:
-    """Whom most of them name; None where nobody names one."""
+    """The leader that most views name; None if no view names one."""
     named = Counter(view.leader for view in views if view.leader)
     return named.most_common(1)[0][0] if named else None
 

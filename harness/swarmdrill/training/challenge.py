@@ -12,7 +12,7 @@ from swarmdrill.base.messages import said
 
 FILE = "challenge.yaml"
 OWN = Path(__file__).parent / "challenges"
-# Whom a deed is done on, beside single machines.
+# The targets that a deed can have, besides single machines.
 GROUPS = ("managers", "workers", "all", "leader", "followers")
 HINTS = 3
 

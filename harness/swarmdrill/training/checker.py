@@ -52,7 +52,7 @@ class StillWrong:
 
 @dataclass(frozen=True)
 class Result:
-    """All that one look found; `youngest` is for how many seconds the engine runs that was started last."""
+    """The findings of one look. `youngest` is the uptime, in seconds, of the engine that was started last."""
 
     findings: tuple[StillWrong, ...]
     youngest: int
@@ -92,19 +92,19 @@ class Checkup:
 
     @cached_property
     def _leader(self) -> Machine | None:
-        """Whom most managers name: one that has left the others names itself."""
+        """The leader that most managers name. A manager that has left the others names itself."""
         name = leader_of(self._views.values())
         return self._cluster.machine(name) if name else None
 
     @cached_property
     def _nodes(self) -> tuple[NodeView, ...]:
-        """The members, as somebody lists them who names that leader."""
+        """The members, as listed by a manager that names this leader."""
         views = [view for view in self._views.values() if self._leader and view.leader == self._leader.name]
         return views[0].nodes if views else ()
 
     @cached_property
     def _fates(self) -> Mapping[str, Fate]:
-        """How each manager's own log stands to the leader's: who is asked answers with what the leader has."""
+        """Compare each manager's own log with the leader's. Asking a manager would only return the leader's state."""
         listed = {node.hostname for node in self._nodes if node.reachability}
         members = [each for each in self._cluster.managers if self._is_member(each) and each.name in listed]
         return logs_held.compare(self._cluster, self._leader, members).fates if self._leader in members else {}
@@ -199,7 +199,7 @@ class Checkup:
         )
 
     def _of_swarm(self, *, well: bool) -> Iterator[StillWrong]:
-        """What is wrong with all of it; `well` says whether all its machines are well."""
+        """The problems of the swarm as a whole. `well` says whether all its machines are healthy."""
         if self._leader is None:
             why = said("nothing can be changed, and nothing that ends is replaced")
             yield StillWrong("", said("no manager leads"), why, can_pass=True)

@@ -26,7 +26,7 @@ RECORDED = f"""
 export HISTFILE={HISTORY} HISTTIMEFORMAT='%F %T ' PROMPT_COMMAND='history -a'
 echo 'A game day is on: what you type on this machine is kept for the debrief.'
 """
-# Who types one of these looks at what docker does.
+# A command with one of these words shows that the player is looking at docker.
 LOOKS = ("docker", "journalctl", "systemctl", "service", "/var/log")
 
 
@@ -106,7 +106,11 @@ class GameDay:
 
 
 def ready(cluster: Cluster, hidden: Hidden) -> Begun:
-    """Have a swarm that is well, and machines that keep what is typed there. Raises as `stage.set_up` does."""
+    """Set up a healthy swarm, and make its machines record the commands that are typed on them.
+
+    Raises UsageProblem when the challenge is missing or invalid. Raises LabBroken, ConditionNotMet or EngineRefused
+    when the swarm does not become healthy.
+    """
     state = stage.set_up(cluster, read(hidden.challenge))
     cluster.on_each(_record_shells, cluster.machines)
     return Begun.now(hidden.challenge, time.time(), state)

@@ -11,7 +11,7 @@ from swarmdrill.training.stage import WEB
 
 @dataclass(frozen=True)
 class Judged:
-    """What one look came to; `begun` is what has to be remembered of it, `healing` for how many seconds it heals."""
+    """The result of one look. `begun` is the state to remember; `healing` is the time spent healing, in seconds."""
 
     begun: Begun
     outlook: Outlook

@@ -33,7 +33,7 @@ class Begun:
         name: its own, or the path of its folder.
         at: when.
         held: what the swarm held before it broke.
-        passing: what the last looks found, where all of it can pass by itself; empty where they found something else.
+        passing: the findings of the last looks, if all of them can go away without help; otherwise empty.
         passing_since: since when they found just that.
         hints: how many were told.
         done: the steps that were seen done, from 1.

@@ -22,7 +22,11 @@ WEB = Probed("web", "mesh")
 
 
 def begin(cluster: Cluster, challenge: Challenge) -> ClusterState:
-    """Make a swarm that is well, and break it; return what it held before. Raises as `set_up` does."""
+    """Set up a healthy swarm and break it; return its state from before the break.
+
+    Raises LabBroken, ConditionNotMet or EngineRefused when the swarm does not become healthy, and CommandFailed when a
+    script of the challenge fails.
+    """
     state = set_up(cluster, challenge)
     if challenge.breaks:
         with trace.phase("it breaks: what is wrong is yours to find out"):
@@ -97,7 +101,7 @@ def _told(cluster: Cluster, script: str) -> Mapping[str, str]:
     wanted = [name for name in ("MANAGER_TOKEN", "WORKER_TOKEN", "UNLOCK_KEY") if name in script]
     if not wanted:
         return {"FIRST": cluster.managers[0].address}
-    # By the harness's own socket: whoever asks at Docker's starts an engine that was stopped.
+    # Use the harness's own socket: a request at Docker's socket would start a stopped engine.
     views = cluster.on_each(lambda each: view_of(each.engine), cluster.managers)
     knows = next((each for each in cluster.managers if views[each.name].leader), cluster.managers[0])
     told = {"FIRST": knows.address}

@@ -20,7 +20,7 @@ SETTLED_SECONDS = 240
 
 @dataclass(frozen=True)
 class Tried:
-    """One thing that was tried: what, and whether the checker said what it has to."""
+    """One attempt: its description, and whether the checker gave the right answer."""
 
     what: Message
     right: bool

@@ -33,7 +33,8 @@ class Canaries:
     def plant(self, cluster: Cluster, networks: Sequence[str] = ()) -> None:
         """Create secret, config and service, on these networks, and wait until it reads both.
 
-        Raises EngineRefused, or ConditionNotMet as `wait_intact`.
+        Raises EngineRefused when the engine refuses to create an object. Raises ConditionNotMet when a file has the
+        wrong content, or no task can be read within 120 s (scaled).
         """
         create_secret(cluster.client, self.name, self.contents[SECRET_FILE])
         create_config(cluster.client, self.name, self.contents[CONFIG_FILE])

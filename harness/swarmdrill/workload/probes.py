@@ -66,7 +66,7 @@ class Blindness:
 class Whole:
     """All is seen from every machine. `since` is when that began to be so on each, by name, in seconds since the epoch.
 
-    `at_first` is who did not see whom when they were asked first; UNSAID where all was whole already.
+    `at_first` says which machines missed which tasks at the first look; UNSAID if all was whole already.
     """
 
     since: Mapping[str, float]
@@ -105,12 +105,19 @@ class Probed:
         objects.remove(first.engine, "network", self.network)
 
     def wait_whole(self, cluster: Cluster) -> None:
-        """Wait until every machine runs a task, finds each by name and gets an answer of it. Raises as those do."""
+        """Wait until every machine runs a task, finds each task by name and gets an answer from it.
+
+        Raises ConditionNotMet when one of the three waits times out. Raises LabBroken when a machine cannot be asked,
+        or the task's image lacks a program for the probe.
+        """
         for wait in (self.wait_running, self.wait_found, self.wait_served):
             wait(cluster)
 
     def wait_running(self, cluster: Cluster, seconds: float = WHOLE_SECONDS) -> Whole:
-        """Wait until every machine runs a task, by its own engine. Raises as `wait_found` does, after `seconds`."""
+        """Wait until every machine's own engine says that it runs a task.
+
+        Raises ConditionNotMet after `seconds` (scaled), and LabBroken when a machine cannot be asked.
+        """
         what = said("{name} runs on every machine", name=self)
         return self._wait(cluster, what, lambda _machine, _task, tasks: {each.address for each in tasks}, seconds)
 
@@ -118,7 +125,7 @@ class Probed:
         """Wait until every machine finds each task by name, from inside its own, and nothing that is no task.
 
         Raises:
-            ConditionNotMet: some do not after 180 s (scaled); it says who does not see whom.
+            ConditionNotMet: some do not after 180 s (scaled); it says which machines miss which tasks.
             LabBroken: a machine could not be asked, or its task's image has not got what it takes.
         """
         return self._wait(cluster, said("every machine finds each task of {name} by name", name=self), self._found)
@@ -126,7 +133,8 @@ class Probed:
     def wait_served(self, cluster: Cluster) -> Whole:
         """Wait until each task answers every machine at its address, and VIP and ingress port do where there is IPVS.
 
-        Raises as `wait_found` does.
+        Raises ConditionNotMet when answers are still missing at the time limit: 180 s (scaled) for the tasks. Raises
+        LabBroken when a machine cannot be asked, or the task's image lacks a program for the probe.
         """
         what = said("each task of {name} answers every machine", name=self)
         whole = self._wait(cluster, what, _answering)
@@ -135,7 +143,7 @@ class Probed:
         return whole
 
     def blind(self, cluster: Cluster) -> Message:
-        """Who does not find or reach which task now, by one look; UNSAID where all is whole. Raises LabBroken."""
+        """Look once for machines that do not find or reach a task; UNSAID if there are none. Raises LabBroken."""
         for probe in (self._found, _answering):
             if seen := _describe(self._look(cluster, probe)):
                 return seen
@@ -217,7 +225,7 @@ def has_virtual_addresses(cluster: Cluster) -> bool:
 
 
 def _describe(found: Mapping[str, Blindness]) -> Message:
-    """Who does not see whom, machines that have the same together; UNSAID where everybody sees everything."""
+    """Say which machines miss which tasks, grouping machines with the same result; UNSAID if none misses any."""
     kinds = dict.fromkeys(blindness for blindness in found.values() if blindness)
     return in_turn([kind.of([name for name, own in found.items() if own == kind]) for kind in kinds], none=UNSAID)
 

@@ -148,7 +148,7 @@ class Running:
 def what_runs(cluster: Cluster, through: Machine) -> Answer[Running]:
     """What runs, asked of each machine's own engine; not yet, where one of them or the manager `through` cannot tell.
 
-    An engine that the scenario has taken is not asked: whoever asks at its socket starts it again.
+    An engine that the scenario has taken is not asked: a request at its socket would start it again.
     """
     there = [machine for machine in cluster.machines if not machine.taken & {Taken.ENGINE, Taken.POWER}]
     # The containers first: what is started between the two questions is not taken for one too many.

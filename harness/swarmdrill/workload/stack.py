@@ -26,8 +26,8 @@ GONE_SECONDS = 60
 class StackView:
     """What one manager says of a stack: service names, those with a running task, configs, whether it is listed.
 
-    `networks` are asked for only where no service is left, which holds them: a deletion that is under way. Who waits
-    asks often, so nothing more is asked for once it is known that the stack neither runs nor is gone.
+    `networks` are listed only when no service is left to hold them, that is, during a deletion. Waits poll this view
+    often, so the queries stop once it is known that the stack neither runs nor is gone.
     """
 
     manager: str

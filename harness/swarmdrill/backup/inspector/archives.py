@@ -53,7 +53,7 @@ class InnerArchive:
 
     @contextmanager
     def open(self, mode: str = "rb") -> Iterator[BufferedReader]:
-        """What it holds, for who reads it again; the outer one is read up to there. Raises one of NO_ARCHIVE."""
+        """Open the inner archive again, by reading the outer one up to it. Raises one of NO_ARCHIVE."""
         assert mode == "rb"
         for member in members(self.outer):
             if member.path == self.path:
@@ -140,13 +140,13 @@ def members(archive: Archive | BufferedReader) -> Iterator[PackedFile]:
     unpacked = 0
     with _opened(archive) as (stream, file):
         for number, about in enumerate(file):
-            # It would keep every header, for who looks for one by its name.
+            # tarfile would keep every header, so that members can be looked up by name.
             file.members.clear()  # type: ignore[attr-defined]
             unpacked += about.size
             if number > _MOST_MEMBERS or unpacked > _MOST_UNPACKED_BYTES:
                 raise ValueError(f"it is larger than any state directory, at {about.name}")
             yield PackedFile(file, about)
-        # The checksum of what is packed comes behind all of it.
+        # The checksum comes after the end of the compressed data.
         behind = 0
         while chunk := stream.read(_MOST_AT_ONCE):
             behind += len(chunk)
@@ -175,7 +175,7 @@ class _Measured:
 def _opened(archive: Archive | BufferedReader) -> Iterator[tuple[BinaryIO, tarfile.TarFile]]:
     """The archive, and what it is unpacked from.
 
-    Not by `r|*`: what tarfile 3.11 skips there takes a time that grows with the square of it.
+    Mode `r|*` is avoided: in that mode, tarfile 3.11 needs quadratic time to skip data.
     """
     with nullcontext(archive) if isinstance(archive, BufferedReader) else archive.open("rb") as file:
         beginning = file.peek(tarfile.BLOCKSIZE)

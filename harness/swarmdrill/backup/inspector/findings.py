@@ -160,7 +160,7 @@ def _of_certificate(
 
 
 def of_end(files: StateFiles, log: HeldLog) -> Iterator[Finding]:
-    """Whether the log goes to its end: a segment is made larger than what is used of it, and ends with zeros."""
+    """Whether the log is complete: a segment is allocated larger than its content, and ends with zeros."""
     if not has_all_records(files.segments[-1].content):
         yield Finding(
             Weight.FATAL,

@@ -41,7 +41,7 @@ class Identity:
 
 
 def read_identity(certificate: bytes) -> Identity:
-    """What a node's certificate says; the first one counts, those after it are of who issued it.
+    """What a node's certificate says. Only the first one counts: the others belong to its issuers.
 
     Source: SwarmKit ca/certificates.go (CN: the node, OU: its role, O: the swarm). Raises one of UNREADABLE.
     """

@@ -40,7 +40,7 @@ class Contents(_Table):
 
 
 class Policy(_Table):
-    """What is demanded; what is not named is not.
+    """The requirements for backups. Only the named ones apply.
 
     Args:
         cold: each was copied while its engine was stopped.
@@ -77,7 +77,7 @@ def read_policy(file: Path) -> Policy:
 def breaches(
     policy: Policy, inspections: Sequence[Inspection], all_: BackupSet | None, now: datetime
 ) -> Iterator[Message]:
-    """What of the policy the backups do not keep. What cannot be looked at is not kept either."""
+    """The requirements of the policy that the backups break. A requirement that cannot be checked counts as broken."""
     for each in inspections:
         yield from (said("{backup}: {breach}", backup=each.name, breach=breach) for breach in _own(policy, each, now))
     if policy.complete:

@@ -127,7 +127,7 @@ class StateDirectories:
             state.contents[path] = bytes(content)
 
     def _segment(self, part: re.Match[str], stream: BinaryIO) -> bytes:
-        """Of a segment, which is made larger than what is used of it, all up to where only zeros follow."""
+        """Read a segment up to its trailing zeros: a segment is allocated larger than its content."""
         content, end, zeros = bytearray(), 0, 0
         while len(content) + zeros < _MOST_OF_SEGMENT:
             is_read = bool(content) and end + LENGTH_BYTES <= len(content)

@@ -38,7 +38,7 @@ class Inspected:
 
 @dataclass(frozen=True)
 class Status:
-    """By what a manager's backup is known again: how far its log goes, who its members are, what its files hold.
+    """The facts that identify a manager's backup: the end of its log, its members, and the content of its files.
 
     The members are None where they could not be read: a locked backup tells them with its unlock key only.
     """

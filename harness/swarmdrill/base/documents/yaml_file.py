@@ -53,7 +53,7 @@ class YamlFile:
     texts: Mapping[tuple[str | int, ...], str] = field(default_factory=dict)
 
     def problem(self, where: Sequence[str | int], what: Message) -> UsageProblem:
-        """What is wrong at a path in it, with file, line and column; of what is not there, those of what is around."""
+        """The error for a path in the file, with file, line and column. A missing path gets its nearest parent's."""
         path = tuple(where)
         while path not in self.places and path:
             path = path[:-1]

@@ -13,7 +13,7 @@ from swarmdrill.swarm.cluster import Cluster
 
 # A manager's keys and certificates alone have more, however they are packed.
 LEAST_BYTES = 1000
-# What `inspect` finds where a part is not there; what else it finds is a matter of the restore.
+# The findings of `inspect` that mean a missing part. Its other findings concern the restore.
 _MISSING = (
     "{path} is missing",
     "it has no log ({folder})",
@@ -67,7 +67,7 @@ def of_engines(watched: Watched, managers: Sequence[str], began: float, ended: f
 def of_restarts(watched: Watched, managers: Sequence[str], began: float) -> Iterator[Reason]:
     """Whether a manager was started on what was restored while another still ran on the state from before.
 
-    Who still runs can still lead, even an engine that is stopping, and what it has is newer: it wins.
+    An engine that still runs can lead, even while it stops. Its state is newer, so that state wins.
     """
     # A machine whose watcher has written nothing has none.
     managers = [name for name in managers if watched.get(name)]

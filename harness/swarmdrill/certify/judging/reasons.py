@@ -92,6 +92,6 @@ def verdict(reasons: Iterable[Reason]) -> DrillVerdict:
 
 
 def worst(verdicts: Iterable[DrillVerdict]) -> DrillVerdict:
-    """That of several drills of one procedure: what is known to be bad counts more than what is not known."""
+    """The worst verdict of several drills of one procedure. A known failure outweighs an unknown result."""
     order = (DrillVerdict.RESTORES, DrillVerdict.UNKNOWN, DrillVerdict.WITH_LOSSES, DrillVerdict.DOES_NOT)
     return max(verdicts, key=order.index, default=DrillVerdict.UNKNOWN)

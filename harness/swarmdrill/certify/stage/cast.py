@@ -17,10 +17,10 @@ LED_SECONDS, ANSWER_SECONDS = 30, 2
 
 @dataclass(frozen=True)
 class Cast:
-    """The parts as they are at one moment. Who leads is read from the managers, and nobody where none says it.
+    """The machines' parts at one moment. The managers are asked for the leader; there is none if they name none.
 
-    `rebuilt` are the machines that were made anew; `former` has the name and address of the machine that one with
-    another name stands for, by the new name.
+    `rebuilt` are the machines that were made anew. `former` maps a replacement's new name to the name and address of
+    the machine that it replaces.
     """
 
     cluster: Cluster
@@ -32,7 +32,7 @@ class Cast:
 
     @classmethod
     def now(cls, cluster: Cluster, client: Machine, any_follower: str = "") -> "Cast":
-        """Who leads now. `any_follower` stays the one that it was, unless that leads."""
+        """The cast with the current leader. `any_follower` stays the same machine, unless that machine now leads."""
         leader = leading(cluster).name
         names = [machine.name for machine in cluster.managers if machine.name != leader]
         kept = any_follower if any_follower in names else next(iter(names), "")
@@ -76,7 +76,7 @@ class Cast:
         return tuple(machine for machine in self.cluster.machines if machine.name == successor)
 
     def environment(self, machine: Machine, leader: str) -> dict[str, str]:
-        """What a step finds in its environment on a machine; `leader` is who leads when it begins."""
+        """What a step finds in its environment on a machine; `leader` is the leader when the step begins."""
         told = {
             "NODE": machine.name,
             "ADDRESS": machine.address,
@@ -101,9 +101,9 @@ def leading(cluster: Cluster) -> Machine:
 
 
 def leader_of(cluster: Cluster) -> str:
-    """Who leads now, as the first manager says that answers at once; empty where nobody does.
+    """The current leader, according to the first manager that answers at once; empty if there is none.
 
-    They are asked at the harness's own socket: at Docker's, whoever asks starts an engine that was stopped.
+    The managers are asked at the harness's own socket: a request at Docker's socket would start a stopped engine.
     """
 
     def named(machine: Machine) -> str:

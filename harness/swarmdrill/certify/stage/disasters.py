@@ -30,7 +30,7 @@ NEW_ADDRESSES = 100
 
 @dataclass(frozen=True)
 class Scene:
-    """What a disaster finds: who plays which part, the user's stacks, and all his objects."""
+    """The situation before a disaster: the machines' parts, the user's stacks, and all the user's objects."""
 
     cast: Cast
     stacks: Sequence[str]
@@ -38,7 +38,7 @@ class Scene:
 
     @property
     def manager(self) -> Machine:
-        """Through whom the swarm is managed: its leader, while there is one."""
+        """The machine through which the swarm is managed: the leader, while there is one."""
         return (*self.cast.on("leader"), *self.cast.cluster.managers)[0]
 
     @cached_property

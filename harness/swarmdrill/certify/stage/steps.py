@@ -120,7 +120,7 @@ def run_line(machine: Machine, line: str, told: Mapping[str, str], *, timeout: f
     cut_off = False
     try:
         status, problem, output = run_script(machine, name, timeout)
-    except MachineUnreachable as gone:  # what was started there is the last that is known of it
+    except MachineUnreachable as gone:  # nothing is known of the step after its start
         status, problem, output, cut_off = None, first_line_of(gone), "", True
     trace.command_finished(
         machine.name,

@@ -224,7 +224,7 @@ class DrilledUpgrade:
 
 
 def _now(cluster: Cluster, course: Course) -> Cast:
-    """Who leads now; whoever did before where nobody does, since a restore stops them all anyway."""
+    """The cast with the current leader. Without a leader, the previous cast: a restore stops all managers anyway."""
     try:
         return Cast.now(cluster, course.client, course.cast.any_follower)
     except ConditionNotMet:

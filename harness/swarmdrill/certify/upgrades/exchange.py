@@ -13,7 +13,7 @@ from swarmdrill.members import upgrade
 from swarmdrill.observe.leadership import LeaderWatch
 from swarmdrill.swarm.machine import Machine
 
-# Beside what lies below /var/lib/docker. What was installed elsewhere is not there any more.
+# These directories are kept, besides /var/lib/docker. Anything installed elsewhere is lost.
 KEPT = ("/srv", "/opt", "/home", "/var/backups")
 
 

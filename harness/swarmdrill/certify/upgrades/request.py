@@ -9,7 +9,7 @@ from swarmdrill.base.messages import Message, said
 
 
 class MemberOrder(StrEnum):
-    """Who is upgraded first. Workers follow the managers, but at random."""
+    """The order in which members are upgraded. Workers follow the managers, except in the random order."""
 
     FOLLOWERS_FIRST = "followers-first"
     LEADER_FIRST = "leader-first"
@@ -40,7 +40,7 @@ class UpgradeRequest:
     max_failed: int | None = None
 
     def turns(self, managers: Sequence[str], workers: Sequence[str], leader: str) -> list[tuple[str, ...]]:
-        """Who gets a version at the same time, one turn after another."""
+        """The turns in order. The machines of one turn get a version at the same time."""
         followers = [name for name in managers if name != leader]
         match self.order:
             case MemberOrder.FOLLOWERS_FIRST:
@@ -61,7 +61,7 @@ class UpgradeRequest:
 
 
 def plan(request: UpgradeRequest, managers: int, workers: int) -> Iterator[Message]:
-    """The plan as a tree, a line each, before anybody knows who leads."""
+    """The plan as a tree, a line each, before the leader is known."""
     swarm = said("{managers} managers, {workers} workers", managers=managers, workers=workers)
     yield said("{upgrade}: {swarm}, {order}", upgrade=request.name, swarm=swarm, order=request.order.value)
     yield said("├── checks, and a backup of every manager")
@@ -80,7 +80,7 @@ def plan(request: UpgradeRequest, managers: int, workers: int) -> Iterator[Messa
 
 
 def _turns(request: UpgradeRequest, managers: int, workers: int) -> Iterator[tuple[Message, Message]]:
-    """Who, and the elections to expect."""
+    """The members of each turn, and the elections to expect."""
     none, one = said("no election"), said("one election")
     followers = [said("follower {number}", number=number + 1) for number in range(managers - 1)]
     if request.order is MemberOrder.FOLLOWERS_FIRST:

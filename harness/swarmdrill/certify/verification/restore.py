@@ -31,7 +31,7 @@ from swarmdrill.workload.objects import names_of
 from swarmdrill.workload.services import what_runs
 from swarmdrill.workload.stuck_networks import task_errors
 
-# The plugin of pytest that has what is asked for: nothing of it is written anywhere.
+# The name of the pytest plugin that holds the request. The request is never written anywhere.
 ASKED = "swarmdrill-backup"
 LOAD_SECONDS, RUNNING_SECONDS, COPY_SECONDS = 300, 60, 300
 _LISTED = (ObjectKind.SERVICE, ObjectKind.SECRET, ObjectKind.CONFIG, ObjectKind.NETWORK)

@@ -1,6 +1,7 @@
 """What is asked all the while in a drill: can the swarm be managed, are its users served, which change was the last.
 
-Asking repairs nothing: engines are asked at the harness's own socket. At Docker's, whoever asks starts a stopped one.
+Asking repairs nothing: engines are asked at the harness's own socket. A request at Docker's socket would start a
+stopped engine.
 """
 
 import json

@@ -135,7 +135,7 @@ def expected_good(
 
 
 def at_least(samples: Samples, expected: Mapping[str, int]) -> dict[str, int]:
-    """What has to be good from now on: what is, also where nobody could tell from how many machines it comes."""
+    """Raise each probe's expected count to its current count of good answers, even if none could be predicted."""
     good = _good({name: answers[-1] for name, answers in samples.items() if answers}, expected)
     return {name: max(number, good[name]) for name, number in expected.items()}
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """What to look into, and what is wanted of it."""
+    """Add the arguments: the backups to inspect, and the options of the inspection."""
     parser.add_argument(
         "backups",
         metavar="BACKUP",

@@ -26,7 +26,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def text(arguments: argparse.Namespace) -> str:
-    """The first key as it was given, empty where none was. Raises as `read` does."""
+    """The first key as it was given; empty if none was given.
+
+    Raises UsageProblem when the key cannot be read from its file or from the terminal.
+    """
     return next(iter(in_text(_given(arguments))), "")
 
 

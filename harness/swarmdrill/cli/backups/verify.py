@@ -38,7 +38,7 @@ SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "restored.py"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """What is verified, and what is demanded of it."""
+    """Add the arguments: the backup to verify, and the requirements for it."""
     parser.usage = f"{parser.prog} [options] BACKUP ..."
     parser.add_argument(
         "backups",

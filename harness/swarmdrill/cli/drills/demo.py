@@ -90,7 +90,7 @@ def _lasting(provider: str) -> dict[str, float]:
 
 
 def _write_lesson(file: Path, title: Message, about: Message, events: Sequence[Event], language: str) -> None:
-    from swarmdrill.demo import lesson  # noqa: PLC0415  (only who makes a page needs what makes pages)
+    from swarmdrill.demo import lesson  # noqa: PLC0415  (needed only to make a page)
 
     if file.suffix != ".html":
         raise UsageProblem(said("--lesson {file}: say a name that ends with .html", file=file))
@@ -137,7 +137,7 @@ def _named(name: str) -> tuple[Message, Message, Iterator[Event]]:
 
 
 def _live(scenario: str, pace: Pace, settings: Settings) -> ExitStatus:
-    """Run the scenario in a lab; whoever looks on decides when the next step begins."""
+    """Run the scenario in a lab; the viewer decides when the next step begins."""
     import pytest  # noqa: PLC0415  (a run that is told again needs none of this)
 
     from swarmdrill.cli.drills.arguments import pytest_arguments  # noqa: PLC0415

@@ -247,7 +247,7 @@ class Workers:
         return node in self._spare
 
     def begins_again(self, node: object, nodeid: str) -> bool:
-        """Whether the scenario has no outcome yet; what was said of it is forgotten then."""
+        """Whether the scenario has no outcome yet. If so, its reports so far are discarded."""
         if (node, nodeid) in self._ended:
             return False
         assert self._config is not None

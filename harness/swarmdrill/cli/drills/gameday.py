@@ -53,7 +53,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         cluster = boot.boot(lab, shape, clock)
         try:
             begun = gameday.ready(cluster, hidden)
-            # From here on, whoever reads this terminal would be told what breaks.
+            # From here on, the output would tell the player at this terminal what breaks.
             hush()
             enter = said("the team enters with `swarmdrill ssh manager1`; what it types there is kept for the debrief")
             _say(enter, language)

@@ -20,7 +20,7 @@ from swarmdrill.cli.drills import arguments
 from swarmdrill.host import resources
 from swarmdrill.machines import registry
 
-# What the controller says beside what xdist does: a `DrillOrder`, and the channel that results go back by.
+# The controller sends these in addition to xdist's own data: a `DrillOrder`, and the channel for the results.
 ORDER, RESULTS = "swarmdrill_order", "swarmdrill_results"
 # `pytestplugin.xdist.hooks.COLLECTED`: the file into which a worker writes what it has collected.
 COLLECTED = "swarmdrill_collected"

@@ -20,7 +20,7 @@ from swarmdrill.certify.verification.plan import nearest
 from swarmdrill.host import client
 
 FILE, SCHEMA = "drill.yaml", "drill.schema.json"
-# As `docker compose` looks for them, and as people call them who deploy stacks.
+# The names that `docker compose` looks for, and the usual names of stack files.
 NAMES = ("compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml", "stack.yaml", "stack.yml")
 _TEMPLATE = string.Template("""\
 # yaml-language-server: $$schema=./$schema

@@ -135,7 +135,7 @@ def _request(arguments: argparse.Namespace) -> UpgradeRequest:
 
 
 def _drill(arguments: argparse.Namespace, settings: Settings) -> ReadDrill:
-    """The user's drill, or one of his compose file, or the one that comes with this. Raises UsageProblem."""
+    """The user's drill, a drill made from the user's compose file, or the default drill. Raises UsageProblem."""
     if arguments.drill and arguments.stack:
         raise UsageProblem(said("say --drill or --stack, not both: a drill names its stack"))
     if not arguments.stack:

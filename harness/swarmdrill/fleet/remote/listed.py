@@ -13,7 +13,7 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.stored import CLOSED, read_toml
 
-# Below the home there: what set-up puts on a host, and what drills leave until they end.
+# Below the remote home directory. It holds the files of set-up, and those of drills until they end.
 DIRECTORY = "swarmdrill-host"
 MOST_CLUSTERS = 100
 NAME = r"^[A-Za-z0-9][\w.-]*$"

@@ -24,7 +24,7 @@ def digest() -> str:
     """Of all that drills, and the versions of what it needs: hosts whose digests differ would drill something else."""
     found = hashlib.sha256()
     for root in (places.PACKAGE, places.scenarios()):
-        # What is expected of claims, and what machines are made from, decides as well.
+        # The claims' expectations and the files that machines are built from count as well.
         nodes = (path for path in (root / "machines" / "nodes").rglob("*") if path.is_file() and path.suffix != ".pyc")
         for path in sorted({*root.rglob("*.py"), *root.rglob("*.toml"), *nodes}):
             name = path.relative_to(root).as_posix()

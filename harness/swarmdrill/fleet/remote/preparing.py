@@ -27,7 +27,7 @@ INSTALL_SECONDS = 600
 # System packages, and perhaps an engine of its own.
 SETUP_SECONDS = 1800
 CLEAN_SECONDS = 600
-# What set-up makes in a directory of its own, and what says later that the directory is swarmdrill's.
+# Set-up creates this file in its own directory. The file later proves that the directory is swarmdrill's.
 MARKER = ".made-by-swarmdrill"
 # All that is ever in it.
 CONTENTS = f"venv .swarmdrill reports constraints.txt {MARKER}"
@@ -169,5 +169,5 @@ def clean(host: RemoteHost) -> None:
 
 
 def _settings(settings: Settings) -> str:
-    """What is said there on each command: the user may have settings of his own, and another state directory."""
+    """The options of every remote command: the user may have other settings and another state directory there."""
     return f"--provider={shlex.quote(settings.provider)} --state-dir=.swarmdrill"

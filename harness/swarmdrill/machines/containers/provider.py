@@ -37,8 +37,8 @@ IPVS = Path("/proc/net/ip_vs")
 LOOP = Path("/dev/loop-control")
 # Per machine: two copies of a raft directory (2 x 128 MB preallocated), the unpacked workload image, logs.
 BYTES_PER_MACHINE = 600_000_000
-# What a machine can use at most: as much as a virtual one, and so little of what is free here that a lab of seven whose
-# disks are full leaves some.
+# A machine's disk limit: the size of a virtual machine's disk, but at most a share of this host's free space. A lab of
+# seven machines with full disks then still leaves some space.
 DISK_BYTES = 8_000_000_000
 SHARE_OF_FREE = 8
 

@@ -2,7 +2,7 @@
 
 from swarmdrill.observe.comparison.volatile import Field
 
-# For who compares a swarm with what it was some disasters ago, beside `volatile.VOLATILE`.
+# Used beside `volatile.VOLATILE` to compare a swarm with its state several disasters ago.
 OF_SERVICES = (
     Field("service", "Tasks", "is where tasks run, which probes and engines tell"),
     Field("service", "PreviousSpec", "is what a service was before: only a rollback asks for it"),

@@ -41,7 +41,7 @@ class Loss:
 _CREATE = "service create --detach --no-resolve-image --replicas 0"
 _SECRET_FILE, _OTHER_FILE = "/etc/hostname", "/etc/hosts"
 _NETWORK = "network create --driver overlay --subnet 10.214.9.0/24"
-# They have no tasks: what is compared is what managers hold.
+# These objects have no tasks: only the managers' state is compared.
 OBJECTS = (
     f"secret create used {_SECRET_FILE}",
     f"config create used {_SECRET_FILE}",

@@ -2,8 +2,8 @@
 
 Managers that are all stopped leave it. Started again, they look for each other only, and a worker looks for managers
 once a minute: libnetwork/networkdb, `rejoinClusterBootStrap` every `rejoinClusterInterval` (libnetwork pull request
-2134). Who has met knows nothing of the other's tasks yet: tables are exchanged every 30 s (`bulkSyncTables`, by
-memberlist's `PushPullInterval`).
+2134). Two nodes that have just met do not know each other's tasks yet: tables are exchanged every 30 s
+(`bulkSyncTables`, by memberlist's `PushPullInterval`).
 """
 
 import re
@@ -38,7 +38,7 @@ class Meeting:
 
 
 def meetings(cluster: Cluster, logs: Mapping[str, str]) -> tuple[Meeting, ...]:
-    """Who met whom, the first first, by the text of each machine's engine log."""
+    """The meetings between machines, earliest first, read from each machine's engine log."""
     names = {machine.address: machine.name for machine in cluster.machines}
     found = [
         Meeting(datetime.fromisoformat(line["time"]).timestamp(), name, names.get(line["address"], line["address"]))

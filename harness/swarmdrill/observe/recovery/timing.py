@@ -94,7 +94,7 @@ class Recovery:
         return any(span.what == as_message(phase) for span in self.spans)
 
     def describe(self) -> Message:
-        """How long it took until the service was served, and who did not see whom at first; or why it is not served."""
+        """How long it took to serve the service, and which machines missed which tasks at first; or why it failed."""
         return stuck_networks.with_freed(self._describe(), self.freed)
 
     def _describe(self) -> Message:
@@ -242,7 +242,7 @@ class Recovery:
 def recovering(cluster: Cluster, service: Probed, after: Message) -> Iterator[Recovery]:
     """Time the recovery from what is done in the block, such as a restore, until `service` is served again.
 
-    Raises as `Recovery.until_served` does.
+    Raises LabBroken when a machine cannot be asked. A phase that does not end in time is recorded, and is no error.
 
     Example:
         with recovering(cluster, web, said("the restore")) as recovery:
@@ -272,7 +272,8 @@ def expect_networks(recovery: Recovery) -> None:
 def expect_served(claims: tuple[str, ...], recovery: Recovery) -> None:
     """Give the verdict that users are served again, and say whether that took help (`expect_networks`).
 
-    Without claims it is on what the scenario relies on. Raises as `observe.verdicts.expect` does.
+    Without claims, the verdict is on an assumption of the scenario. Raises ClaimRefuted when a verdict is unexpectedly
+    negative, and LabBroken when a machine does not vouch for itself.
     """
     expect_networks(recovery)
     expect(

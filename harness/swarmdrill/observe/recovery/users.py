@@ -13,7 +13,7 @@ from swarmdrill.workload.probes import Probed
 
 @dataclass(frozen=True)
 class Users:
-    """Who uses the swarm. A scenario that says that something is back asks them, not the managers alone.
+    """The users of the swarm. A scenario that says that something is back asks them, not the managers alone.
 
     Example:
         users = Users.of(cluster)
@@ -31,7 +31,8 @@ class Users:
     def of(cls, cluster: Cluster) -> "Users":
         """Make the service, and wait until every machine finds each of its tasks and gets an answer of it.
 
-        Raises as `Probed.create` and `Probed.wait_whole` do.
+        Raises EngineRefused when the engine refuses the network or the service, ConditionNotMet when a task does not
+        run, is not found or does not answer in time, and LabBroken when a machine cannot be probed.
         """
         with trace.phase("a service on every machine, which shows when users are served"):
             service = Probed.create(cluster, "web", "mesh")
@@ -40,9 +41,10 @@ class Users:
 
     @contextmanager
     def served_after(self, what: Message, claims: tuple[str, ...] = ()) -> Iterator[None]:
-        """What the block does ends in users who are served again: time it, and give the verdict on `claims`.
+        """Time how long users wait to be served again after the block's action, and give the verdict on `claims`.
 
-        Raises as `recovering` and `expect_served` do.
+        Raises ClaimRefuted when a verdict is unexpectedly negative, and LabBroken when a machine cannot be asked or
+        does not vouch for itself.
         """
         with recovering(self.cluster, self.service, what) as recovery:
             yield

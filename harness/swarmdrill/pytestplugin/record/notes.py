@@ -68,7 +68,7 @@ class Notes:
                 self._times.append(Timing(event.title, parts))
 
     def put_on(self, report: pytest.TestReport, item: pytest.Item, call: pytest.CallInfo[None]) -> None:
-        """Put on the report of one phase what is known by then: who it is, how it ended, at last what it said."""
+        """Add to a phase's report the facts known so far: the scenario, how it ended, and finally what it said."""
         notes: dict[str, Any] = {"name": name_of(item), "title": title_of(item), "trial": trial_of(item)}
         if about_of(item):
             notes["claims"] = list(claims_of(item))

@@ -71,12 +71,12 @@ def pytest_configure_node(node: Any) -> None:
 # Before xdist's own, which sends the node ids: when all have arrived, the scenarios are dealt.
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_finish(session: pytest.Session) -> None:
-    """Say what was collected to whoever asked."""
+    """Report the collected scenarios to the process that asked for them."""
     config = session.config
     if path := told(config).get(COLLECTED) or variables().get(foresight.VARIABLE):
         from swarmdrill.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
-        # Who asks writes the JUnit file.
+        # The process that asked writes the JUnit file.
         last_junit.keep(config)
         settings = settings_of(config)
         found = {item.nodeid: collected.of(item, settings) for item in session.items if needs_cluster(item)}
@@ -140,8 +140,8 @@ def shard_of(config: pytest.Config) -> "ShardRecord | None":
 def expected(config: pytest.Config) -> "dict[str, Expected]":
     """What is expected of each scenario, by node id: the longest that it took lately, else what its marker says.
 
-    What came with this package counts as well. What begins too early costs nothing, and what begins too late is waited
-    for: random sequences take from one to ten minutes.
+    The durations shipped with this package count as well. Starting a scenario too early costs nothing, but starting it
+    too late delays the end: random sequences take from one to ten minutes.
     """
     from swarmdrill.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
     from swarmdrill.results import seconds  # noqa: PLC0415  (it reads stored runs)

@@ -54,7 +54,7 @@ class Admission:
 def place(directory: Path) -> AbstractContextManager[int]:
     """Wait until this host has room for one more scenario, and hold a place for it.
 
-    As many as it has cores always have one. Who waits has no lab that does anything, so the others get on.
+    There is always one place per core. The lab of a waiting worker is idle, so the other workers make progress.
     """
     return locks.place(directory, partial(_wait_for_room, directory))
 

@@ -73,7 +73,7 @@ def _names(error: type[BaseException]) -> Iterator[str]:
 
 
 def executor(environ: Mapping[str, str]) -> dict[str, Any]:
-    """Who ran the session, from the variables that GitHub Actions and GitLab CI set; else "local".
+    """The system that ran the session, from the variables that GitHub Actions and GitLab CI set; else "local".
 
     The names are those of `executor.json` in Allure's documentation.
     """

@@ -116,7 +116,7 @@ class AllureReport:
         open_.result.stop = _milliseconds(event.at)
         open_.result.status = _STEP_STATUS[event.status]
         if event.status is StepStatus.OK:
-            # Who ran the command accepted its answer: "no leader yet" is no failure while waiting for one.
+            # The caller accepted the command's answer: "no leader yet" is no failure while waiting for one.
             for command in open_.commands:
                 command.status = AllureStatus.PASSED
         if event.error:

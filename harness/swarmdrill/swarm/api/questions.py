@@ -119,7 +119,7 @@ def _parts(response: HTTPResponse, line: socket.socket, deadline: float) -> Iter
 
 
 def _answer(connection: HTTPConnection, resource: str) -> Answered:
-    """GET is all that is ever sent: who asks changes nothing."""
+    """Send only GET requests, so that a question changes nothing."""
     deadline = time.monotonic() + (connection.timeout or 0)
     try:
         connection.request("GET", resource)

@@ -22,7 +22,7 @@ from swarmdrill.raft.elections import ElectionEvent, ElectionKind, events
 from swarmdrill.swarm.machine import ENGINE_LOG, Machine
 
 LOOK_SECONDS = 10
-# What an engine says first (moby cmd/dockerd/daemon.go). What stood in its log before that is of an earlier one.
+# An engine's first log line (moby cmd/dockerd/daemon.go). Lines before it come from an earlier engine process.
 FIRST_WORDS = 'msg="Starting up"'
 # One line for each: whether the engine runs; how many containers do; each log with a digest of when it was written;
 # how long the engine's log is; then what that says of Raft since the last look.
@@ -60,7 +60,7 @@ class Sight:
 
     Args:
         manages: whether it is one of the lab's managers, whatever it does now.
-        leader: the Raft id, in hex, of whom it takes for the leader; empty where it knows none.
+        leader: the Raft id, in hex, of the manager that it takes for the leader; empty where it knows none.
         term: that it has heard of last, 0 where it has said nothing of any.
         logs: its own, and those in copies of the state directory beside that, by the directory's name; None where one
             cannot be read.
@@ -121,7 +121,7 @@ class Watched:
             Thread(target=self._look_for, args=(self._going_on,), daemon=True).start()
 
     def seen(self) -> Sight | None:
-        """What that look has seen; None while it goes on. Raises what it raised."""
+        """The result of the background look; None while it runs. An exception in its thread is raised again here."""
         if self._going_on is None or not self._going_on.done():
             return None
         ended, self._going_on = self._going_on, None
