@@ -75,13 +75,14 @@ INSTALL = (
     f"{ACTIVATE} && pip install --quiet ./swarmdrill-*.whl && swarmdrill --version"
 )
 INSTALLED_DRILL = f'{ACTIVATE} && swarmdrill drill -k full-flow --junitxml=junit/drill.xml && cd "$OLDPWD" && '
+INSTALLED_CLEAN = f'{ACTIVATE} && swarmdrill clean && python3 "$OLDPWD/fresh/left_behind.py"'
 WHEEL: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
     {
         ROOT: (
             Step(ROOT, "pip install ./swarmdrill-*.whl", INSTALL),
             Step(ROOT, "swarmdrill setup", f"{ACTIVATE} && swarmdrill setup"),
             Step(ROOT, "swarmdrill drill", f'{INSTALLED_DRILL}python3 .ci/count "$HOME/Übung 2/junit"'),
-            Step(ROOT, "swarmdrill clean leaves nothing", f'{ACTIVATE} && swarmdrill clean && cd "$OLDPWD" && {LEFT}'),
+            Step(ROOT, "swarmdrill clean leaves nothing", INSTALLED_CLEAN),
         )
     },
 )

@@ -125,6 +125,8 @@ def _shared_libraries() -> Iterator[str]:
     for top in (Path("/usr"), Path("/")):
         if not (top / "lib").is_symlink():
             yield from map(str, (top / "lib" / architecture, top / "lib64", *top.glob("lib/ld-*")))
+    # A part of glibc, the same on every host. Without it Python cannot read a path with an Ü in a .pth file (PEP 538).
+    yield "/usr/lib/locale/C.utf8"
 
 
 def _programs() -> Iterator[str]:

@@ -43,6 +43,7 @@ def test_bare_vagrant_up_then_reuse(product: Product) -> None:
 
 
 @pytest.mark.nightly
+@pytest.mark.usefixtures("whole_checkout")  # it builds images, and test_kills.py looks at every build of the checkout
 @pytest.mark.parametrize("engine", ["20.10.24", "26.1.5", "28.5.2"])
 def test_backups_of_a_swarm_that_was_lived_in_are_read_as_its_managers_have_it(product: Product, engine: str) -> None:
     life = f"{DRILLS / 'test_inspected.py'}::test_inspected_life"
@@ -60,7 +61,9 @@ def test_keep_failed_keeps_the_lab(product: Product, tmp_path) -> None:
     assert "machines" in leftovers(run.lab)
     assert f"{run.lab}" in product.swarmdrill("status").stdout
     done = product.swarmdrill("down")
-    assert done.returncode == 0, done.stderr
+    # Tests of other workers have labs in this checkout: `down` names those that are in use, and fails for them.
+    in_use = [line for line in done.stderr.splitlines() if line.startswith("left alone: ") and run.lab not in line]
+    assert done.returncode == (1 if in_use else 0), done.stderr
     assert leftovers(run.lab) == {}
 
 

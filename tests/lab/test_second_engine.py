@@ -15,6 +15,7 @@ import pytest
 from product.checkout import BIN, DRILLS, PROVIDER, ROOT, SECONDS
 from product.second_engine import SecondEngine, second_engine, things
 from swarmdrill.base import places
+from swarmdrill.base.directories import claim_state
 from swarmdrill.host.host import Host, this_host
 from swarmdrill.machines.build.releases import release
 from swarmdrill.machines.containers.provider import Containers
@@ -81,7 +82,8 @@ def engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecondEngine]:
 def stage(engine: SecondEngine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Stage]:
     """With the node image: it is built here, since the second engine's network has no way out."""
     made = Stage(engine, tmp_path / "state")
-    (made.state / "bin").mkdir(parents=True)
+    claim_state(made.state)
+    (made.state / "bin").mkdir()
     (made.state / "bin" / "docker").symlink_to(this_host().client)
     monkeypatch.setenv(places.STATE_VARIABLE, str(made.state))
     Containers(made.host).prepare(release(ENGINE))

@@ -17,7 +17,7 @@ SEEN = {
     "users": ("import pwd; print(len(pwd.getpwall()))", "0"),
     "environment": (
         "import os; print(sorted(os.environ))",
-        "['PATH', 'PWD', 'PYTHONPYCACHEPREFIX', 'TZ']",
+        "['LC_CTYPE', 'PATH', 'PWD', 'PYTHONPYCACHEPREFIX', 'TZ']",
     ),
     "time zone": ("import time; print(time.tzname)", "('ODD', 'ODD')"),
     "files": (
@@ -25,9 +25,13 @@ SEEN = {
         "False False",
     ),
     "programs": ("import os; print(os.listdir('/bin'), os.path.exists('/usr/bin/env'))", "['sh'] False"),
-    "programs, locales and the release beside the libraries": (
-        "import os; print({'apt', 'git-core', 'locale', 'os-release', 'systemd'} & {*os.listdir('/usr/lib')})",
+    "programs and the release beside the libraries": (
+        "import os; print({'apt', 'git-core', 'os-release', 'systemd'} & {*os.listdir('/usr/lib')})",
         "set()",
+    ),
+    "locales": (
+        "import locale, os; print(os.listdir('/usr/lib/locale'), locale.getencoding())",
+        "['C.utf8'] UTF-8",
     ),
     "processes": ("import os; print([each for each in os.listdir('/proc') if each.isdigit()])", "['1', '2']"),
     "what a program that it starts sees": (

@@ -131,7 +131,11 @@ def look_into(copy: Copy, since: float) -> LookedInto:
     new = {each.path.lstrip("/") for each in copy.new(since)}
     states: list[Inspection] = []
     cut_off: list[Message] = []
-    with trace.step("look into what {machine} kept", machine=copy.machine), TemporaryDirectory() as scratch:
+    with (
+        trace.step("look into what {machine} kept", machine=copy.machine),
+        # The archives have keys. In the lab's directory they are removed with the lab, also after a kill.
+        TemporaryDirectory(dir=copy.archive.parent) as scratch,
+    ):
         with suppress(UsageProblem):  # nothing in it is a state directory as it stands
             states += [inspect(each, datetime.now(UTC)) for each in read_backup(copy.archive)]
         with tarfile.open(copy.archive) as kept:

@@ -20,8 +20,8 @@ from swarmdrill.pytestplugin.items import needs_cluster
 
 # Where programs wait for a processor for more of the time, one more scenario makes none of them end earlier.
 BUSY = 0.8
-# Workers measure one after another, so at most one begins in this time. With 10 s, several waited in the queue while the
-# processors were idle. A boot needs a processor from its first second, so the next measurement sees it.
+# Workers measure one after another, so at most one begins in this time. With 10 s, several waited in the queue while
+# the processors were idle. A boot needs a processor from its first second, so the next measurement sees it.
 MEASURED_SECONDS = 3
 # A shorter wait is not worth a line.
 TOLD_SECONDS = 15
