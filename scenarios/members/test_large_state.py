@@ -12,6 +12,7 @@ from swarmdrill.observe.verdicts import expect, require
 from swarmdrill.pytestplugin.markers import Shape, scenario
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.formation import keep_snapshots
+from swarmdrill.swarm.replies import LEADERLESS
 from swarmdrill.workload.writes import write, write_large
 
 # A manager that lacks more than 500 entries of the log gets the snapshot (swarmkit, LogEntriesForSlowFollowers).
@@ -51,6 +52,11 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
     began = time.monotonic()
     with limited(manager, megabits=MEGABITS):
         reply = membership.promote(worker, through=manager)
+        require(
+            said("it is told to become a manager, or management times out"),
+            holds=reply.done or reply.refused(*LEADERLESS),
+            observed=reply.describe(),
+        )
         reachable, seen = membership.seen_reachable(cluster, manager, worker)
         changes, change = quorum.changes(cluster, manager)
     seconds = time.monotonic() - began

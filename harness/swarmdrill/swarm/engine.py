@@ -21,7 +21,7 @@ from swarmdrill.host.recorded_calls import RecordedCall
 from swarmdrill.machines.ssh import TIMED_OUT, CommandTimeout, MachineUnreachable
 from swarmdrill.swarm.api import questions
 from swarmdrill.swarm.api.lists import Filters, Listed
-from swarmdrill.swarm.replies import FROM_DAEMON, EngineSilent, Reply, late, reply
+from swarmdrill.swarm.replies import FROM_DAEMON, OUT_OF_SEQUENCE, EngineSilent, Reply, late, reply
 from swarmdrill.swarm.shell import Shell
 
 if TYPE_CHECKING:
@@ -34,6 +34,8 @@ Whales: TypeAlias = "DockerClient"
 CALL_SECONDS = 30
 # Without a quorum an engine gives up by itself after 5 to 20 s; this bounds what does not.
 TYPED_SECONDS = 60
+# Each conflict takes another write to the same object. After so many in a row, the refusal is the answer.
+MOST_CONFLICTS = 20
 # A socket of its own (nodes/common/etc/default/docker): to ask at docker.sock would start an engine that was stopped.
 SOCKET = "/run/swarmdrill.sock"
 SOCKET_NAME = "engine.sock"
@@ -137,12 +139,17 @@ class Engine:
     def typed(self, line: str, *, why: Message = UNSAID, timeout: float = TYPED_SECONDS, stdin: str = "") -> Reply:
         """Type `docker LINE` into a shell of the machine, and return the reply.
 
-        `stdin` is what it reads, and is not recorded. `timeout` in seconds before scaling.
+        `stdin` is what it reads, and is not recorded. `timeout` in seconds before scaling. A command that
+        loses a race with another writer is typed again (`replies.OUT_OF_SEQUENCE`).
 
         Example:
             first.engine.typed("service rm web", why=said("lose a service")).or_raise()
         """
-        return self._typed(f"docker {line}", line, why, timeout, stdin)
+        for _ in range(MOST_CONFLICTS):
+            found = self._typed(f"docker {line}", line, why, timeout, stdin)
+            if not found.refused(OUT_OF_SEQUENCE):
+                break
+        return found
 
     def type_often(self, count: int, line: str, *, why: Message = UNSAID, timeout: float = TYPED_SECONDS) -> Reply:
         """Type `docker LINE` so many times, one after another, up to the first that is refused; return the last reply.

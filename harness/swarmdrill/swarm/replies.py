@@ -30,6 +30,9 @@ class SilenceSign:
 # What precedes the words of a daemon. A manager forwards what it is asked to the leader, and hands on gRPC's words.
 FROM_DAEMON = "Error response from daemon:"
 DAEMON_SAID = (FROM_DAEMON, "rpc error:")
+# The client reads an object and sends its version with the change. If a manager wrote the object in between, nothing is
+# changed (swarmkit, store.ErrSequenceConflict). That says nothing of whether the change is allowed.
+OUT_OF_SEQUENCE = "update out of sequence"
 # In this order: the first that is found is what is said. The clients' words, and what gets lost between them.
 SILENT = (
     SilenceSign(

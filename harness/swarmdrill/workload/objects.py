@@ -11,7 +11,7 @@ from swarmdrill.swarm.api.lists import CONFIGS, NETWORKS, SECRETS, SERVICES
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.engine import Engine, Whales
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import EngineError, EngineRefused, leaderless, short
+from swarmdrill.swarm.replies import OUT_OF_SEQUENCE, EngineError, EngineRefused, leaderless, short
 
 EVERYWHERE_SECONDS = 30
 _LISTED = {"service": SERVICES, "secret": SECRETS, "config": CONFIGS, "network": NETWORKS}
@@ -119,7 +119,7 @@ def _update_node(engine: Engine, hostname: str, update: Callable[[Whales], None]
         try:
             return Done(engine.ask(update, why=said("update node {hostname}", hostname=hostname)))
         except EngineRefused as problem:
-            if "update out of sequence" not in problem.stderr:
+            if OUT_OF_SEQUENCE not in problem.stderr:
                 raise
             return NotYet(quoted(short(problem.stderr)))
 

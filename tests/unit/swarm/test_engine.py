@@ -15,7 +15,7 @@ from swarmdrill.base.events import CommandFinished
 from swarmdrill.base.messages import said
 from swarmdrill.base.waiting import Clock
 from swarmdrill.machines.ssh import CommandTimeout, Completed, MachineUnreachable
-from swarmdrill.swarm.engine import Engine
+from swarmdrill.swarm.engine import MOST_CONFLICTS, Engine
 from swarmdrill.swarm.replies import EngineRefused, EngineSilent
 
 
@@ -137,6 +137,15 @@ class TestTyped:
     def test_a_no(self, typed: list[str], tmp_path: Path) -> None:
         ended = Completed(1, "", "Error response from daemon: no", 0.5)
         assert self.door(typed, ended, tmp_path).typed("service rm web").refused("no")
+        assert len(typed) == 1
+
+    @pytest.mark.parametrize(("conflicts", "done"), [(2, True), (MOST_CONFLICTS, False)])
+    def test_it_is_typed_again_while_the_object_changes(self, tmp_path: Path, conflicts: int, done: bool) -> None:
+        words = "Error response from daemon: rpc error: code = Unknown desc = update out of sequence"
+        ends = [Completed(1, "", words, 0.5)] * conflicts + [Completed(0, "promoted", "", 0.5)]
+        engine = Engine(machine("manager1", run=lambda _: ends.pop(0)).shell, tmp_path, "docker")
+        assert engine.typed("node promote worker1").done is done
+        assert len(ends) == (0 if done else 1)
 
     def test_silence(self, typed: list[str], tmp_path: Path) -> None:
         ended = Completed(1, "", "Cannot connect to the Docker daemon at unix:///var/run/docker.sock.", 0.5)

@@ -3,14 +3,12 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from swarmdrill.base.messages import Message, quoted, said
-from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.base.messages import Message, said
 from swarmdrill.observe.comparison.volatile import Field
 from swarmdrill.observe.state import VXLAN, ClusterState, changes, state_again, state_when_well, wait_named
 from swarmdrill.observe.verdicts import require
 from swarmdrill.swarm.machine import Machine
 
-UPDATED_SECONDS = 30
 # An object that is removed and made again is another one, of another time.
 _ANEW = "is of an object that was made anew"
 
@@ -179,21 +177,9 @@ def of_node(name: str) -> tuple[Loss, ...]:
 
 
 def type_all(machine: Machine, lines: Sequence[str]) -> None:
-    """Type docker commands on a manager, each again while the object goes on changing under it.
-
-    The client sends the version that it saw, and the engine refuses an older one. Raises EngineRefused, or
-    ConditionNotMet when that goes on for 30 s (scaled).
-    """
+    """Type docker commands on a manager, one after another. Raises EngineRefused."""
     for line in lines:
-
-        def done(line: str = line) -> Answer[None]:
-            reply = machine.engine.typed(line)
-            if reply.refused("update out of sequence"):
-                return NotYet(quoted(reply.text))
-            reply.or_raise()
-            return Done(None)
-
-        machine.engine.wait(said("docker {line}", line=line), done, seconds=UPDATED_SECONDS)
+        machine.engine.typed(line).or_raise()
 
 
 def expect_named(machine: Machine, loss: Loss) -> Message:

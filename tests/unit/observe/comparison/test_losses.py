@@ -70,12 +70,7 @@ def test_one_that_is_not_undone(swarm: PretendedSwarm, pretended_engine: Pretend
     assert "Spec.Labels.count: was" in expect_named(machine("manager1", pretended_engine), remains)
 
 
-def test_a_command_is_typed_again_while_the_object_changes(pretended_engine: PretendedEngine) -> None:
-    pretended_engine.fails(
-        "Error response from daemon: rpc error: code = Unknown desc = update out of sequence", times=2
-    )
-    type_all(machine("manager1", pretended_engine), ["node update drain"])
-    assert pretended_engine.lines == ["node update drain"] * 3
+def test_a_command_that_is_refused_plants_nothing(pretended_engine: PretendedEngine) -> None:
     pretended_engine.fails("Error response from daemon: no such node")
     with pytest.raises(EngineRefused, match="no such node"):
         type_all(machine("manager1", pretended_engine), ["node update drain"])
