@@ -162,7 +162,8 @@ class TestProfile:
     """The steps of this project."""
 
     def test_it_can_be_read(self) -> None:
-        containers = ["catalogue", "fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "lab", "unit"]
+        containers = ["catalogue", "fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "lab"]
+        containers += ["procedures", "challenges", "unit"]
         assert list(profile.steps()) == [*containers, "vm-answers", "drill-vm", "vm-scenarios"]
 
     def test_the_catalogue_is_whole(self) -> None:

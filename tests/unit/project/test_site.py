@@ -31,9 +31,8 @@ def test_the_page_leaves_no_folder_out() -> None:
     """Those with something in them that git keeps: what a build or an editor leaves has no source in it."""
     kept = {f"{path.parent.name}/" for path in ROOT.glob("*/*") if path.suffix in (".py", ".md") or path.name == "run"}
     tests = {f"tests/{path.parent.name}/" for path in (ROOT / "tests").glob("*/*.py")}
-    assert {name for name in kept if name not in ("tests/", "build/", "dist/")} | tests <= set(
-        load("what_is_here").BESIDE
-    )
+    ignored = {line.lstrip("/") for line in (ROOT / ".gitignore").read_text(encoding="utf-8").splitlines()}
+    assert (kept - ignored - {"tests/"}) | tests <= set(load("what_is_here").BESIDE)
 
 
 def test_every_module_says_what_it_is_for() -> None:

@@ -49,7 +49,8 @@ def test_mmdebstrap_finds_the_overlay_whatever_its_path_holds(asked: list[str], 
     # Perl's shellwords, by which mmdebstrap splits its own hooks, is shlex here.
     verb, overlay, inside = shlex.split(hooks(asked)[0])
     assert (verb, inside) == ("sync-in", "/")
-    assert sorted(path.name for path in Path(overlay).rglob("sbin/*")) == ["load-workload", "wipe-engine"]
+    programs = sorted(path.name for path in Path(overlay).rglob("sbin/*"))
+    assert programs == ["digest-files", "load-workload", "wipe-engine"]
 
 
 def test_mmdebstrap_is_given_the_program_itself(asked: list[str], tmp_path: Path) -> None:
