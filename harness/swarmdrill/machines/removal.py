@@ -153,12 +153,24 @@ def reap(host: Host) -> tuple[Stranger, ...]:
                 if not lab.kept:  # it may have been in use, and kept, until a moment ago
                     with trace.phase("remove what lab '{lab}' left", lab=lab.directory.name):
                         remove(lab)
+        _remove_stale_locks()
     for lab in found.labs:
         if lab.being_removed():
             _wait_removed(lab)
         _remove_scratch(lab)
     sandbox.tidy()
     return tuple(left)
+
+
+def _remove_stale_locks() -> None:
+    """Remove the lock files of processes that were killed before their labs had a directory, as during a build."""
+    for file in labs_dir().glob("*.lock"):
+        lab = Lab(file.with_suffix(""))
+        with suppress(OSError, UsageProblem):  # it has gone meanwhile, or a living process holds it
+            is_own = file.is_file() and not file.is_symlink() and file.stat().st_uid == os.geteuid()
+            if is_own and not lab.directory.exists() and file.read_bytes().isdigit():
+                with lab.lock(Purpose.REMOVAL):
+                    pass  # the file of a lab without a directory goes with the lock
 
 
 def _wait_removed(lab: Lab) -> None:

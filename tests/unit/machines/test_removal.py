@@ -42,6 +42,17 @@ class TestReap:
         assert [lab.directory.exists() for lab in (*dead, *kept)] == [False, False, True, True]
         assert [thing.lab for thing in provider.things] == [lab.id for lab in kept]
 
+    @pytest.mark.usefixtures("provider")
+    def test_the_lock_of_a_dead_lab_without_a_directory_goes(self, here: Path, tmp_path: Path) -> None:
+        (tmp_path / "precious").write_text("42")
+        with Lab(here / "building").lock():
+            (here / "killed.lock").write_text("4711")
+            (here / "users.lock").write_text("no process id")
+            (here / "link.lock").symlink_to(tmp_path / "precious")
+            removal.reap(host())
+            assert {path.stem for path in here.glob("*.lock")} == {"building", "users", "link"}
+        assert (tmp_path / "precious").read_text() == "42"
+
     def test_a_lab_that_another_checkout_is_just_removing_is_waited_for(
         self, provider: PretendedProvider, here: Path, monkeypatch: pytest.MonkeyPatch
     ) -> None:
