@@ -129,19 +129,20 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
         holds=wrong.refused("invalid key"),
         observed=said("{answer}; {wrong}", answer=answer, wrong=wrong.describe()),
     )
-    with expecting(
-        ("A10",), said("the key of the backup's time opens every manager, and the old state is back")
-    ) as seen:
-        with users.served_after(said("every manager was opened"), ("A10",)):
+    # A10 is about the key. Users who are not served fail this scenario, and refute no claim (docs/findings.md).
+    with users.served_after(said("every manager was opened")):
+        with expecting(
+            ("A10",), said("the key of the backup's time opens every manager, and the old state is back")
+        ) as seen:
             # All at the same time: the first one's reply comes when it has a leader, which takes a majority.
             replies = cluster.on_each(lambda machine: autolock.unlock(machine, then), cluster.managers)
             seen += [reply.describe() for reply in replies.values()]
             cluster.wait_ready()
-            told = autolock.key(cluster.leader())
-            # An engine may have to be freed of its networks, which restarts it.
-            autolock.switch(cluster.leader(), on=False)
-        wait_everywhere(cluster, f"config/{BACKED_UP}")
-        wait_nowhere(cluster, f"config/{NEWEST}")
+            wait_everywhere(cluster, f"config/{BACKED_UP}")
+            wait_nowhere(cluster, f"config/{NEWEST}")
+        told = autolock.key(cluster.leader())
+        # An engine may have to be freed of its networks, which restarts it.
+        autolock.switch(cluster.leader(), on=False)
     expect(
         (),
         said("the restored swarm has the backup's unlock key again"),
