@@ -29,9 +29,11 @@ all() {
 }
 client() { on "${managers[0]}" "$@"; }
 now() { date +%s.%N; }
-wait_for_leader() {
+# systemctl returns only when there is a leader, so the start is part of the wait.
+start_until_led() {
     local machine start
     start=$(now)
+    all systemctl start docker
     for machine in "${managers[@]}"; do
         until on "$machine" docker node ls 2> /dev/null | grep -q Leader; do sleep 0.2; done
     done
@@ -88,16 +90,14 @@ curl_in_task                                                                    
 all test -d /var/lib/docker/swarm                                                                            # 6
 all systemctl stop docker                                                                                    # 7
 all cp -r /var/lib/docker/swarm /var/lib/docker/swarm-bk                                                     # 8
-all systemctl start docker                                                                                   # 9
-wait_for_leader
+start_until_led                                                                                              # 9
 client docker stack rm test                                                                                  # 10
 until [ -z "$(client docker stack ls --format '{{.Name}}')" ]; do sleep 0.2; done                            # 11
 all systemctl stop docker                                                                                    # 12
 all rm -r /var/lib/docker/swarm                                                                              # 13
 all cp -r /var/lib/docker/swarm-bk /var/lib/docker/swarm                                                     # 14
 all test -d /var/lib/docker/swarm                                                                            # 15
-all systemctl start docker                                                                                   # 16
-wait_for_leader
+start_until_led                                                                                              # 16
 client "docker stack ls; docker stack services test; docker stack ps test"                                   # 17
 client docker config ls                                                                                      # 18
 curl_in_task                                                                                                 # 19

@@ -96,10 +96,22 @@ class Machine:
 
     def run(self, account: Account, script: str, log: Path, *, timeout: float, directory: str = "/") -> int | None:
         """Run `script` there and return its exit status, None after `timeout` seconds; what it says goes to `log`."""
+        return self._logged(self.command(account, script, directory), log, timeout)
+
+    def run_outside(self, script: str, log: Path, *, timeout: float) -> int | None:
+        """`run`, but in this host's checkout, with the machine's network. `$1` is the address of its engine.
+
+        It needs root.
+        """
+        process = Path("/proc", this_host().docker("inspect", "--format", "{{.State.Pid}}", self.id))
+        enter = ("nsenter", f"--net={process}/ns/net", f"--wd={REPOSITORY}")
+        return self._logged([*enter, "sh", "-c", script, "sh", f"unix://{process}/root/run/docker.sock"], log, timeout)
+
+    def _logged(self, command: Sequence[str], log: Path, timeout: float) -> int | None:
         with log.open("ab") as said:
             try:
                 return subprocess.run(
-                    self.command(account, script, directory),
+                    command,
                     stdin=subprocess.DEVNULL,
                     stdout=said,
                     stderr=subprocess.STDOUT,

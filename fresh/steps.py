@@ -16,7 +16,8 @@ class Step:
 
     With `refusal`, it is to fail and to say that: set-up ends so where only the user can go on. With `engine`, the
     machine starts its engine afterwards, as its init does where one of Debian's is started for a package. `suite` is
-    the name of the JUnit file that it leaves in the clone, whose tests are counted on this host as well.
+    the name of the JUnit file that it leaves in the clone, whose tests are counted on this host as well. With
+    `outside`, the script runs on this host and uses the machine's engine (`Machine.run_outside`).
     """
 
     account: Account
@@ -26,6 +27,7 @@ class Step:
     refusal: str = ""
     engine: bool = False
     suite: str = ""
+    outside: bool = False
 
 
 DRILL = f'rm -rf reports/junit; make drill N=0 ARGS="-k full_flow" && {COUNT}'
@@ -76,12 +78,26 @@ INSTALL = (
 )
 INSTALLED_DRILL = f'{ACTIVATE} && swarmdrill drill -k full-flow --junitxml=junit/drill.xml && cd "$OLDPWD" && '
 INSTALLED_CLEAN = f'{ACTIVATE} && swarmdrill clean && python3 "$OLDPWD/fresh/left_behind.py"'
+# The fresh machine's engine as a second one of this host. It has the node image from the drill before.
+SECOND_ENGINE = """\
+set -eu
+export SWARMDRILL_STATE_DIR="$(mktemp -d)"
+trap '.venv/bin/swarmdrill down >/dev/null; rm -r "$SWARMDRILL_STATE_DIR"' EXIT
+nodes() { docker "$@" ps --all -q --filter "label=swarmdrill.directory=$SWARMDRILL_STATE_DIR/labs/default" | wc -l; }
+.venv/bin/swarmdrill up --docker-host="$1"
+.venv/bin/swarmdrill status
+found="$(nodes --host "$1") nodes there, $(nodes) here"
+.venv/bin/swarmdrill down
+found="$found, $(nodes --host "$1") left"
+echo "$found"
+[ "$found" = "3 nodes there, 0 here, 0 left" ]"""
 WHEEL: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
     {
         ROOT: (
             Step(ROOT, "pip install ./swarmdrill-*.whl", INSTALL),
             Step(ROOT, "swarmdrill setup", f"{ACTIVATE} && swarmdrill setup"),
             Step(ROOT, "swarmdrill drill", f'{INSTALLED_DRILL}python3 .ci/count "$HOME/Übung 2/junit"'),
+            Step(ROOT, "a lab of this host on the fresh machine's engine", SECOND_ENGINE, outside=True),
             Step(ROOT, "swarmdrill clean leaves nothing", INSTALLED_CLEAN),
         )
     },

@@ -121,7 +121,10 @@ def _try(made: Machine, step: Step, log: Path) -> Result:
     with log.open("a", encoding="utf-8") as file:
         file.write(f"\n$ {step.script}\n")
     begin, started = log.stat().st_size, time.monotonic()
-    status = made.run(step.account, step.script, log, timeout=step.seconds, directory=step.account.directory)
+    if step.outside:
+        status = made.run_outside(step.script, log, timeout=step.seconds)
+    else:
+        status = made.run(step.account, step.script, log, timeout=step.seconds, directory=step.account.directory)
     with log.open("rb") as file:
         file.seek(begin)
         output = file.read().decode("utf-8", errors="replace").strip()

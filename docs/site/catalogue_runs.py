@@ -42,7 +42,8 @@ def machines() -> str:
     for path in sorted(store.KEPT.glob("*-libvirt-*.json")):
         for record in read(path).scenarios:
             if record.status in ENDED:
-                seconds.setdefault(record.name, []).append(f"[{record.lasted:.0f}](results/{path.name})")
+                ended = "" if record.status == "passed" else f" ({record.status})"
+                seconds.setdefault(record.name, []).append(f"[{record.lasted:.0f}](results/{path.name}){ended}")
     return "\n".join(
         ["| scenario | seconds |", "|---|---|", *(f"| `{n}` | {', '.join(t)} |" for n, t in seconds.items())]
     )

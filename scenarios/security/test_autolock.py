@@ -89,7 +89,7 @@ def test_key_rotated_while_down(cluster: Cluster) -> None:
 @scenario(
     id="restore-locked",
     title=said("Restore a locked swarm"),
-    claims=("A10", "E5", "libnetwork#1765"),
+    claims=("A10", "E5", "libnetwork#1765", "moby#34864"),
     severity="critical",
     restarts=2,
 )
@@ -97,7 +97,8 @@ def test_key_rotated_while_down(cluster: Cluster) -> None:
 def test_restore_locked(cluster: Cluster, key: str) -> None:
     """The backup opens with the key that was valid when it was made, also when the swarm has got another one since.
 
-    The key is not in the backup: whoever keeps only the newest key cannot restore an older backup.
+    The key is not in the backup: whoever keeps only the newest key cannot restore an older backup. Users are
+    asked after the unlock of the restore only, so that is the one in which moby#34864 is looked for.
     """
     leader = cluster.leader()
     autolock.switch(leader, on=True)
@@ -130,7 +131,7 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
         observed=said("{answer}; {wrong}", answer=answer, wrong=wrong.describe()),
     )
     # A10 is about the key. Users who are not served fail this scenario, and refute no claim (docs/findings.md).
-    with users.served_after(said("every manager was opened")):
+    with users.served_after_unlock():
         with expecting(
             ("A10",), said("the key of the backup's time opens every manager, and the old state is back")
         ) as seen:

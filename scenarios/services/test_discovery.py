@@ -6,7 +6,7 @@ from swarmdrill.base.messages import in_turn, said
 from swarmdrill.base.trace import phase, trial
 from swarmdrill.observe.recovery.timing import Recovery, expect_served, recovering
 from swarmdrill.observe.recovery.users import Users
-from swarmdrill.observe.verdicts import expect, require
+from swarmdrill.observe.verdicts import expect, expecting, require
 from swarmdrill.procedures.document import DocumentProcedure
 from swarmdrill.pytestplugin.markers import Shape, case, scenario
 from swarmdrill.swarm.cluster import Cluster
@@ -86,10 +86,12 @@ def recover_twice(cluster: Cluster, procedure: DocumentProcedure) -> None:
 
     with recovering(cluster, service, said("the backup")) as backed_up:
         backup = procedure.backup(cluster)
-    with recovering(cluster, service, said("the restore")) as restored:
-        procedure.restore(cluster, backup)
+    require_ready(backed_up)
+    with expecting(("D1",), said("after {restart} all nodes are ready again", restart=said("the restore"))):
+        with recovering(cluster, service, said("the restore")) as restored:
+            procedure.restore(cluster, backup)
+        require_ready(restored)
 
-    require_ready(backed_up, restored)
     tell(backed_up, restored)
     found = (backed_up.found_at_once, restored.found_at_once)
     expect(
@@ -102,11 +104,10 @@ def recover_twice(cluster: Cluster, procedure: DocumentProcedure) -> None:
     expect_served(("D1",), restored)
 
 
-def require_ready(*recoveries: Recovery) -> None:
+def require_ready(recovery: Recovery) -> None:
     """A swarm without a leader or a node says nothing of how tasks find each other."""
-    for recovery in recoveries:
-        what = said("after {restart} all nodes are ready again", restart=recovery.after)
-        require(what, holds=recovery.is_ready, observed=recovery.describe())
+    what = said("after {restart} all nodes are ready again", restart=recovery.after)
+    require(what, holds=recovery.is_ready, observed=recovery.describe())
 
 
 def tell(*recoveries: Recovery) -> None:

@@ -10,7 +10,7 @@ from swarmdrill.base.waiting import reached
 from swarmdrill.members import membership, pki
 from swarmdrill.observe.comparison import losses
 from swarmdrill.observe.refusals import refused
-from swarmdrill.observe.state import state_of, wait_named
+from swarmdrill.observe.state import state_of
 from swarmdrill.observe.verdicts import expect, expecting, require
 from swarmdrill.pytestplugin.markers import Shape, scenario
 from swarmdrill.swarm.cluster import Cluster
@@ -64,7 +64,7 @@ def test_state_comparison(cluster: Cluster) -> None:
         before = state_of(first.engine)
         membership.demote(member, through=first).or_raise()
         lost = [f"node/{member.name} {field}" for field in ("Spec.Role", "ManagerStatus")]
-        seen.append(wait_named(first.engine, before, lost))
+        seen.append(losses.wait_named(first.engine, before, lost))
         membership.wait_worker(cluster, first, member)
         membership.promote(member, through=first).or_raise()
         losses.require_same(first, before)
@@ -81,4 +81,4 @@ def test_state_comparison(cluster: Cluster) -> None:
         before = state_of(first.engine)
         pki.rotate_root(first)
         roots = [f"node/{machine.name} Description.TLSInfo.TrustRoot" for machine in cluster.machines]
-        seen.append(wait_named(first.engine, before, ["cluster TLSInfo.TrustRoot", *roots]))
+        seen.append(losses.wait_named(first.engine, before, ["cluster TLSInfo.TrustRoot", *roots]))

@@ -2,12 +2,15 @@
 
 import re
 import subprocess
+from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
-from product.checkout import DRILLS, ROOT
+from product.checkout import DRILLS, LABS, ROOT
 from product.leftovers import leftovers
 from product.running import Product
+from swarmdrill.base.directories import claim_state
 
 
 @pytest.mark.nightly
@@ -51,20 +54,30 @@ def test_backups_of_a_swarm_that_was_lived_in_are_read_as_its_managers_have_it(p
     assert run.wait() == 0, run.text()
 
 
+@pytest.fixture
+def state(product: Product, tmp_path: Path) -> Iterator[Path]:
+    """A state directory without the labs of other workers; it has the checkout's docker client and boxes."""
+    own = tmp_path / "state"
+    claim_state(own)
+    for name in ("bin", "boxes"):
+        if (shared := LABS.parent / name).exists():
+            (own / name).symlink_to(shared)
+    yield own
+    product.swarmdrill("down", f"--state-dir={own}")
+
+
 @pytest.mark.nightly
 @pytest.mark.usefixtures("whole_checkout")
-def test_keep_failed_keeps_the_lab(product: Product, tmp_path) -> None:
+def test_keep_failed_keeps_the_lab(product: Product, state: Path, tmp_path: Path) -> None:
     """With --keep=failed the lab of the failed scenario stays, can be entered, and goes with `down`."""
-    secrets = tmp_path / "secrets.json"
-    run = product.drill(str(DRILLS / "test_leaking.py"), "--keep=failed", SECRETS_FILE=str(secrets))
+    secrets, own_state = tmp_path / "secrets.json", f"--state-dir={state}"
+    run = product.drill(str(DRILLS / "test_leaking.py"), "--keep=failed", own_state, SECRETS_FILE=str(secrets))
     assert run.wait() == 1
-    assert "machines" in leftovers(run.lab)
-    assert f"{run.lab}" in product.swarmdrill("status").stdout
-    done = product.swarmdrill("down")
-    # Tests of other workers have labs in this checkout: `down` names those that are in use, and fails for them.
-    in_use = [line for line in done.stderr.splitlines() if line.startswith("left alone: ") and run.lab not in line]
-    assert done.returncode == (1 if in_use else 0), done.stderr
-    assert leftovers(run.lab) == {}
+    assert {"machines", "directories"} <= leftovers(run.lab, state / "labs").keys()
+    assert f"{run.lab}" in product.swarmdrill("status", own_state).stdout
+    done = product.swarmdrill("down", own_state)
+    assert done.returncode == 0, done.stderr
+    assert leftovers(run.lab, state / "labs") == {}
 
 
 def vagrant(*arguments: str) -> str:

@@ -23,18 +23,19 @@ def _virsh(*arguments: str) -> list[str]:
     return subprocess.check_output(["virsh", "--connect", "qemu:///system", *arguments], text=True).split()
 
 
-def leftovers(lab: str) -> dict[str, list[str]]:
+def leftovers(lab: str, labs: Path = LABS) -> dict[str, list[str]]:
     """Everything on this host that belongs to labs of this checkout of that name; empty lists are left out.
 
     A run's lab is called for its process, `run-27`, and has something random after that.
+    `labs` is the directory of labs, for a test with a state directory of its own.
     """
-    directories = [LABS / lab, *LABS.glob(f"{lab}-*")]
+    directories = [labs / lab, *labs.glob(f"{lab}-*")]
     found = {
         "machines": machines(lab),
         **(_held_by_docker(lab) if PROVIDER == "docker" else _held_by_libvirt(lab)),
-        "processes": [path.parent.name for path in Path("/proc").glob("[0-9]*/environ") if _is_of(path, LABS / lab)],
-        "mounts": [line for line in Path("/proc/mounts").read_text().splitlines() if f"{LABS / lab}" in line],
-        "directories": [str(path) for path in (*directories, *_abandoned(LABS / f"{lab}.lock")) if path.exists()],
+        "processes": [path.parent.name for path in Path("/proc").glob("[0-9]*/environ") if _is_of(path, labs / lab)],
+        "mounts": [line for line in Path("/proc/mounts").read_text().splitlines() if f"{labs / lab}" in line],
+        "directories": [str(path) for path in (*directories, *_abandoned(labs / f"{lab}.lock")) if path.exists()],
         "sockets": [str(path) for path in Path("/tmp").glob(f"swarmdrill-{lab}-*")],
     }
     return {kind: names for kind, names in found.items() if names}

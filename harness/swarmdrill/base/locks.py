@@ -92,19 +92,20 @@ def turn(directory: Path, what: Message, *, timeout: float) -> Iterator[int]:
     """
     directory.mkdir(parents=True, exist_ok=True)
     descriptor = os.open(directory, os.O_RDONLY)
-
-    def taken() -> Answer[None]:
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            return NotYet(said("another process is at it"))
-        return Done(None)
-
     try:
-        _wait(what, taken, timeout)
+        _wait(what, partial(_turn_taken, descriptor), timeout)
         yield descriptor
     finally:
         os.close(descriptor)
+
+
+def _turn_taken(descriptor: int) -> Answer[None]:
+    """This process has the lock of the directory; each call tries to take it."""
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return NotYet(said("another process is at it"))
+    return Done(None)
 
 
 @contextmanager
@@ -114,13 +115,14 @@ def one_of(directory: Path, places: int, what: Message, *, timeout: float) -> It
     `what` says in the progress what is waited for. Raises LabBroken after `timeout` seconds.
     """
     with place(directory) as own:
-
-        def taken() -> Answer[None]:
-            before = sum(number < own for number in places_in(directory))
-            return Done(None) if before < places else NotYet(said("{number} others came first", number=before))
-
-        _wait(what, taken, timeout)
+        _wait(what, partial(_is_among_first, directory, places, own), timeout)
         yield
+
+
+def _is_among_first(directory: Path, places: int, own: int) -> Answer[None]:
+    """Fewer than `places` places are held before the place `own`."""
+    before = sum(number < own for number in places_in(directory))
+    return Done(None) if before < places else NotYet(said("{number} others came first", number=before))
 
 
 @contextmanager

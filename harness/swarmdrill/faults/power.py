@@ -1,6 +1,7 @@
 """Power loss: machines that end without being told, and come back."""
 
 from collections.abc import Sequence
+from functools import partial
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
@@ -41,22 +42,11 @@ def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
     it may wait for its engine.
     """
 
-    def up(machine: Machine) -> Answer[None]:
-        try:
-            state = machine.run(
-                "systemctl is-system-running", why=said("see whether it has booted"), check=False
-            ).stdout.strip()
-        except LabBroken as problem:
-            return NotYet(first_line_of(problem))
-        return (
-            NotYet(said("{machine} is {state}", machine=machine, state=state))
-            if state in ("", "initializing", "starting")
-            else Done(None)
-        )
-
     def boot(machine: Machine) -> None:
         try:
-            cluster.wait(said("{machine} has booted", machine=machine), lambda: up(machine), seconds=BOOT_SECONDS)
+            cluster.wait(
+                said("{machine} has booted", machine=machine), partial(_has_booted, machine), seconds=BOOT_SECONDS
+            )
         except ConditionNotMet:
             machine.run("true", why=said("see whether it can be reached at all"), check=False)
             raise
@@ -67,6 +57,21 @@ def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
     with trace.step("power on {machines:,}", machines=machines):
         cluster.hypervisor.power_on([machine.name for machine in machines])
         cluster.on_each(boot, machines)
+
+
+def _has_booted(machine: Machine) -> Answer[None]:
+    """The machine can be reached, and systemd has finished starting it."""
+    try:
+        state = machine.run(
+            "systemctl is-system-running", why=said("see whether it has booted"), check=False
+        ).stdout.strip()
+    except LabBroken as problem:
+        return NotYet(first_line_of(problem))
+    return (
+        NotYet(said("{machine} is {state}", machine=machine, state=state))
+        if state in ("", "initializing", "starting")
+        else Done(None)
+    )
 
 
 class PowerCut:

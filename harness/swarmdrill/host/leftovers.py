@@ -3,6 +3,7 @@
 import os
 import signal
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
@@ -23,26 +24,27 @@ def end_processes(mark: str) -> None:
     they asked of the engine happens in any case, and has to be over before somebody looks for what is there.
     After 10 s all that are left get SIGKILL. Raises LabBroken where one stays all the same.
     """
-
-    def gone() -> Answer[None]:
-        left = processes(mark)
-        return (
-            NotYet(said("still there: {left:,}", left=[f"{pid} {name}" for pid, name in left.items()]))
-            if left
-            else Done(None)
-        )
-
     for sent, spared in ((signal.SIGTERM, "docker"), (signal.SIGKILL, "")):
         for pid, name in processes(mark).items():
             if name != spared:
                 _send(pid, sent, mark)
         try:
-            wait_until(said("the lab's processes end"), gone, timeout=KILL_SECONDS)
+            wait_until(said("the lab's processes end"), partial(_processes_gone, mark), timeout=KILL_SECONDS)
         except ConditionNotMet as problem:
             left = problem
         else:
             return
     raise LabBroken(said("processes of a lab that is removed do not end: {left}", left=left))
+
+
+def _processes_gone(mark: str) -> Answer[None]:
+    """No process with the mark is left."""
+    left = processes(mark)
+    return (
+        NotYet(said("still there: {left:,}", left=[f"{pid} {name}" for pid, name in left.items()]))
+        if left
+        else Done(None)
+    )
 
 
 def processes(mark: str) -> dict[int, str]:

@@ -5,6 +5,7 @@ import shlex
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from swarmdrill.base import locks, places, trace
@@ -175,14 +176,17 @@ def _remove_stale_locks() -> None:
 
 def _wait_removed(lab: Lab) -> None:
     """Wait while another checkout removes the lab. Raises LabBroken where that takes longer than 120 s."""
-
-    def left_to_nobody() -> Answer[None]:
-        return NotYet(said("another process is at it")) if lab.being_removed() else Done(None)
-
     try:
-        wait_until(said("lab '{lab}' is removed", lab=lab.directory.name), left_to_nobody, timeout=TURN_SECONDS)
+        wait_until(
+            said("lab '{lab}' is removed", lab=lab.directory.name), partial(_nobody_removes, lab), timeout=TURN_SECONDS
+        )
     except ConditionNotMet as problem:  # about processes of this host, and about no claim
         raise LabBroken(of_error(problem)) from None
+
+
+def _nobody_removes(lab: Lab) -> Answer[None]:
+    """No process is removing the lab."""
+    return NotYet(said("another process is at it")) if lab.being_removed() else Done(None)
 
 
 def _remove_scratch(lab: Lab) -> None:

@@ -3,6 +3,7 @@
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import dataclass, field
 from functools import partial
 
 from swarmdrill.backup.layout import SWARM_DIR
@@ -42,15 +43,22 @@ def _ask_key(machine: Machine) -> Reply:
 
 def ask_key(machine: Machine) -> Reply:
     """What `docker swarm unlock-key` says once somebody leads, or the refusal where nobody does in 120 s (scaled)."""
-    last: list[Reply] = []
-
-    def asked() -> Answer[Reply]:
-        last[:] = [_ask_key(machine)]
-        return NotYet(last[0].describe()) if last[0].refused(*LEADERLESS) else Done(last[0])
-
+    answers = _AnswersAboutKey(machine)
     with suppress(ConditionNotMet):
-        machine.engine.wait(said("{machine} is told of the key", machine=machine), asked, seconds=ELECTION_SECONDS)
-    return last[0]
+        machine.engine.wait(said("{machine} is told of the key", machine=machine), answers, seconds=ELECTION_SECONDS)
+    return answers.last
+
+
+@dataclass
+class _AnswersAboutKey:
+    """The manager tells the key, or refuses for another reason than a missing leader; `last` is its latest reply."""
+
+    machine: Machine
+    last: Reply = field(init=False)
+
+    def __call__(self) -> Answer[Reply]:
+        self.last = _ask_key(self.machine)
+        return NotYet(self.last.describe()) if self.last.refused(*LEADERLESS) else Done(self.last)
 
 
 def wait_untold(cluster: Cluster, machine: Machine) -> Message:
@@ -58,13 +66,16 @@ def wait_untold(cluster: Cluster, machine: Machine) -> Message:
 
     One refusal may be a slow answer. Returns what it said last. Raises ConditionNotMet where it tells the key.
     """
-
-    def untold() -> Answer[Message]:
-        reply = _ask_key(machine)
-        return once(reply.describe(), holds=reply.refused(*LEADERLESS))
-
     quorum.wait_refused(cluster, machine, _ask_key)
-    return cluster.stays(said("{machine} does not tell the key", machine=machine), untold, seconds=UNTOLD_SECONDS)
+    return cluster.stays(
+        said("{machine} does not tell the key", machine=machine), partial(_refuses_key, machine), seconds=UNTOLD_SECONDS
+    )
+
+
+def _refuses_key(machine: Machine) -> Answer[Message]:
+    """The manager refuses to tell the key because it has no leader."""
+    reply = _ask_key(machine)
+    return once(reply.describe(), holds=reply.refused(*LEADERLESS))
 
 
 def ask_management(machine: Machine) -> tuple[Reply, ...]:

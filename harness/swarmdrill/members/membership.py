@@ -48,12 +48,18 @@ def leave(machine: Machine, *, force: bool = True) -> Reply:
     An engine that does not stop its node in 15 s says so, and has left once it is told again (moby daemon/cluster,
     swarmRequestTimeout). Raises ConditionNotMet where that goes on for 90 s (scaled).
     """
+    line = "swarm leave --force" if force else "swarm leave"
+    return machine.engine.wait(
+        said("{machine} leaves the swarm", machine=machine),
+        partial(_answers_leave_in_time, machine, line),
+        seconds=READY_SECONDS,
+    )
 
-    def told() -> Answer[Reply]:
-        reply = machine.engine.typed(f"swarm leave{' --force' if force else ''}", why=said("leave the swarm"))
-        return NotYet(reply.describe()) if reply.refused("context deadline exceeded") else Done(reply)
 
-    return machine.engine.wait(said("{machine} leaves the swarm", machine=machine), told, seconds=READY_SECONDS)
+def _answers_leave_in_time(machine: Machine, line: str) -> Answer[Reply]:
+    """The engine replies to `line`, a `swarm leave`, before its own deadline."""
+    reply = machine.engine.typed(line, why=said("leave the swarm"))
+    return NotYet(reply.describe()) if reply.refused("context deadline exceeded") else Done(reply)
 
 
 def demote(member: Machine, *, through: Machine) -> Reply:

@@ -1,6 +1,7 @@
 """Certificates and the root CA of a swarm."""
 
 from datetime import timedelta
+from functools import partial
 
 from swarmdrill.backup.inspector.identity import AUTHORITY, CERTIFICATE, Identity, read_identity
 from swarmdrill.backup.layout import SWARM_DIR
@@ -32,14 +33,17 @@ def wait_renewed(cluster: Cluster, machine: Machine, former: Identity) -> Messag
 
     Raises ConditionNotMet after 60 s (scaled).
     """
+    return cluster.wait(
+        said("{machine} has a new certificate", machine=machine),
+        partial(_is_renewed, machine, former),
+        seconds=RENEWED_SECONDS,
+    )
 
-    def renewed() -> Answer[Message]:
-        ends = certificate(machine).valid_until
-        return once(
-            said("its certificate is valid until {day}", day=f"{ends:%Y-%m-%d}"), holds=ends > former.valid_until
-        )
 
-    return cluster.wait(said("{machine} has a new certificate", machine=machine), renewed, seconds=RENEWED_SECONDS)
+def _is_renewed(machine: Machine, former: Identity) -> Answer[Message]:
+    """The machine's certificate is valid for longer than its `former` one."""
+    ends = certificate(machine).valid_until
+    return once(said("its certificate is valid until {day}", day=f"{ends:%Y-%m-%d}"), holds=ends > former.valid_until)
 
 
 def default_expiry(machine: Machine) -> timedelta:

@@ -55,13 +55,13 @@ def force_new_cluster(cluster: Cluster, machine: Machine) -> None:
     """
     with trace.step("force a new cluster on {machine}", machine=machine):
         ask_new_cluster(machine).or_raise()
-        engine = machine.engine
+        cluster.wait(said("{machine} leads", machine=machine), partial(_leads, machine), seconds=LEADER_SECONDS)
 
-        def leads() -> Answer[None]:
-            view = view_of(engine)
-            return Done(None) if view.leader == machine.name else NotYet(view.describe())
 
-        cluster.wait(said("{machine} leads", machine=machine), leads, seconds=LEADER_SECONDS)
+def _leads(machine: Machine) -> Answer[None]:
+    """The manager names itself as the leader."""
+    view = view_of(machine.engine)
+    return Done(None) if view.leader == machine.name else NotYet(view.describe())
 
 
 def forget_swarm(machine: Machine) -> None:

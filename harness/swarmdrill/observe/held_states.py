@@ -6,6 +6,7 @@ A manager shows its leader's state. Its own state is in its own log.
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
+from functools import partial
 
 from swarmdrill.backup.log_comparison import continues
 from swarmdrill.backup.log_entries import HeldLog
@@ -103,14 +104,10 @@ def states_shown(cluster: Cluster) -> Mapping[str, Holds]:
 
 
 def _shown_by(cluster: Cluster, machine: Machine) -> Holds:
-    def answers() -> Answer[tuple[str, ...]]:
-        try:
-            return Done(configs(machine.engine))
-        except EngineError as problem:
-            return NotYet(without_leader(machine, problem))
-
     try:
-        names = cluster.wait(said("{machine} answers", machine=machine), answers, seconds=SHOWN_SECONDS)
+        names = cluster.wait(
+            said("{machine} answers", machine=machine), partial(_lists_configs, machine), seconds=SHOWN_SECONDS
+        )
     except EngineRefused:  # for another reason than a leader that it has not
         raise
     except ConditionNotMet as problem:
@@ -120,6 +117,14 @@ def _shown_by(cluster: Cluster, machine: Machine) -> Holds:
     if old and newest:
         return Holds.BOTH
     return Holds.OLD if old else Holds.NEWEST if newest else Holds.NEITHER
+
+
+def _lists_configs(machine: Machine) -> Answer[tuple[str, ...]]:
+    """The manager has a leader, and lists the names of its configs."""
+    try:
+        return Done(configs(machine.engine))
+    except EngineError as problem:
+        return NotYet(without_leader(machine, problem))
 
 
 def common_state(found: Mapping[str, Holds]) -> Message:

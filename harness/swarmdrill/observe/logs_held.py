@@ -6,6 +6,7 @@ alike. Only a difference that remains at the time limit is a finding.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from swarmdrill.backup.layout import SWARM_DIR, WAL
 from swarmdrill.backup.log_comparison import continues, first_split, stands
@@ -117,15 +118,10 @@ def settled(cluster: Cluster) -> LogsHeld:
     """
     writes = _writes(cluster)
     leader = cluster.leader()
-
-    def alike_or_split() -> Answer[LogsHeld]:
-        found = compare(cluster, leader, cluster.managers)
-        # Two entries that Raft takes for one are never mended.
-        is_split = any(first_split(log, found.logs[leader.name]) for log in found.logs.values())
-        return Done(found) if found.alike or is_split else NotYet(found.describe())
-
     try:
-        found = cluster.wait(said("all managers hold the same log"), alike_or_split, seconds=ALIKE_SECONDS)
+        found = cluster.wait(
+            said("all managers hold the same log"), partial(_are_alike_or_split, cluster, leader), seconds=ALIKE_SECONDS
+        )
     except ConditionNotMet as problem:
         trace.observe(said("not all managers hold the same log"), of_error(problem))
         found = compare(cluster, cluster.leader(), cluster.managers)
@@ -133,6 +129,14 @@ def settled(cluster: Cluster) -> LogsHeld:
         found = LogsHeld(found.leader, found.logs, {**found.fates, found.leader: Fate.STUCK})
     trace.observe(said("what the managers' own logs say"), found.describe())
     return found
+
+
+def _are_alike_or_split(cluster: Cluster, leader: Machine) -> Answer[LogsHeld]:
+    """All managers hold the leader's log, or one log has split from it for good."""
+    found = compare(cluster, leader, cluster.managers)
+    # Two entries that Raft takes for one are never mended.
+    is_split = any(first_split(log, found.logs[leader.name]) for log in found.logs.values())
+    return Done(found) if found.alike or is_split else NotYet(found.describe())
 
 
 def wait_alike(cluster: Cluster) -> Message:
@@ -190,10 +194,13 @@ def shared(cluster: Cluster) -> HeldLog:
     each log goes after 30 s (scaled).
     """
     leader = cluster.leader()
+    return cluster.wait(
+        said("all managers hold the same log"), partial(_are_alike, cluster, leader), seconds=ALIKE_SECONDS
+    )
 
-    def alike() -> Answer[HeldLog]:
-        found = compare(cluster, leader, cluster.managers)
-        shortest = min(found.logs.values(), key=lambda log: log.last_index)
-        return Done(shortest) if found.alike else NotYet(found.describe())
 
-    return cluster.wait(said("all managers hold the same log"), alike, seconds=ALIKE_SECONDS)
+def _are_alike(cluster: Cluster, leader: Machine) -> Answer[HeldLog]:
+    """All managers hold the leader's log; the value is the shortest of their logs."""
+    found = compare(cluster, leader, cluster.managers)
+    shortest = min(found.logs.values(), key=lambda log: log.last_index)
+    return Done(shortest) if found.alike else NotYet(found.describe())

@@ -4,6 +4,7 @@ import base64
 import hashlib
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from swarmdrill.base import trace
@@ -157,40 +158,26 @@ def state_again(
     return last[0]
 
 
-def wait_named(engine: Engine, before: ClusterState, fields: Collection[str]) -> Message:
-    """Read the state until the comparison with `before` names all of these `fields`; return what it says of them.
-
-    A field is named with its object: `service/web Spec.Mode.Replicated.Replicas`. One below it counts, or one above it
-    that was lost as a whole.
-    Raises ConditionNotMet with those that are not named after 30 s (scaled).
-    """
-
-    def all_named() -> Answer[Message]:
-        found = compared(before, state_of(engine))
-        named = {field: [each for each in found if each.concerns(field)] for field in fields}
-        if missing := [field for field, concerned in named.items() if not concerned]:
-            return NotYet(said("not named: {fields:,}", fields=missing))
-        return Done(in_turn(concerned[0].shortly() for concerned in named.values()))
-
-    return engine.wait(said("the loss of {fields:,} is named", fields=fields), all_named, seconds=SETTLED_SECONDS)
-
-
 def _read_until(
     engine: Engine, holds: Callable[[ClusterState], bool], *, seconds: float = SETTLED_SECONDS
 ) -> ClusterState:
-    def whole_and_as_wanted() -> Answer[ClusterState]:
-        try:
-            state = _read_state(engine)
-        except EngineRefused as problem:
-            words = problem.stderr.lower()
-            if "not found" in words or "no such" in words or leaderless(problem.stderr):
-                return NotYet(said("it cannot be read as a whole: {short}", short=short(problem.stderr)))
-            raise
-        return Done(state) if holds(state) else NotYet(said("it is another one"))
-
     return engine.wait(
-        said("the cluster's state is read from {engine}", engine=engine), whole_and_as_wanted, seconds=seconds
+        said("the cluster's state is read from {engine}", engine=engine),
+        partial(_is_whole_and_as_wanted, engine, holds),
+        seconds=seconds,
     )
+
+
+def _is_whole_and_as_wanted(engine: Engine, holds: Callable[[ClusterState], bool]) -> Answer[ClusterState]:
+    """The state can be read as a whole, and `holds` accepts it."""
+    try:
+        state = _read_state(engine)
+    except EngineRefused as problem:
+        words = problem.stderr.lower()
+        if "not found" in words or "no such" in words or leaderless(problem.stderr):
+            return NotYet(said("it cannot be read as a whole: {short}", short=short(problem.stderr)))
+        raise
+    return Done(state) if holds(state) else NotYet(said("it is another one"))
 
 
 def _read_state(engine: Engine) -> ClusterState:

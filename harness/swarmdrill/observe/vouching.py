@@ -90,16 +90,17 @@ def doubts(cluster: Cluster) -> Message:
 
 def leads(cluster: Cluster) -> Message:
     """Name the leader as soon as any manager reports one; UNSAID if none does within 120 s (scaled)."""
-
-    def somebody() -> Answer[Message]:
-        views = cluster.views().values()
-        leading = [view.leader for view in views if view.leader]
-        return Done(quoted(leading[0])) if leading else NotYet(in_turn(view.describe() for view in views))
-
     try:
-        return cluster.wait(said("somebody leads"), somebody, seconds=ELECTION_SECONDS)
+        return cluster.wait(said("somebody leads"), partial(_somebody_leads, cluster), seconds=ELECTION_SECONDS)
     except (ConditionNotMet, LabBroken):
         return UNSAID
+
+
+def _somebody_leads(cluster: Cluster) -> Answer[Message]:
+    """At least one manager names a leader."""
+    views = cluster.views().values()
+    leading = [view.leader for view in views if view.leader]
+    return Done(quoted(leading[0])) if leading else NotYet(in_turn(view.describe() for view in views))
 
 
 def _doubt(cluster: Cluster, machine: Machine) -> Message:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 
 from swarmdrill.backup.backup import Backup
@@ -68,23 +68,33 @@ def _held(leader: Machine, foretold: Sequence[Mapping[tuple[str, str], HeldObjec
 
     Right after a restart nobody may lead for a moment, and a manager does not list what it does not know yet.
     """
-    last: list[tuple[int, Sequence[Message]]] = []
-
-    def as_foretold() -> Answer[None]:
-        try:
-            held = held_by(leader)
-        except EngineRefused as problem:
-            return NotYet(without_leader(leader, problem))
-        found = [tuple(differences(each, held)) for each in foretold]
-        last[:] = [(len(held), min(found, key=len))]
-        return NotYet(in_turn(last[0][1])) if last[0][1] else Done(None)
-
+    as_foretold = _HoldsAsForetold(leader, foretold)
     try:
         leader.engine.wait(said("the managers hold what is read in their backups"), as_foretold, seconds=READY_SECONDS)
     except ConditionNotMet:
-        if not last:
+        if as_foretold.last is None:
             raise
-    return last[0]
+    assert as_foretold.last is not None
+    return as_foretold.last
+
+
+@dataclass
+class _HoldsAsForetold:
+    """The swarm holds what one backup does; `last` is the latest number of objects, and what differed."""
+
+    leader: Machine
+    foretold: Sequence[Mapping[tuple[str, str], HeldObject]]
+    last: tuple[int, Sequence[Message]] | None = None
+
+    def __call__(self) -> Answer[None]:
+        try:
+            held = held_by(self.leader)
+        except EngineRefused as problem:
+            return NotYet(without_leader(self.leader, problem))
+        found = [tuple(differences(each, held)) for each in self.foretold]
+        fewest = min(found, key=len)
+        self.last = (len(held), fewest)
+        return NotYet(in_turn(fewest)) if fewest else Done(None)
 
 
 def _expect(expected: Message, *, holds: bool, observed: Message) -> None:

@@ -57,6 +57,8 @@ class Shape:
                 return said("{name}={number!r}: a number, without quotes", name=name, number=number)
             if number is not None and (problem := _wrong_type(int, **{name: number})):
                 return problem
+        if self.even_managers is not None and (problem := _wrong_type(bool, even_managers=self.even_managers)):
+            return problem
         for name, engine in (("engine", self.engine), ("engine_after", self.engine_after)):
             if engine is None or callable(engine):
                 continue
@@ -227,7 +229,7 @@ def _unknown_claims(claims: tuple[str, ...]) -> Message:
 def _wrong_type(kind: type, **given: object) -> Message:
     """Name the first argument that is not of that type. Not every author of a scenario runs a type checker."""
     for name, value in given.items():
-        if not isinstance(value, kind) or isinstance(value, bool):
+        if not isinstance(value, kind) or (isinstance(value, bool) and kind is not bool):
             return said("{name}={value}: its type has to be {kind}", name=name, value=repr(value), kind=kind.__name__)
     return UNSAID
 

@@ -28,7 +28,9 @@ _ALLURE = re.compile(
 # The exceptions by which the table of categories groups: no other project's table has them.
 _OWN_ERRORS = "swarmdrill"
 _REPORT = re.compile(r"<title>\s*swarmdrill\s*</title>")
-_JUNIT = re.compile('<testsuites name="pytest tests">')
+# The suite in a drill's JUnit file (pytest's `junit_suite_name`). A merge adds the number of the part.
+SUITE = "swarmdrill"
+_JUNIT = re.compile(rf'<testsuite name="{SUITE}( \d+)*"')
 _CLAIMS_PAGE = re.compile("<title>Docker Swarm backups: which advice holds\\?</title>")
 _HISTORY = re.compile(r'\A{\s*"schema": \d+,\s*"stored": \d+,\s*"runs": ')
 _CLAIMS = re.compile(r'\A{\s*"schema": \d+,\s*"columns": ')

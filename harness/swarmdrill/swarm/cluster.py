@@ -122,13 +122,15 @@ class Cluster:
         It says what is not so on a machine, UNSAID where all is. Raises ConditionNotMet with what is said last after
         `seconds`, before scaling.
         """
+        self.wait(what, partial(self._nobody_objects, objection, machines), seconds=seconds, last_words=last_words)
 
-        def nobody_objects() -> Answer[None]:
-            asked = self.on_each(objection, self.managers if machines is None else machines)
-            objections = [each for each in asked.values() if each]
-            return NotYet(in_turn(objections)) if objections else Done(None)
-
-        self.wait(what, nobody_objects, seconds=seconds, last_words=last_words)
+    def _nobody_objects(
+        self, objection: Callable[[Machine], Message], machines: Sequence[Machine] | None
+    ) -> Answer[None]:
+        """None of `machines` (the managers if None) has an objection."""
+        asked = self.on_each(objection, self.managers if machines is None else machines)
+        objections = [each for each in asked.values() if each]
+        return NotYet(in_turn(objections)) if objections else Done(None)
 
     def stays(self, what: Message, condition: Condition[Message], *, seconds: float) -> Message:
         """Ask `condition` for `seconds`, before scaling; it has to be done each time. Raises ConditionNotMet."""
@@ -189,13 +191,8 @@ class Cluster:
         """
         former = self.leader()
         others = [machine for machine in self.managers if machine != former]
-
-        def elected() -> Answer[str]:
-            view = view_of(others[0].engine, why=said("list the members, to see who leads now"))
-            return NotYet(view.describe()) if view.leader in (None, former.name) else Done(view.leader)
-
         former.stop_docker()
-        self.wait(said("another manager leads"), elected, seconds=ELECTION_SECONDS)
+        self.wait(said("another manager leads"), partial(_another_leads, others, former), seconds=ELECTION_SECONDS)
         former.start_docker()
         self.wait_ready()
 
@@ -233,29 +230,30 @@ class Cluster:
         Raises ConditionNotMet with the last error and the end of the engine's log after 180 s (scaled).
         """
 
-        def answers(engine: Engine) -> Answer[None]:
-            try:
-                found = engine.listed(
-                    IMAGES, {"reference": WORKLOAD}, why=said("see whether the engine answers"), timeout=10
-                ).rows()
-            except EngineError as problem:
-                return NotYet(said("{engine} says {short}", engine=engine, short=short(problem.stderr)))
-            return (
-                Done(None)
-                if found or not self.brings_workload
-                else NotYet(said("{engine} has no image {workload} yet", engine=engine, workload=WORKLOAD))
-            )
-
         def wait(machine: Machine) -> None:
             engine = machine.engine
             self.wait(
                 said("{machine}'s engine answers", machine=machine),
-                lambda: answers(engine),
+                partial(self._engine_is_ready, engine),
                 seconds=ENGINE_SECONDS,
                 last_words=lambda: machine.run("tail -n 20 /var/log/docker.log", check=False).stdout,
             )
 
         self.on_each(wait, machines)
+
+    def _engine_is_ready(self, engine: Engine) -> Answer[None]:
+        """The engine answers, and has the workload image if the lab brings it."""
+        try:
+            found = engine.listed(
+                IMAGES, {"reference": WORKLOAD}, why=said("see whether the engine answers"), timeout=10
+            ).rows()
+        except EngineError as problem:
+            return NotYet(said("{engine} says {short}", engine=engine, short=short(problem.stderr)))
+        return (
+            Done(None)
+            if found or not self.brings_workload
+            else NotYet(said("{engine} has no image {workload} yet", engine=engine, workload=WORKLOAD))
+        )
 
     def stop_docker(self, machines: Sequence[Machine] | None = None) -> None:
         """Stop the docker service on all machines given (all managers by default) at the same time."""
@@ -276,3 +274,9 @@ class Cluster:
         for machine in (*self.machines, *([self.outside] if self.outside else [])):
             machine.engine.end()
             machine.remote.close()
+
+
+def _another_leads(others: Sequence[Machine], former: Machine) -> Answer[str]:
+    """The first of the `others` names another leader than `former`."""
+    view = view_of(others[0].engine, why=said("list the members, to see who leads now"))
+    return NotYet(view.describe()) if view.leader in (None, former.name) else Done(view.leader)

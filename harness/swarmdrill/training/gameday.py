@@ -124,22 +124,7 @@ def play(
     What was begun is kept with the lab once it broke, so that `challenge check` and `hint` help there too.
     """
     day = GameDay(begun.at)
-
-    def mended() -> Answer[None]:
-        nonlocal begun
-        now = time.time()
-        tick(day.began + minutes * 60 - now)
-        day.looks.append((now, _seen_by_users(cluster)))
-        if day.broke is None:
-            if now - day.began >= hidden.after:
-                stage.do(cluster, begun.challenge.breaks)
-                day.broke = time.time()
-                begun.keep(lab)
-            return NotYet(said("nothing has happened"))
-        judged = judge(cluster, begun)
-        begun = judged.begun
-        return Done(None) if judged.outlook is Outlook.SOLVED else NotYet(said("it is not mended"))
-
+    mended = _BrokenAndMended(cluster, lab, begun, hidden, minutes, tick, day)
     try:
         cluster.wait(said("the swarm is mended"), mended, seconds=minutes * 60)
         day.mended = time.time()
@@ -148,6 +133,33 @@ def play(
     found = cluster.on_each(_typed_on, cluster.machines)
     day.typed = sorted((each for own in found.values() for each in own), key=lambda each: each.at)
     return day
+
+
+@dataclass
+class _BrokenAndMended:
+    """The swarm broke and is mended. Each call notes what users see; one call breaks it when its time has come."""
+
+    cluster: Cluster
+    lab: Lab
+    begun: Begun
+    hidden: Hidden
+    minutes: float
+    tick: Callable[[float], None]
+    day: GameDay
+
+    def __call__(self) -> Answer[None]:
+        now = time.time()
+        self.tick(self.day.began + self.minutes * 60 - now)
+        self.day.looks.append((now, _seen_by_users(self.cluster)))
+        if self.day.broke is None:
+            if now - self.day.began >= self.hidden.after:
+                stage.do(self.cluster, self.begun.challenge.breaks)
+                self.day.broke = time.time()
+                self.begun.keep(self.lab)
+            return NotYet(said("nothing has happened"))
+        judged = judge(self.cluster, self.begun)
+        self.begun = judged.begun
+        return Done(None) if judged.outlook is Outlook.SOLVED else NotYet(said("it is not mended"))
 
 
 def _seen_by_users(cluster: Cluster) -> Message:

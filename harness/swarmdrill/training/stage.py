@@ -67,12 +67,6 @@ def undone(cluster: Cluster, step: TrainingStep) -> tuple[str, ...]:
 
 def who(cluster: Cluster, on: str) -> tuple[Machine, ...]:
     """The machines of a group, or the one of that name. Raises ConditionNotMet where nobody leads and it takes that."""
-
-    def leads() -> Answer[Machine]:
-        views = cluster.on_each(lambda each: view_of(each.engine), cluster.managers)
-        name = leader_of(views.values())
-        return Done(cluster.machine(name)) if name else NotYet(in_turn(view.describe() for view in views.values()))
-
     match on:
         case "managers":
             return cluster.managers
@@ -81,11 +75,18 @@ def who(cluster: Cluster, on: str) -> tuple[Machine, ...]:
         case "all":
             return cluster.machines
         case "leader":
-            return (cluster.wait(said("somebody leads"), leads, seconds=ELECTION_SECONDS),)
+            return (cluster.wait(said("somebody leads"), partial(_somebody_leads, cluster), seconds=ELECTION_SECONDS),)
         case "followers":
             (leader,) = who(cluster, "leader")
             return tuple(each for each in cluster.managers if each != leader)
     return (cluster.machine(on),)
+
+
+def _somebody_leads(cluster: Cluster) -> Answer[Machine]:
+    """The managers name a leader; the value is its machine."""
+    views = cluster.on_each(lambda each: view_of(each.engine), cluster.managers)
+    name = leader_of(views.values())
+    return Done(cluster.machine(name)) if name else NotYet(in_turn(view.describe() for view in views.values()))
 
 
 def _carry_out(script: Script, told: Mapping[str, str], why: Message, check: bool, machine: Machine) -> int:

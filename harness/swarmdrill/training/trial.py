@@ -52,15 +52,21 @@ def tried(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
 
 def _expect(cluster: Cluster, begun: Begun, what: Message, expected: Outlook) -> Tried:
     """Look until the swarm is not healing any more."""
-    remembered = [begun]
-
-    def checker_is_certain() -> Answer[Judged]:
-        found = judge(cluster, remembered[-1])
-        remembered.append(found.begun)
-        return NotYet(_describe(found)) if found.outlook is Outlook.HEALING else Done(found)
-
-    found = cluster.wait(said("the checker is certain"), checker_is_certain, seconds=SETTLED_SECONDS)
+    found = cluster.wait(said("the checker is certain"), _CheckerIsCertain(cluster, begun), seconds=SETTLED_SECONDS)
     return Tried(what, found.outlook is expected, _describe(found))
+
+
+@dataclass
+class _CheckerIsCertain:
+    """The swarm is not healing any more; `begun` has what the checker remembers of its last look."""
+
+    cluster: Cluster
+    begun: Begun
+
+    def __call__(self) -> Answer[Judged]:
+        found = judge(self.cluster, self.begun)
+        self.begun = found.begun
+        return NotYet(_describe(found)) if found.outlook is Outlook.HEALING else Done(found)
 
 
 def _describe(found: Judged) -> Message:

@@ -41,24 +41,24 @@ class Published:
         service's name (the VIP) and each task by its own address (the overlay). Raises ConditionNotMet with
         the probes that fail after 90 s (scaled).
         """
-
-        def every_probe_gets_through() -> Answer[Message]:
-            results: dict[str, str] = {}
-            for machine, found in cluster.on_each(lambda m: self._probe(m, cluster), cluster.machines).items():
-                results |= {f"{machine} {probe}": error for probe, error in found.items()}
-            failing = [said("{probe}: {error}", probe=probe, error=error) for probe, error in results.items() if error]
-            wanted = len(cluster.machines) * (2 * len(cluster.machines) + 1)
-            if failing:
-                return NotYet(in_turn(failing[:3]))
-            if len(results) < wanted:
-                return NotYet(said("{number} of {wanted} probes could be made", number=len(results), wanted=wanted))
-            return Done(said("{number} probes get through", number=len(results)))
-
         return cluster.wait(
             said("{name} is served through VIP, ingress and overlay", name=self),
-            every_probe_gets_through,
+            partial(self._every_probe_gets_through, cluster),
             seconds=SERVED_SECONDS,
         )
+
+    def _every_probe_gets_through(self, cluster: Cluster) -> Answer[Message]:
+        """Every machine makes all of its probes, and none fails."""
+        results: dict[str, str] = {}
+        for machine, found in cluster.on_each(lambda m: self._probe(m, cluster), cluster.machines).items():
+            results |= {f"{machine} {probe}": error for probe, error in found.items()}
+        failing = [said("{probe}: {error}", probe=probe, error=error) for probe, error in results.items() if error]
+        wanted = len(cluster.machines) * (2 * len(cluster.machines) + 1)
+        if failing:
+            return NotYet(in_turn(failing[:3]))
+        if len(results) < wanted:
+            return NotYet(said("{number} of {wanted} probes could be made", number=len(results), wanted=wanted))
+        return Done(said("{number} probes get through", number=len(results)))
 
     def _probe(self, machine: Machine, cluster: Cluster) -> Mapping[str, str]:
         """Error of each probe that can be made on `machine`, empty for one that got through."""
@@ -104,12 +104,17 @@ def wait_addresses(cluster: Cluster, number: int) -> dict[tuple[str, str], str]:
     They are handed out after a service was created. Raises ConditionNotMet with those that there are after 30 s
     (scaled).
     """
+    return cluster.wait(
+        said("{number} virtual addresses", number=number),
+        partial(_addresses_are_handed_out, cluster, number),
+        seconds=JOINED_SECONDS,
+    )
 
-    def handed_out() -> Answer[dict[tuple[str, str], str]]:
-        found = virtual_addresses(cluster)
-        return Done(found) if len(found) == number else NotYet(said("{addresses:,}", addresses=found.values()))
 
-    return cluster.wait(said("{number} virtual addresses", number=number), handed_out, seconds=JOINED_SECONDS)
+def _addresses_are_handed_out(cluster: Cluster, number: int) -> Answer[dict[tuple[str, str], str]]:
+    """The swarm has handed out exactly so many virtual addresses."""
+    found = virtual_addresses(cluster)
+    return Done(found) if len(found) == number else NotYet(said("{addresses:,}", addresses=found.values()))
 
 
 # The sandbox in which an engine joins the ingress network (moby libnetwork; daemon/network.go). A manager lists the

@@ -3,15 +3,17 @@
 import shlex
 import tempfile
 from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
-from swarmdrill.base.messages import UNSAID, Message, in_turn, quoted, said
+from swarmdrill.base.messages import UNSAID, Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.swarm.api.lists import CONFIGS, NETWORKS, SECRETS, SERVICES
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
-from swarmdrill.swarm.engine import Engine, Whales
+from swarmdrill.swarm.engine import CALL_SECONDS, Engine, Whales
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import OUT_OF_SEQUENCE, EngineError, EngineRefused, leaderless, short
+from swarmdrill.swarm.replies import EngineError, EngineRefused, leaderless, short
 
 EVERYWHERE_SECONDS = 30
 _LISTED = {"service": SERVICES, "secret": SECRETS, "config": CONFIGS, "network": NETWORKS}
@@ -30,20 +32,28 @@ def create_config_once_led(cluster: Cluster, machine: Machine, name: str, conten
     A leader that loses its status meanwhile may have taken it all the same: then the next one says that it is there.
     Raises ConditionNotMet with the last refusal after 120 s (scaled), EngineRefused for any other refusal.
     """
-    interrupted = False
+    created = _ConfigIsCreated(machine, name, content)
+    cluster.wait(said("{machine} creates config {name}", machine=machine, name=name), created, seconds=ELECTION_SECONDS)
 
-    def created() -> Answer[None]:
-        nonlocal interrupted
+
+@dataclass
+class _ConfigIsCreated:
+    """The manager creates the config, or has it from an attempt that a missing leader `interrupted`."""
+
+    machine: Machine
+    name: str
+    content: str
+    interrupted: bool = False
+
+    def __call__(self) -> Answer[None]:
         try:
-            create_config(machine.engine, name, content)
+            create_config(self.machine.engine, self.name, self.content)
         except EngineRefused as problem:
-            if not (interrupted and "code = AlreadyExists" in problem.stderr):
-                refusal = without_leader(machine, problem)
-                interrupted = True
+            if not (self.interrupted and "code = AlreadyExists" in problem.stderr):
+                refusal = without_leader(self.machine, problem)
+                self.interrupted = True
                 return NotYet(refusal)
         return Done(None)
-
-    cluster.wait(said("{machine} creates config {name}", machine=machine, name=name), created, seconds=ELECTION_SECONDS)
 
 
 def remove(engine: Engine, kind: str, name: str) -> None:
@@ -92,38 +102,19 @@ def create_network(engine: Engine, name: str, subnet: str | None = None, *, atta
 
 
 def label_node(engine: Engine, hostname: str, key: str, value: str) -> None:
-    """Give the node of that host name the label `key=value` (`docker node update --label-add`).
-
-    Raises EngineRefused, or ConditionNotMet when the node goes on changing for 30 s (scaled).
-    """
-    _update_node(engine, hostname, lambda client: client.node.update(hostname, labels_add={key: value}))
+    """Give the node of that host name the label `key=value` (`docker node update`). Raises EngineRefused."""
+    _update_node(engine, hostname, "--label-add", f"{key}={value}")
 
 
 def unlabel_node(engine: Engine, hostname: str, key: str) -> None:
-    """Take the label `key` from the node of that host name (`docker node update --label-rm`).
-
-    Raises EngineRefused, or ConditionNotMet when the node goes on changing for 30 s (scaled).
-    """
-    _update_node(engine, hostname, lambda client: client.node.update(hostname, rm_labels=[key]))
+    """Take the label `key` from the node of that host name (`docker node update`). Raises EngineRefused."""
+    _update_node(engine, hostname, "--label-rm", key)
 
 
-def _update_node(engine: Engine, hostname: str, update: Callable[[Whales], None]) -> None:
-    """Update a node, again when it changed between the client's look at it and its update.
-
-    The client sends the version that it saw, and the engine refuses an older one: "update out of sequence". After a
-    restart managers write the state of nodes, which changes their version. Raises ConditionNotMet when that goes on
-    for 30 s (scaled), EngineRefused for any other refusal.
-    """
-
-    def updated() -> Answer[None]:
-        try:
-            return Done(engine.ask(update, why=said("update node {hostname}", hostname=hostname)))
-        except EngineRefused as problem:
-            if OUT_OF_SEQUENCE not in problem.stderr:
-                raise
-            return NotYet(quoted(short(problem.stderr)))
-
-    engine.wait(said("node {hostname} is updated", hostname=hostname), updated, seconds=EVERYWHERE_SECONDS)
+def _update_node(engine: Engine, hostname: str, *options: str) -> None:
+    # After a restart the managers write to nodes too. `typed` repeats an update that loses this race.
+    line = shlex.join(["node", "update", *options, hostname])
+    engine.typed(line, why=said("update node {hostname}", hostname=hostname), timeout=CALL_SECONDS).or_raise()
 
 
 def remove_objects(engine: Engine, *, service: str, secret: str, config: str, network: str) -> None:
@@ -143,28 +134,30 @@ def agreed_configs(cluster: Cluster) -> frozenset[str]:
 
     Raises ConditionNotMet with what each has after 30 s (scaled), EngineError where an engine does not answer.
     """
+    return cluster.wait(
+        said("every manager has the same configs"), partial(_configs_agree, cluster), seconds=EVERYWHERE_SECONDS
+    )
 
-    def look(machine: Machine) -> frozenset[str] | Message:
-        try:
-            return frozenset(configs(machine.engine))
-        except EngineError as problem:
-            return without_leader(machine, problem)
 
-    def the_same_everywhere() -> Answer[frozenset[str]]:
-        found = cluster.on_each(look, cluster.managers)
-        first, *others = found.values()
-        if isinstance(first, frozenset) and all(other == first for other in others):
-            return Done(first)
-        return NotYet(
-            in_turn(
-                has
-                if isinstance(has, Message)
-                else said("{machine} has {configs:,}", machine=name, configs=sorted(has))
-                for name, has in found.items()
-            )
+def _configs_agree(cluster: Cluster) -> Answer[frozenset[str]]:
+    """Every manager lists the same configs."""
+    found = cluster.on_each(_configs_or_refusal, cluster.managers)
+    first, *others = found.values()
+    if isinstance(first, frozenset) and all(other == first for other in others):
+        return Done(first)
+    return NotYet(
+        in_turn(
+            has if isinstance(has, Message) else said("{machine} has {configs:,}", machine=name, configs=sorted(has))
+            for name, has in found.items()
         )
+    )
 
-    return cluster.wait(said("every manager has the same configs"), the_same_everywhere, seconds=EVERYWHERE_SECONDS)
+
+def _configs_or_refusal(machine: Machine) -> frozenset[str] | Message:
+    try:
+        return frozenset(configs(machine.engine))
+    except EngineError as problem:
+        return without_leader(machine, problem)
 
 
 def wait_everywhere(cluster: Cluster, name: str, *, seconds: float = EVERYWHERE_SECONDS) -> None:

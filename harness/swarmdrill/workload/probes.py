@@ -7,6 +7,7 @@ import shlex
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 
 from swarmdrill.base.errors import ConditionNotMet, HarnessError, LabBroken
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, in_turn, said
@@ -174,33 +175,12 @@ class Probed:
         return {line.split()[0] for line in lines}
 
     def _wait(self, cluster: Cluster, what: Message, probe: Probe, seconds: float = WHOLE_SECONDS) -> Whole:
-        since: dict[str, float] = {}
-        told: list[Message] = []
-        unasked: list[LabBroken] = []
-
-        def whole() -> Answer[Whole]:
-            unasked.clear()
-            try:
-                found = self._look(cluster, probe)
-            except LabBroken as problem:
-                if not _may_pass(problem):
-                    raise
-                unasked.append(problem)
-                return NotYet(first_line_of(problem))
-            now = time.time()
-            for name, blindness in found.items():
-                if blindness:
-                    since.pop(name, None)
-                else:
-                    since.setdefault(name, now)
-            told.append(_describe(found))
-            return NotYet(told[-1]) if told[-1] else Done(Whole(since, told[0]))
-
+        whole = _IsWhole(partial(self._look, cluster, probe))
         try:
             return cluster.wait(what, whole, seconds=seconds)
         except ConditionNotMet as problem:
-            if unasked:
-                raise LabBroken(said("not every machine could be asked: {problem}", problem=problem)) from unasked[0]
+            if (cause := whole.unasked) is not None:
+                raise LabBroken(said("not every machine could be asked: {problem}", problem=problem)) from cause
             raise
 
     def _look(self, cluster: Cluster, probe: Probe) -> Mapping[str, Blindness]:
@@ -216,6 +196,34 @@ class Probed:
             return Blindness(unseen=tuple(unseen), stale=tuple(sorted(seen - {task.address for task in tasks})))
 
         return cluster.on_each(blindness, cluster.machines)
+
+
+@dataclass
+class _IsWhole:
+    """No machine misses a task; `unasked` is why the latest look failed, if it did."""
+
+    look: Callable[[], Mapping[str, Blindness]]
+    since: dict[str, float] = field(default_factory=dict)
+    told: list[Message] = field(default_factory=list)
+    unasked: LabBroken | None = None
+
+    def __call__(self) -> Answer[Whole]:
+        self.unasked = None
+        try:
+            found = self.look()
+        except LabBroken as problem:
+            if not _may_pass(problem):
+                raise
+            self.unasked = problem
+            return NotYet(first_line_of(problem))
+        now = time.time()
+        for name, blindness in found.items():
+            if blindness:
+                self.since.pop(name, None)
+            else:
+                self.since.setdefault(name, now)
+        self.told.append(_describe(found))
+        return NotYet(self.told[-1]) if self.told[-1] else Done(Whole(self.since, self.told[0]))
 
 
 def has_virtual_addresses(cluster: Cluster) -> bool:

@@ -168,36 +168,37 @@ class Stack:
         Returns what the managers say. Raises ConditionNotMet with every manager's view after 60 s (scaled).
         """
         answer = self._wait(cluster, said("stack {name} is gone", name=self), GONE_SECONDS, lambda view: view.gone)
-
-        def containers_gone() -> Answer[None]:
-            why = said("list the containers of the stack")
-            left = cluster.on_each(lambda m: m.engine.listed(CONTAINERS, self._own, why=why).rows(), cluster.machines)
-            holders = [
-                said("{machine} still runs {number}", machine=name, number=len(found))
-                for name, found in left.items()
-                if found
-            ]
-            return NotYet(said("{machines:,}", machines=holders)) if holders else Done(None)
-
         cluster.wait(
             said("containers of stack {name} are gone", name=self),
-            containers_gone,
+            partial(self._containers_are_gone, cluster),
             seconds=GONE_SECONDS,
         )
         return answer
 
-    def _wait(self, cluster: Cluster, what: Message, seconds: float, holds: Callable[[StackView], bool]) -> Message:
-        def seen_by_all() -> Answer[Message]:
-            found = cluster.ask_managers(self.view, holds)
-            answer = in_turn(view.describe() for view in found)
-            return Done(answer) if all(map(holds, found)) else NotYet(answer)
+    def _containers_are_gone(self, cluster: Cluster) -> Answer[None]:
+        """No machine runs a container of the stack."""
+        why = said("list the containers of the stack")
+        left = cluster.on_each(lambda m: m.engine.listed(CONTAINERS, self._own, why=why).rows(), cluster.machines)
+        holders = [
+            said("{machine} still runs {number}", machine=name, number=len(found))
+            for name, found in left.items()
+            if found
+        ]
+        return NotYet(said("{machines:,}", machines=holders)) if holders else Done(None)
 
+    def _wait(self, cluster: Cluster, what: Message, seconds: float, holds: Callable[[StackView], bool]) -> Message:
         return cluster.wait(
             what,
-            seen_by_all,
+            partial(self._is_seen_by_all, cluster, holds),
             seconds=seconds,
             last_words=lambda: describe(self.views(cluster)),
         )
+
+    def _is_seen_by_all(self, cluster: Cluster, holds: Callable[[StackView], bool]) -> Answer[Message]:
+        """`holds` accepts every manager's view of the stack."""
+        found = cluster.ask_managers(self.view, holds)
+        answer = in_turn(view.describe() for view in found)
+        return Done(answer) if all(map(holds, found)) else NotYet(answer)
 
     def _contained(self, cluster: Cluster) -> Answer[Message]:
         """Some machine runs a container of each service of the stack, for a task that should run."""

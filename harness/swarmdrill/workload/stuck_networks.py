@@ -1,19 +1,26 @@
-"""Engines that cannot make their networks again after a restart (libnetwork#1765): which they are, and the way out."""
+"""Engines that cannot make their networks again after a restart or an unlock: which they are, and the way out."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, said
-from swarmdrill.base.waiting import reached
-from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.base.waiting import Answer, Done, NotYet, reached
+from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.listing import rows, running
 from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import EngineRefused
 from swarmdrill.workload import services
 from swarmdrill.workload.network import Published
+from swarmdrill.workload.objects import without_leader
 
+# libnetwork#1765: a VXLAN interface of the same id is left in a namespace that the engine has lost.
 LEFT_OVER = "error creating vxlan interface: file exists"
+# moby#34864: an unlock tells libnetwork to leave the swarm and to join it, and the leave can come last
+# (moby v26.1.5: UnlockSwarm in daemon/cluster/swarm.go, agentClose in libnetwork/agent.go).
+DETACHED = "cannot create a swarm scoped network when swarm is not active"
 # With docker stopped nothing of it is in use. An interface goes with its namespace, which a mount holds.
 FORGET = """
 for name in /run/docker/netns/*; do [ ! -e "$name" ] || { umount --lazy "$name"; rm "$name"; }; done
@@ -71,6 +78,17 @@ def with_freed(answer: Message, freed: Sequence[Machine]) -> Message:
     )
 
 
+def with_detached(answer: Message, detached: Sequence[Machine]) -> Message:
+    """An answer, and the machines that had to be restarted after an unlock before it was given."""
+    if not detached:
+        return answer
+    return said(
+        "{answer}; on {machines:,} docker had to be restarted after the unlock (moby#34864)",
+        answer=answer,
+        machines=detached,
+    )
+
+
 def runs_once_freed(
     cluster: Cluster, through: Machine, name: str, what: Message, holds: Callable[[services.Placement], bool]
 ) -> Placed:
@@ -91,17 +109,26 @@ def runs_once_freed(
     return Placed(placed, stuck, answer)
 
 
-def rejecting(cluster: Cluster, through: Machine, names: Sequence[str]) -> tuple[Machine, ...]:
-    """The machines whose engines reject tasks of these services as they cannot make their networks: a manager's word.
+def rejecting(cluster: Cluster, through: Machine, names: Sequence[str], error: str = LEFT_OVER) -> tuple[Machine, ...]:
+    """The machines whose engines reject tasks of these services with that `error`, as a manager lists them.
 
-    Such an engine rejects task after task, since a VXLAN interface of the same id is left in a namespace that it has
-    lost (libnetwork#1765). Raises EngineError where the manager does not answer.
+    Raises EngineError where the manager does not answer, and ConditionNotMet where nobody leads for 120 s (scaled).
     """
-    tasks = rows(through.engine, "service", "ps", "--no-trunc", *names, why=said("read why the tasks do not run"))
+    asked = partial(_lists_tasks, through, names)
+    tasks = cluster.wait(said("{machine} answers", machine=through), asked, seconds=ELECTION_SECONDS)
     rejected = {
-        task["Node"] for task in tasks if task["CurrentState"].startswith("Rejected") and LEFT_OVER in task["Error"]
+        task["Node"] for task in tasks if task["CurrentState"].startswith("Rejected") and error in task["Error"]
     }
     return tuple(machine for machine in cluster.machines if machine.name in rejected)
+
+
+def _lists_tasks(through: Machine, names: Sequence[str]) -> Answer[Sequence[Mapping[str, str]]]:
+    """The manager has a leader, and lists the tasks of these services."""
+    why = said("read why the tasks do not run")
+    try:
+        return Done(rows(through.engine, "service", "ps", "--no-trunc", *names, why=why))
+    except EngineRefused as problem:
+        return NotYet(without_leader(through, problem))
 
 
 def task_errors(through: Machine, name: str) -> Mapping[str, str]:

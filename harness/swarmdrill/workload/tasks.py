@@ -60,14 +60,19 @@ def listed(machine: Machine, name: str) -> tuple[TaskView, ...]:
 
 def listed_once_led(machine: Machine, name: str) -> tuple[TaskView, ...]:
     """The same, asked again as long as nobody leads. Raises ConditionNotMet after 120 s (scaled)."""
+    return machine.engine.wait(
+        said("the tasks of {name} are listed", name=name),
+        partial(_lists_tasks, machine, name),
+        seconds=ELECTION_SECONDS,
+    )
 
-    def led() -> Answer[tuple[TaskView, ...]]:
-        try:
-            return Done(listed(machine, name))
-        except EngineRefused as problem:
-            return NotYet(without_leader(machine, problem))
 
-    return machine.engine.wait(said("the tasks of {name} are listed", name=name), led, seconds=ELECTION_SECONDS)
+def _lists_tasks(machine: Machine, name: str) -> Answer[tuple[TaskView, ...]]:
+    """The manager has a leader, and lists the tasks of the service."""
+    try:
+        return Done(listed(machine, name))
+    except EngineRefused as problem:
+        return NotYet(without_leader(machine, problem))
 
 
 def describe(found: Sequence[TaskView]) -> Message:
@@ -179,34 +184,35 @@ def in_container(cluster: Cluster, service: str, command: str, *, not_yet: froze
     but 0 ends the wait. Raises ConditionNotMet with the command's error, or with why there is no task, after 120 s
     (scaled), and at once when the service does not exist.
     """
-
-    def ask() -> Answer[str]:
-        located = _locate(cluster, service)
-        if not isinstance(located, Done):
-            return located
-        machine, container = located.value
-        try:
-            done = machine.engine.typed(
-                f"exec {container} {command}", why=said("run it in {service}'s container", service=service)
-            )
-        except EngineSilent as problem:
-            return NotYet(problem.message)
-        if done.exit_status == 0:
-            return Done(done.stdout)
-        answer = said(
-            "{machine}: exit status {status}: {words}",
-            machine=machine,
-            status=done.exit_status,
-            words=done.stderr.strip(),
-        )
-        gone = any(sign in done.stderr for sign in GONE)
-        return NotYet(answer) if gone or done.exit_status in not_yet else Never(answer)
-
     return cluster.wait(
         said("{program} works in {service}", program=command.split(maxsplit=1)[0], service=service),
-        ask,
+        partial(_command_succeeds, cluster, service, command, not_yet),
         seconds=ANSWER_SECONDS,
     )
+
+
+def _command_succeeds(cluster: Cluster, service: str, command: str, not_yet: frozenset[int]) -> Answer[str]:
+    """The command succeeds in the container of the service's task; the value is what it prints."""
+    located = _locate(cluster, service)
+    if not isinstance(located, Done):
+        return located
+    machine, container = located.value
+    try:
+        done = machine.engine.typed(
+            f"exec {container} {command}", why=said("run it in {service}'s container", service=service)
+        )
+    except EngineSilent as problem:
+        return NotYet(problem.message)
+    if done.exit_status == 0:
+        return Done(done.stdout)
+    answer = said(
+        "{machine}: exit status {status}: {words}",
+        machine=machine,
+        status=done.exit_status,
+        words=done.stderr.strip(),
+    )
+    gone = any(sign in done.stderr for sign in GONE)
+    return NotYet(answer) if gone or done.exit_status in not_yet else Never(answer)
 
 
 def read_files(cluster: Cluster, service: str, *paths: str) -> str:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 
 from swarmdrill.base import trace
 from swarmdrill.base.messages import said
@@ -41,15 +42,16 @@ def write_large(machine: Machine, count: int, size: int) -> None:
 @contextmanager
 def writing(cluster: Cluster, machine: Machine) -> Iterator[None]:
     """Inside, the machine makes configs as fast as the swarm takes them; it has made some when the block begins."""
-
-    def some() -> Answer[None]:
-        count = len(written(machine))
-        return Done(None) if count >= 5 else NotYet(said("{count} configs so far", count=count))
-
     with trace.step("{machine} makes one config after another", machine=machine):
         machine.engine.type_until(_STOP, f"config create {PREFIX}$n -", why=said("start the load"))
         try:
-            cluster.wait(said("the load has begun"), some, seconds=STARTED_SECONDS)
+            cluster.wait(said("the load has begun"), partial(_load_has_begun, machine), seconds=STARTED_SECONDS)
             yield
         finally:
             machine.run(f"touch {_STOP}; while [ -e {_STOP} ]; do sleep 0.05; done", why=said("end the load"))
+
+
+def _load_has_begun(machine: Machine) -> Answer[None]:
+    """The manager shows at least five of the load's configs."""
+    count = len(written(machine))
+    return Done(None) if count >= 5 else NotYet(said("{count} configs so far", count=count))

@@ -148,5 +148,6 @@ CASES: Mapping[str, Case] = {
     "moby#35941": Case("upgrade", told(Lie.INGRESS_IS_LOST)),
     "moby#36712": Case("upgrade", told(Lie.STATE_IS_OF_ONE_VERSION)),
     "portainer#2113": Case("forced", told(Lie.FORCE_RENAMES)),
+    "moby#34864": Case("locked restore", told(Lie.UNLOCK_DETACHES)),
     "libnetwork#1765": Case("forced", told(Lie.INTERFACES_STAY)),
 }

@@ -53,6 +53,7 @@ class Part:
     replica: Replica | None = None
     error: str = ""
     locked: bool = False
+    unlocked: bool = False
 
 
 class Daemon:
@@ -136,7 +137,7 @@ class Daemon:
         if identity is None:
             self.files.remove(f"{SWARM}/*")
             return
-        self.part = Part(identity, now)
+        self.part = Part(identity, now, unlocked=bool(key))
         if identity.role != MANAGER:
             return
         days = int(self.ahead / 86400)

@@ -1,7 +1,7 @@
 """The one door to a pretended engine, as `swarm.engine.Engine` is to a real one; and python-on-whales behind it."""
 
 import shlex
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, TypeVar
@@ -102,10 +102,6 @@ def whales(run: Callable[..., str]) -> SimpleNamespace:
             create=lambda name, path: run(kind, "create", name, str(path)), remove=lambda name: run(kind, "rm", name)
         )
 
-    def update_node(name: str, labels_add: Mapping[str, str] | None = None, rm_labels: Sequence[str] = ()) -> None:
-        added = [word for key, value in (labels_add or {}).items() for word in ("--label-add", f"{key}={value}")]
-        run("node", "update", *added, *[word for key in rm_labels for word in ("--label-rm", key)], name)
-
     def join(manager: str, *, advertise_address: str, token: str) -> None:
         run("swarm", "join", "--advertise-addr", advertise_address, "--token", token, manager)
 
@@ -121,7 +117,6 @@ def whales(run: Callable[..., str]) -> SimpleNamespace:
             ),
             remove=lambda name: run("network", "rm", name),
         ),
-        node=SimpleNamespace(update=update_node),
         service=SimpleNamespace(remove=lambda name: run("service", "rm", name)),
         stack=SimpleNamespace(deploy=deploy, remove=lambda name: run("stack", "rm", name)),
         swarm=SimpleNamespace(

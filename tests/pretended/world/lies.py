@@ -81,3 +81,4 @@ class Lie(StrEnum):
     NAMES_ARE_MIXED = "an engine that is upgraded is listed by the name of the one before"
     OPTIONS_ARE_KEPT = "an older engine keeps the options that it does not know"
     INTERFACES_STAY = "an engine that was restarted twice finds its VXLAN interfaces in its way"
+    UNLOCK_DETACHES = "the networking of an engine that was unlocked is in no swarm"

@@ -17,6 +17,7 @@ GIVEN_UP_SECONDS = 25.0
 RESTARTED_TWICE = 2
 # Before a task that failed is made anew.
 RETRY_SECONDS = 5.0
+DETACHED = "cannot create a swarm scoped network when swarm is not active"
 LEFT_OVER = "network sandbox join failed: subnet sandbox join failed: error creating vxlan interface: file exists"
 NOT_YET = "cannot create a swarm scoped network when swarm is not active"
 # A task that fits no node is on none.
@@ -105,9 +106,14 @@ class Round:
         elif state == "assigned" and wanted:
             self._begin(task, engine)
 
-    def _begin(self, task: Object, engine: Daemon) -> None:
+    def _network_error(self, engine: Daemon) -> str:
         if Lie.INTERFACES_STAY in self.lies and engine.starts > RESTARTED_TWICE and not engine.freed:
-            self._put(task, state="rejected", desired="shutdown", error=LEFT_OVER)
+            return LEFT_OVER
+        return DETACHED if Lie.UNLOCK_DETACHES in self.lies and engine.part and engine.part.unlocked else ""
+
+    def _begin(self, task: Object, engine: Daemon) -> None:
+        if error := self._network_error(engine):
+            self._put(task, state="rejected", desired="shutdown", error=error)
             return
         if IMAGE not in engine.images:
             self._put(task, state="rejected", desired="shutdown", error="No such image: nginx:latest")

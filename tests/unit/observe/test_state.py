@@ -12,6 +12,7 @@ from swarmdrill.base import trace
 from swarmdrill.base.errors import ClaimRefuted, ConditionNotMet, LabBroken
 from swarmdrill.base.events import Event, Observation
 from swarmdrill.base.messages import said
+from swarmdrill.observe.comparison.losses import wait_named
 from swarmdrill.observe.comparison.volatile import OF_THE_VERSION, Field
 from swarmdrill.observe.state import (
     ClusterState,
@@ -19,7 +20,6 @@ from swarmdrill.observe.state import (
     difference,
     state_again,
     state_of,
-    wait_named,
 )
 from swarmdrill.observe.verdicts import expecting
 

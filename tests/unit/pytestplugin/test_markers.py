@@ -44,6 +44,11 @@ def pytest_of_its_own(directory: Path, *arguments: str) -> subprocess.CompletedP
         ('@scenario(id="a", title="A", shape=Shape(engine=28.5))', "engine=28.5: its type has to be str"),
         ('@scenario(id="a", title="A", shape=Shape(engine_after="9.9"))', "Docker Engine '9.9' is in no catalogue"),
         ('@scenario(id="a", title="A", shape=Shape(managers=True))', "managers=True: its type has to be int"),
+        (
+            '@scenario(id="a", title="A", shape=Shape(even_managers="no"))',
+            "even_managers='no': its type has to be bool",
+        ),
+        ('@scenario(id="a", title="A", shape=Shape(even_managers=0))', "even_managers=0: its type has to be bool"),
         ('@pytest.mark.parametrize("x", [case(1, shape=5)])', "shape=5: its type has to be Shape"),
         ('@scenario(id="a", title="A", restarts="no")', "restarts='no': how often, 0 or more"),
         ('@scenario(id="a", title="A", shape=Shape(workers=9))', "9 workers: a swarm here has 0 to 8"),
@@ -96,6 +101,11 @@ def test_a_marker_that_is_called_scenario_is_another_projects(tmp_path: Path) ->
     (tmp_path / "test_it.py").write_text('import pytest\n@pytest.mark.scenario("checkout")\ndef test_a(): pass\n')
     ended = pytest_of_its_own(tmp_path, "-o", "markers=scenario(name): theirs")
     assert ended.returncode == 0, ended.stdout
+
+
+def test_even_managers_may_be_true_or_false() -> None:
+    assert not Shape(managers=4, even_managers=True).problem()
+    assert not Shape(managers=3, even_managers=False).problem()
 
 
 def test_what_is_right_is_kept_as_it_was_said() -> None:

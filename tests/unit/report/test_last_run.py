@@ -48,8 +48,9 @@ def test_what_was_cut_off_goes(tmp_path: Path) -> None:
 def test_a_junit_file_is_replaced_by_a_later_one_and_no_other_is(tmp_path: Path) -> None:
     path = last_run.junit(tmp_path)
     path.parent.mkdir()
-    path.write_text('<?xml version="1.0" encoding="utf-8"?><testsuites name="pytest tests"><testsuite/></testsuites>')
+    path.write_text('<testsuites name="pytest tests"><testsuite name="swarmdrill"/></testsuites>')
     assert last_run.junit(tmp_path) == path
-    path.write_text("<mine/>")
-    with pytest.raises(UsageProblem, match=r"scenarios\.xml was not written by swarmdrill"):
-        last_run.junit(tmp_path)
+    for other in ("<mine/>", '<testsuites name="pytest tests"><testsuite name="pytest"/></testsuites>'):
+        path.write_text(other)
+        with pytest.raises(UsageProblem, match=r"scenarios\.xml was not written by swarmdrill"):
+            last_run.junit(tmp_path)

@@ -114,7 +114,13 @@ def test_cut_in_two_for_ever_is_refuted_and_fails(world: World) -> None:
 
     with pytest.raises(ClaimRefuted, match="Observed: after the backup: not served; discovery whole: more than"):
         world.drill(cut)
-    assert world.verdicts == {"R10": Outcome.REFUTED, "libnetwork#1765": Outcome.REFUTED, "": Outcome.REFUTED}
+    # D1's first verdict, on the nodes. A scenario that fails before its last one holds no claim (results.precedence).
+    assert world.verdicts == {
+        "D1": Outcome.HELD,
+        "R10": Outcome.REFUTED,
+        "libnetwork#1765": Outcome.REFUTED,
+        "": Outcome.REFUTED,
+    }
 
 
 def test_whole_by_name_after_the_restore_but_without_an_answer_refutes_the_restore(world: World) -> None:
@@ -153,12 +159,23 @@ def test_tasks_that_never_run_after_the_restore_refute_it(world: World) -> None:
     with pytest.raises(AssertionError, match=r"D1 refuted.* tasks run: more than 240 s .*worker1: No such image"):
         world.drill(after_the_restore(lambda: world.swarm.rejects_tasks("worker1", errors=["No such image"])))
     assert world.verdicts == {
-        "R10": Outcome.REFUTED,
+        "R10": Outcome.UNKNOWN,
         "libnetwork#1765": Outcome.REFUTED,
         "": Outcome.HELD,
         "D1": Outcome.REFUTED,
     }
     assert world.trials == ["not served in time"]
+
+
+def test_a_node_that_is_not_ready_after_the_restore_refutes_it(world: World) -> None:
+    def missing() -> None:
+        alone = {"ID": "1", "Hostname": "manager1", "Status": "Ready", "Availability": "Active"}
+        for engine in world.swarm.engines.values():
+            engine.lists("node ls", alone | {"ManagerStatus": "Leader"})
+
+    with pytest.raises(AssertionError, match="D1 refuted"):
+        world.drill(after_the_restore(missing))
+    assert world.verdicts == {"D1": Outcome.REFUTED}
 
 
 def test_an_engine_without_its_network_says_nothing_of_the_restore(world: World) -> None:

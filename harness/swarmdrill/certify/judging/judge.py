@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from functools import partial
 
 from swarmdrill.backup.inspector import identity
 from swarmdrill.backup.layout import SWARM_DIR
@@ -131,19 +132,14 @@ class Judge:
 
     def _state(self) -> tuple[ClusterState, Sequence[NodeView]]:
         """The user's objects and the members, once the objects are as before or stay otherwise for some seconds."""
-        last: list[ClusterState] = []
-
-        def settled() -> Answer[None]:
-            last[:] = [objects.users_state(through(self._cast.cluster))]
-            wrong = list(objects.compare(self._before.state, last[0], same_ids=self._same_ids))
-            return NotYet(in_turn(each.text for each in wrong)) if wrong else Done(None)
-
+        back = _ObjectsAreBack(self._cast.cluster, self._before.state, same_ids=self._same_ids)
         try:
-            self._cast.cluster.wait(said("the user's objects are back"), settled, seconds=5)
+            state = self._cast.cluster.wait(said("the user's objects are back"), back, seconds=5)
         except ConditionNotMet as problem:
-            if not last:
+            if back.last is None:
                 raise LabBroken(first_line_of(problem)) from problem
-        return last[0], members(self._cast.cluster)
+            state = back.last
+        return state, members(self._cast.cluster)
 
     def _of_state(self, state: ClusterState) -> None:
         manager = through(self._cast.cluster)
@@ -179,14 +175,7 @@ class Judge:
         have_state = node_ids(cluster)
         managers = [each for each in self._recovery.managers() if each.name in have_state]
         listed = {node.hostname for view in views(cluster) for node in view.nodes if node.reachability}
-
-        def logs_alike() -> Answer[None]:
-            leader = next((view.leader for view in views(cluster) if view.leader), "")
-            if not leader:
-                return NotYet(said("nobody leads"))
-            found = compare(cluster, cluster.machine(leader), [each for each in managers if each.name in listed])
-            return Done(None) if found.alike else NotYet(found.describe())
-
+        logs_alike = partial(_logs_alike, cluster, [each for each in managers if each.name in listed])
         try:
             cluster.wait(said("the managers hold the same log"), logs_alike, seconds=ALIKE_SECONDS)
         except ConditionNotMet as problem:
@@ -228,6 +217,30 @@ class Judge:
                     said("{machine} has the state of {owner}", machine=machine, owner=owner),
                     machine,
                 )
+
+
+@dataclass
+class _ObjectsAreBack:
+    """The user's objects are as `before`; `last` is the state that was read last."""
+
+    cluster: Cluster
+    before: ClusterState
+    same_ids: bool
+    last: ClusterState | None = None
+
+    def __call__(self) -> Answer[ClusterState]:
+        self.last = objects.users_state(through(self.cluster))
+        wrong = list(objects.compare(self.before, self.last, same_ids=self.same_ids))
+        return NotYet(in_turn(each.text for each in wrong)) if wrong else Done(self.last)
+
+
+def _logs_alike(cluster: Cluster, managers: Sequence[Machine]) -> Answer[None]:
+    """Somebody leads, and these managers hold the leader's log."""
+    leader = next((view.leader for view in views(cluster) if view.leader), "")
+    if not leader:
+        return NotYet(said("nobody leads"))
+    found = compare(cluster, cluster.machine(leader), managers)
+    return Done(None) if found.alike else NotYet(found.describe())
 
 
 def failed_by_docker(cluster: Cluster, since: float) -> tuple[Sequence[Message], bool]:

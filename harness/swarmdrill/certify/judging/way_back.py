@@ -60,36 +60,23 @@ class WayBack:
 
     def led(self) -> bool:
         """Wait until a manager names a leader; not where no engine is in a swarm any more."""
-        inactive_since: list[float] = []
-
-        def somebody_leads() -> Answer[str]:
-            seen = views(self.cluster)
-            if leader := next((view.leader for view in seen if view.leader), None):
-                return Done(leader)
-            why = in_turn(view.describe() for view in seen)
-            states = self.cluster.on_each(lambda machine: swarm_state(machine.engine), self.cluster.managers)
-            if any(state.state in ("active", "pending", "error") for state in states.values()):
-                inactive_since.clear()
-                return NotYet(why)
-            inactive_since.append(time.time())
-            waited = time.time() - inactive_since[0]
-            return Never(why) if waited > SETTLED_SECONDS else NotYet(why)
-
+        somebody_leads = _SomebodyLeads(self.cluster)
         what = said("a manager names a leader")
         return self.reach(said("leader"), lambda: self.cluster.wait(what, somebody_leads, seconds=ELECTION_SECONDS))
 
     def complete(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> bool:
         """Wait until nothing is wrong with the members, as `problems` says of what a manager lists."""
-
-        def nodes_ready() -> Answer[None]:
-            nodes = next((view.nodes for view in views(self.cluster) if view.leader), ())
-            wrong = problems(nodes)
-            if not wrong:
-                return Done(None)
-            return NotYet(in_turn(wrong)) if self._may_heal(nodes) else Never(in_turn(wrong))
-
+        nodes_ready = partial(self._nodes_ready, problems)
         what = said("every machine is a member, and ready")
         return self.reach(said("nodes ready"), lambda: self.cluster.wait(what, nodes_ready, seconds=READY_SECONDS))
+
+    def _nodes_ready(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> Answer[None]:
+        """Nothing is wrong with the members; never, where no engine is on its way into the swarm."""
+        nodes = next((view.nodes for view in views(self.cluster) if view.leader), ())
+        wrong = problems(nodes)
+        if not wrong:
+            return Done(None)
+        return NotYet(in_turn(wrong)) if self._may_heal(nodes) else Never(in_turn(wrong))
 
     def _may_heal(self, nodes: Sequence[NodeView]) -> bool:
         """Whether an engine that runs is still on its way into the swarm, or the swarm has not noticed it yet."""
@@ -133,6 +120,28 @@ class WayBack:
 
         with trace.step("find every task by name"):
             return self.reach(said("discovery whole"), wait)
+
+
+@dataclass
+class _SomebodyLeads:
+    """A manager names a leader; never, once no engine has been in a swarm for `SETTLED_SECONDS`."""
+
+    cluster: Cluster
+    inactive_since: float | None = None
+
+    def __call__(self) -> Answer[str]:
+        seen = views(self.cluster)
+        if leader := next((view.leader for view in seen if view.leader), None):
+            return Done(leader)
+        why = in_turn(view.describe() for view in seen)
+        states = self.cluster.on_each(lambda machine: swarm_state(machine.engine), self.cluster.managers)
+        if any(state.state in ("active", "pending", "error") for state in states.values()):
+            self.inactive_since = None
+            return NotYet(why)
+        if self.inactive_since is None:
+            self.inactive_since = time.time()
+        waited = time.time() - self.inactive_since
+        return Never(why) if waited > SETTLED_SECONDS else NotYet(why)
 
 
 def active(cluster: Cluster) -> Cluster:

@@ -1,5 +1,6 @@
 """What the harness has machines run beside its commands: steps that nobody waits at a pipe for, and watchers."""
 
+from functools import partial
 from importlib.resources import files
 from itertools import count
 
@@ -73,22 +74,23 @@ def _end_of(machine: Machine, unit: str, name: str, timeout: float, lost: Machin
     That is empty where it has none, since its shell was killed. Raises ConditionNotMet, and the loss itself where the
     step never began, or the machine knows of none: it was started anew.
     """
+    what = said("a step ends whose connection was cut")
+    return wait_until(what, partial(_step_ended, machine, unit, name, lost), timeout=timeout, clock=machine.shell.clock)
+
+
+def _step_ended(machine: Machine, unit: str, name: str, lost: MachineUnreachable) -> Answer[str]:
+    """The step has ended; the value is its exit status. Raises `lost` where the machine knows of no such step."""
     state = f"systemctl show {unit} --property=ActiveState --value"
     there = f"[ ! -e {_SCRATCH}/{name}.started ] || echo started; cat {_SCRATCH}/{name}.status 2>/dev/null || true"
-
-    def ended() -> Answer[str]:
-        try:
-            found = machine.shell.quietly(f"{state}; {there}").split()
-        except MachineUnreachable as gone:
-            return NotYet(first_line_of(gone))
-        if not found or found[0] in ("activating", "started"):
-            return NotYet(said("it runs on"))
-        if "started" not in found:
-            raise lost
-        return Done("".join(found[found.index("started") + 1 :]))
-
-    what = said("a step ends whose connection was cut")
-    return wait_until(what, ended, timeout=timeout, clock=machine.shell.clock)
+    try:
+        found = machine.shell.quietly(f"{state}; {there}").split()
+    except MachineUnreachable as gone:
+        return NotYet(first_line_of(gone))
+    if not found or found[0] in ("activating", "started"):
+        return NotYet(said("it runs on"))
+    if "started" not in found:
+        raise lost
+    return Done("".join(found[found.index("started") + 1 :]))
 
 
 def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 
 from swarmdrill.base.messages import said
 from swarmdrill.base.waiting import Answer, Done, NotYet
@@ -92,12 +93,13 @@ class Cast:
 
 def leading(cluster: Cluster) -> Machine:
     """The machine that leads, once a manager names one. Raises ConditionNotMet where none does for 30 s (scaled)."""
+    return cluster.wait(said("somebody leads"), partial(_somebody_leads, cluster), seconds=LED_SECONDS)
 
-    def somebody_leads() -> Answer[Machine]:
-        name = leader_of(cluster)
-        return Done(cluster.machine(name)) if name else NotYet(said("no manager names a leader"))
 
-    return cluster.wait(said("somebody leads"), somebody_leads, seconds=LED_SECONDS)
+def _somebody_leads(cluster: Cluster) -> Answer[Machine]:
+    """A manager names a leader; the value is its machine."""
+    name = leader_of(cluster)
+    return Done(cluster.machine(name)) if name else NotYet(said("no manager names a leader"))
 
 
 def leader_of(cluster: Cluster) -> str:
@@ -127,12 +129,13 @@ def members(cluster: Cluster) -> Sequence[NodeView]:
 
     For a moment nobody may answer: that is no swarm without members.
     """
+    return cluster.wait(said("a manager lists the nodes"), partial(_nodes_listed, cluster), seconds=LED_SECONDS)
 
-    def nodes_listed() -> Answer[Sequence[NodeView]]:
-        seen = next((view for view in views(cluster) if view.leader), None)
-        return Done(seen.nodes) if seen else NotYet(said("no manager names a leader"))
 
-    return cluster.wait(said("a manager lists the nodes"), nodes_listed, seconds=LED_SECONDS)
+def _nodes_listed(cluster: Cluster) -> Answer[Sequence[NodeView]]:
+    """A manager names a leader; the value is the nodes that it lists."""
+    seen = next((view for view in views(cluster) if view.leader), None)
+    return Done(seen.nodes) if seen else NotYet(said("no manager names a leader"))
 
 
 def through(cluster: Cluster) -> Machine:

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 
 from swarmdrill.backup.layout import SWARM_DIR
@@ -89,15 +89,17 @@ def _secrets_removed(scene: Scene) -> Cast:
 
 def _remove(scene: Scene, kind: str, names: Sequence[str]) -> None:
     """Remove objects, and wait until a manager lists none of them: a network that is in use yet is refused."""
-
-    def gone() -> Answer[None]:
-        left = sorted(set(names) & set(names_of(scene.manager.engine, kind)))
-        if not left:
-            return Done(None)
-        reply = scene.manager.engine.docker(kind, "rm", *left, why=said("the disaster"))
-        return NotYet(reply.describe())
-
+    gone = partial(_objects_removed, scene, kind, names)
     scene.cast.cluster.wait(said("no {kind} of {names:,} is left", kind=kind, names=names), gone, seconds=GONE_SECONDS)
+
+
+def _objects_removed(scene: Scene, kind: str, names: Sequence[str]) -> Answer[None]:
+    """The manager lists none of these objects; each call tries to remove those that are left."""
+    left = sorted(set(names) & set(names_of(scene.manager.engine, kind)))
+    if not left:
+        return Done(None)
+    reply = scene.manager.engine.docker(kind, "rm", *left, why=said("the disaster"))
+    return NotYet(reply.describe())
 
 
 def _bad_update(scene: Scene) -> Cast:
@@ -109,16 +111,18 @@ def _bad_update(scene: Scene) -> Cast:
         is_job = not {"Replicated", "Global"} & modes[name].keys()
         words = ("--detach", "--no-resolve-image", f"--image={NO_SUCH_IMAGE}", *(() if is_job else at_once), name)
         engine.docker("service", "update", *words, why=why).or_raise()
-
-    def down() -> Answer[None]:
-        found = what_runs(scene.running, scene.manager)
-        if not isinstance(found, Done):
-            return found
-        left = [name for name in names if found.value.placement(name)]
-        return NotYet(said("{names:,} still run", names=left)) if left else Done(None)
-
+    down = partial(_services_down, scene, names)
     scene.running.wait(said("no service runs its image any more"), down, seconds=GONE_SECONDS)
     return scene.cast
+
+
+def _services_down(scene: Scene, names: Sequence[str]) -> Answer[None]:
+    """None of these services runs a task."""
+    found = what_runs(scene.running, scene.manager)
+    if not isinstance(found, Done):
+        return found
+    left = [name for name in names if found.value.placement(name)]
+    return NotYet(said("{names:,} still run", names=left)) if left else Done(None)
 
 
 def _swarm_left(scene: Scene) -> Cast:

@@ -1,11 +1,12 @@
 """What administrators do while a swarm has engines of two versions, tried through managers of either."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
 from itertools import count
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
-from swarmdrill.base.messages import first_line_of, quoted, said
+from swarmdrill.base.messages import Message, first_line_of, quoted, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.certify.upgrades.outcome import Call
 from swarmdrill.certify.watch.pulse import OWN
@@ -60,12 +61,17 @@ def _made(cluster: Cluster, machine: Machine, mark_file: str) -> Iterator[Call]:
             yield Call(what, machine.name, "" if reply.done else reply.text)
         except LabBroken as problem:
             yield Call(what, machine.name, str(first_line_of(problem)))
-
-    def removed() -> Answer[None]:
-        reply = machine.engine.docker("network", "rm", name, why=why)
-        return Done(None) if reply.done or "not found" in reply.text else NotYet(quoted(reply.text))
-
     try:
-        cluster.wait(said("the network goes with its last task"), removed, seconds=CALL_SECONDS)
+        cluster.wait(
+            said("the network goes with its last task"),
+            partial(_network_removed, machine, name, why),
+            seconds=CALL_SECONDS,
+        )
     except ConditionNotMet as problem:
         yield Call("remove the network", machine.name, str(first_line_of(problem)))
+
+
+def _network_removed(machine: Machine, name: str, why: Message) -> Answer[None]:
+    """The network is gone; each call tries to remove it."""
+    reply = machine.engine.docker("network", "rm", name, why=why)
+    return Done(None) if reply.done or "not found" in reply.text else NotYet(quoted(reply.text))

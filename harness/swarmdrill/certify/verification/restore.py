@@ -135,22 +135,23 @@ class RestoredBackup:
             self.problems.append(said("no cluster can be forced from it: {why}", why=reply.text))
 
     def _is_led(self) -> bool:
-        def somebody_leads() -> Answer[None]:
-            seen = views(self._cluster)
-            if any(view.leader for view in seen):
-                return Done(None)
-            states = [swarm_state(machine.engine) for machine in self._cluster.managers]
-            if all(state.state in ("inactive", "error", "locked") for state in states):
-                return Never(said("{states:;}", states=[state.describe() for state in states]))
-            return NotYet(said("{views:;}", views=[view.describe() for view in seen]))
-
         try:
-            self._cluster.wait(said("the swarm has a leader"), somebody_leads, seconds=ELECTION_SECONDS)
+            self._cluster.wait(said("the swarm has a leader"), self._somebody_leads, seconds=ELECTION_SECONDS)
         except ConditionNotMet as problem:
             require_none(self._cluster)
             self.problems.append(first_line_of(problem))
             return False
         return True
+
+    def _somebody_leads(self) -> Answer[None]:
+        """A manager names a leader; never, where every engine is inactive, locked or in error."""
+        seen = views(self._cluster)
+        if any(view.leader for view in seen):
+            return Done(None)
+        states = [swarm_state(machine.engine) for machine in self._cluster.managers]
+        if all(state.state in ("inactive", "error", "locked") for state in states):
+            return Never(said("{states:;}", states=[state.describe() for state in states]))
+        return NotYet(said("{views:;}", views=[view.describe() for view in seen]))
 
     def _without_digests(self, services: Sequence[StoredObject]) -> None:
         """No image here has the digest that a service asks for, unless its archive was given."""
@@ -183,14 +184,7 @@ class RestoredBackup:
             if each.kind is ObjectKind.SERVICE and each.name in there and _has_tasks(each)
         ]
         cluster, manager = self._cluster, through(self._cluster)
-
-        def running() -> Answer[list[str]]:
-            found = what_runs(cluster, manager)
-            if not isinstance(found, Done):
-                return found
-            left = [name for name in names if not found.value.placement(name)]
-            return NotYet(said("{names:,} do not run", names=left)) if left else Done([])
-
+        running = partial(_services_run, cluster, manager, names)
         try:
             cluster.wait(said("every service runs a task"), running, seconds=RUNNING_SECONDS)
         except ConditionNotMet:
@@ -202,6 +196,15 @@ class RestoredBackup:
     def _why_idle(self, manager: Machine, name: str) -> Message:
         why = next(iter(task_errors(manager, name).values()), "")
         return said("runs no task here: {why}", why=why) if why else said("runs no task here")
+
+
+def _services_run(cluster: Cluster, manager: Machine, names: Sequence[str]) -> Answer[list[str]]:
+    """Each of these services runs a task."""
+    found = what_runs(cluster, manager)
+    if not isinstance(found, Done):
+        return found
+    left = [name for name in names if not found.value.placement(name)]
+    return NotYet(said("{names:,} do not run", names=left)) if left else Done([])
 
 
 def _has_tasks(service: StoredObject) -> bool:

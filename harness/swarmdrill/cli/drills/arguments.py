@@ -39,16 +39,22 @@ def pytest_arguments(given: Iterable[str], wanted: Mapping[str, str], settings: 
     ]
     own = [
         *([] if named else apart),
-        # Files of two projects can have the same name.
-        *(f"--rootdir={root}", f"--confcutdir={root}", "--import-mode=importlib", "-o", "console_output_style=classic"),
+        *_import_mode(named, scenarios),
+        *(f"--rootdir={root}", f"--confcutdir={root}", "-o", "console_output_style=classic"),
         *("-o", f"cache_dir={settings.state_dir / 'pytest'}", *_plugin()),
         *("-o", f"swarmdrill_origins={shlex.join(origins)}"),
         # This command has loaded modules already that pytest would rather have rewritten; no scenario is among them.
         *("-W", "ignore:Module already imported so cannot be rewritten:pytest.PytestAssertRewriteWarning"),
     ]
     if not {"--collect-only", "--co", "--junitxml", "--junit-xml"} & {word.partition("=")[0] for word in given}:
-        own.append(f"--junitxml={last_run.junit(settings.reports_dir)}")
+        own += [f"--junitxml={last_run.junit(settings.reports_dir)}", "-o", f"junit_suite_name={last_run.SUITE}"]
     return [*own, *options, *given, *([] if named else [str(scenarios)])]
+
+
+def _import_mode(named: Sequence[Path], scenarios: Path) -> tuple[str, ...]:
+    """Files of two projects can have the same name. A user's files alone are imported as their project says."""
+    bundled = not named or any(path.is_relative_to(scenarios) for path in named)
+    return ("--import-mode=importlib",) if bundled else ()
 
 
 def _conftest(file: Path, root: Path) -> tuple[str, ...]:

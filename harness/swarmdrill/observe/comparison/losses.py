@@ -1,12 +1,24 @@
 """Losses that docker commands plant in a swarm and undo, to see that a comparison of states names each."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
+from functools import partial
 
-from swarmdrill.base.messages import Message, said
+from swarmdrill.base.messages import Message, in_turn, said
+from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.observe.comparison.volatile import Field
-from swarmdrill.observe.state import VXLAN, ClusterState, changes, state_again, state_when_well, wait_named
+from swarmdrill.observe.state import (
+    SETTLED_SECONDS,
+    VXLAN,
+    ClusterState,
+    changes,
+    compared,
+    state_again,
+    state_of,
+    state_when_well,
+)
 from swarmdrill.observe.verdicts import require
+from swarmdrill.swarm.engine import Engine
 from swarmdrill.swarm.machine import Machine
 
 # An object that is removed and made again is another one, of another time.
@@ -180,6 +192,29 @@ def type_all(machine: Machine, lines: Sequence[str]) -> None:
     """Type docker commands on a manager, one after another. Raises EngineRefused."""
     for line in lines:
         machine.engine.typed(line).or_raise()
+
+
+def wait_named(engine: Engine, before: ClusterState, fields: Collection[str]) -> Message:
+    """Read the state until the comparison with `before` names all of these `fields`; return what it says of them.
+
+    A field is named with its object: `service/web Spec.Mode.Replicated.Replicas`. One below it counts, or one above it
+    that was lost as a whole.
+    Raises ConditionNotMet with those that are not named after 30 s (scaled).
+    """
+    return engine.wait(
+        said("the loss of {fields:,} is named", fields=fields),
+        partial(_all_are_named, engine, before, fields),
+        seconds=SETTLED_SECONDS,
+    )
+
+
+def _all_are_named(engine: Engine, before: ClusterState, fields: Collection[str]) -> Answer[Message]:
+    """The comparison of the current state with `before` names all of these `fields`."""
+    found = compared(before, state_of(engine))
+    named = {field: [each for each in found if each.concerns(field)] for field in fields}
+    if missing := [field for field, concerned in named.items() if not concerned]:
+        return NotYet(said("not named: {fields:,}", fields=missing))
+    return Done(in_turn(concerned[0].shortly() for concerned in named.values()))
 
 
 def expect_named(machine: Machine, loss: Loss) -> Message:

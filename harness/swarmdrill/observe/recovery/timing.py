@@ -30,13 +30,16 @@ class Recovery:
     """The phases of one recovery. It hears of stops and starts as events, and asks for the rest itself.
 
     Started is a manager whose Raft has begun, by its engine's log: systemctl returns later, once there is a leader.
+    `freed` are the machines that needed help for libnetwork#1765, and `detached` those that did for moby#34864. The
+    latter is looked for only where managers were `unlocked`.
     """
 
-    def __init__(self, cluster: Cluster, service: Probed, after: Message) -> None:
-        self.after = after
+    def __init__(self, cluster: Cluster, service: Probed, after: Message, *, unlocked: bool = False) -> None:
+        self.after, self.unlocked = after, unlocked
         self.unended: Unended | None = None
         self.at_first = UNSAID
         self.freed: tuple[Machine, ...] = ()
+        self.detached: tuple[Machine, ...] = ()
         self.spans: list[Span] = []
         self._met = said("an unknown time")
         self._cluster, self._service = cluster, service
@@ -68,10 +71,12 @@ class Recovery:
     def found_at_once(self) -> bool | None:
         """Whether every machine found each task by name within 10 s from when all ran.
 
-        None where engines had to be freed of networks first: that restarts them, one after the other.
+        None where the tasks never all ran, or where engines had to be helped first: that restarts them.
         """
+        if self._helped or not self._is_over(RecoveryPhase.RUN):
+            return None
         seconds = self._seconds_to_find
-        return None if self.freed else seconds is not None and seconds <= AT_ONCE_SECONDS
+        return seconds is not None and seconds <= AT_ONCE_SECONDS
 
     @property
     def time_to_find(self) -> Message:
@@ -90,12 +95,16 @@ class Recovery:
         )
         return next(found, None)
 
+    @property
+    def _helped(self) -> tuple[Machine, ...]:
+        return tuple(dict.fromkeys((*self.freed, *self.detached)))
+
     def _is_over(self, phase: RecoveryPhase) -> bool:
         return any(span.what == as_message(phase) for span in self.spans)
 
     def describe(self) -> Message:
         """How long it took to serve the service, and which machines missed which tasks at first; or why it failed."""
-        return stuck_networks.with_freed(self._describe(), self.freed)
+        return stuck_networks.with_detached(stuck_networks.with_freed(self._describe(), self.freed), self.detached)
 
     def _describe(self) -> Message:
         if self.unended:
@@ -139,7 +148,7 @@ class Recovery:
     @property
     def _title(self) -> Message:
         """What the phases are shown under. Reports compare sums of the same title, which are of whole recoveries."""
-        if self.is_served and self.freed:
+        if self.is_served and self._helped:
             return said("recovery after {what}, with networks to be freed", what=self.after)
         if self.is_served:
             return said("recovery after {what}", what=self.after)
@@ -168,18 +177,19 @@ class Recovery:
         try:
             return self._service.wait_running(cluster, seconds=STUCK_SECONDS)
         except ConditionNotMet:
-            self.freed = self._stuck()
-        if self.freed:
-            stuck_networks.free(cluster, self.freed)
+            self.freed = self._stuck(stuck_networks.LEFT_OVER)
+            self.detached = self._stuck(stuck_networks.DETACHED) if self.unlocked else ()
+        if self._helped:
+            stuck_networks.free(cluster, self._helped)
             cluster.wait_ready()
         return self._service.wait_running(cluster)
 
-    def _stuck(self) -> tuple[Machine, ...]:
-        """The machines that run no task since their engines cannot make its network, as a manager lists them."""
+    def _stuck(self, error: str) -> tuple[Machine, ...]:
+        """The machines that run no task since their engines reject it with that error, as a manager lists them."""
         manager, service = self._cluster.managers[0], self._service
         try:
-            rejecting = stuck_networks.rejecting(self._cluster, manager, [service.name])
-        except EngineRefused:
+            rejecting = stuck_networks.rejecting(self._cluster, manager, [service.name], error)
+        except ConditionNotMet:
             return ()
         return tuple(machine for machine in rejecting if not service.tasks_on(machine))
 
@@ -239,7 +249,7 @@ class Recovery:
 
 
 @contextmanager
-def recovering(cluster: Cluster, service: Probed, after: Message) -> Iterator[Recovery]:
+def recovering(cluster: Cluster, service: Probed, after: Message, *, unlocked: bool = False) -> Iterator[Recovery]:
     """Time the recovery from what is done in the block, such as a restore, until `service` is served again.
 
     Raises LabBroken when a machine cannot be asked. A phase that does not end in time is recorded, and is no error.
@@ -249,7 +259,7 @@ def recovering(cluster: Cluster, service: Probed, after: Message) -> Iterator[Re
             procedure.restore(cluster, backup)
         assert recovery.is_served
     """
-    recovery = Recovery(cluster, service, after)
+    recovery = Recovery(cluster, service, after, unlocked=unlocked)
     leave = trace.TRACE.subscribe(recovery)
     try:
         yield recovery

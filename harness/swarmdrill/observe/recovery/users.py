@@ -5,8 +5,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 
 from swarmdrill.base import trace
-from swarmdrill.base.messages import Message
+from swarmdrill.base.messages import Message, said
 from swarmdrill.observe.recovery.timing import expect_served, recovering
+from swarmdrill.observe.verdicts import expect
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.workload.probes import Probed
 
@@ -49,3 +50,19 @@ class Users:
         with recovering(self.cluster, self.service, what) as recovery:
             yield
         expect_served(claims, recovery)
+
+    @contextmanager
+    def served_after_unlock(self) -> Iterator[None]:
+        """`served_after` for a block that unlocks every manager. It gives the verdict on moby#34864 as well.
+
+        The block must switch auto-lock off in the end, since an engine that needs help is restarted.
+        """
+        with recovering(self.cluster, self.service, said("every manager was opened"), unlocked=True) as recovery:
+            yield
+        expect(
+            ("moby#34864",),
+            said("an unlocked engine rejects every task on the overlay network, as if it were in no swarm"),
+            holds=bool(recovery.detached),
+            observed=recovery.describe(),
+        )
+        expect_served((), recovery)

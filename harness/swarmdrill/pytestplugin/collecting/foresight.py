@@ -8,12 +8,12 @@ import ast
 import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence, Set
-from fnmatch import fnmatch
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 import pytest
+from _pytest.pathlib import fnmatch_ex
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
@@ -159,9 +159,9 @@ def _files(config: pytest.Config) -> Iterator[Path]:
             yield path
             continue
         for directory, inner, names in os.walk(path):
-            inner[:] = [name for name in inner if not any(fnmatch(name, pattern) for pattern in pruned)]
+            inner[:] = [name for name in inner if not any(fnmatch_ex(each, Path(directory, name)) for each in pruned)]
             for name in names:
-                if any(fnmatch(name, pattern) for pattern in patterns):
+                if any(fnmatch_ex(each, Path(directory, name)) for each in patterns):
                     yield Path(directory, name)
 
 

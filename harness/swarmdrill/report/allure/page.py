@@ -82,7 +82,8 @@ def configuration(results: Path, history: Path | None) -> dict[str, Any]:
                 "options": {
                     "singleFile": True,
                     "reportLanguage": "en",
-                    "groupBy": ["epic", "feature", "story"],
+                    # No group above the claims: it would count a scenario once for each of its claims.
+                    "groupBy": ["feature", "story"],
                     "stepTreeExpansion": "expand_failed_only",
                 }
             },

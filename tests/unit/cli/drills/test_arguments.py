@@ -1,5 +1,7 @@
-"""A session has the settings that its command decided, whatever the variables say."""
+"""A session has the settings that its command decided, and finds a user's files as pytest does."""
 
+import subprocess
+import sys
 from dataclasses import replace
 from pathlib import Path
 
@@ -8,6 +10,7 @@ from _pytest.config import _prepareconfig
 
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.drills.arguments import pytest_arguments
+from swarmdrill.pytestplugin.collecting import foresight
 from swarmdrill.pytestplugin.session import settings_of
 
 CONTRARY = {
@@ -34,5 +37,41 @@ def test_what_a_command_sets_back_stays_so(tmp_path: Path, monkeypatch: pytest.M
     config = _prepareconfig(pytest_arguments(["--capture=no", "--assert=plain"], {}, decided, tmp_path))
     try:
         assert settings_of(config) == defaults
+    finally:
+        config._ensure_unconfigure()
+
+
+SCENARIO = """
+from swarmdrill.pytestplugin.markers import scenario
+
+@scenario(id="mine", title="Mine")
+def test_mine(cluster):
+    pass
+"""
+
+
+@pytest.fixture
+def drills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "drills").mkdir()
+    return tmp_path / "drills"
+
+
+@pytest.mark.session
+def test_a_users_scenario_imports_the_module_beside_it(drills: Path) -> None:
+    (drills / "beside.py").touch()
+    (drills / "test_mine.py").write_text(f"import beside{SCENARIO}")
+    given = ["drills/test_mine.py", "--collect-only"]
+    arguments = pytest_arguments(given, {}, Settings.read({}, lambda _: None), drills.with_name("bundled"))
+    done = subprocess.run([sys.executable, "-m", "pytest", *arguments], capture_output=True, text=True)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_scenarios_are_foreseen_by_a_pattern_with_a_directory(drills: Path) -> None:
+    (drills / "mine.py").write_text(SCENARIO)
+    given = ["drills", "--capture=no", "--assert=plain", "-o", "python_files=drills/*.py"]
+    config = _prepareconfig(pytest_arguments(given, {}, Settings.read({}, lambda _: None), drills.with_name("bundled")))
+    try:
+        assert foresight.drills(config)
     finally:
         config._ensure_unconfigure()

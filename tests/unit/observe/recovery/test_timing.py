@@ -162,7 +162,7 @@ def test_a_phase_that_never_ends_is_observed_with_a_bound_and_those_before_are_t
     happens(swarm)
     recovery = recover(swarm, time)
     assert not recovery.is_served
-    assert recovery.found_at_once is ("discovery whole" in ended)
+    assert recovery.found_at_once is (True if "discovery whole" in ended else None)
     assert f"after the restore: not served; {phase}: more than {seconds} s (timed out: " in recovery.describe()
     assert why in recovery.describe()
     assert list(parts(timed[0])) == ended
@@ -182,6 +182,18 @@ def test_an_engine_that_cannot_make_its_network_is_freed_and_that_is_told(
     assert "; on worker1 what was left of its networks had to be removed (libnetwork#1765)" in recovery.describe()
     # It has the time of whoever came to help in it.
     assert timed[0].title == "recovery after the restore, with networks to be freed"
+
+
+@pytest.mark.parametrize("unlocked", [True, False])
+def test_an_engine_that_is_in_no_swarm_is_helped_only_after_an_unlock(
+    swarm: ServedSwarm, time: PretendedTime, *, unlocked: bool
+) -> None:
+    swarm.rejects_tasks("worker1", errors=["cannot create a swarm scoped network when swarm is not active"])
+    with recovering(swarm.cluster, Probed("web", "mesh"), said("the restore"), unlocked=unlocked) as recovery:
+        restart(time)
+    assert recovery.is_served is unlocked
+    assert ("on worker1 docker had to be restarted after the unlock" in recovery.describe()) is unlocked
+    assert not recovery.freed
 
 
 def test_one_that_cannot_be_freed_is_not_served_and_why_is_kept(swarm: ServedSwarm, time: PretendedTime) -> None:
