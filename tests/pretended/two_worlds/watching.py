@@ -9,12 +9,12 @@ from typing import Any
 from swarmdrill.base.errors import ClaimHeld, ClaimRefuted, is_expectation
 from swarmdrill.base.messages import Message, of_error, said
 from swarmdrill.observe import logs_held, verdicts
-from swarmdrill.observe.recovery import timing
+from swarmdrill.observe.recovery import timing, users
 from swarmdrill.procedures import looks
 
 NAMES = ("expect", "expecting", "require")
 # What scenarios call, and what has verdicts of its own.
-MODULES = (logs_held, timing, looks)
+MODULES = (logs_held, timing, users, looks)
 
 
 @dataclass

@@ -39,7 +39,7 @@ def pytest_arguments(given: Iterable[str], wanted: Mapping[str, str], settings: 
     ]
     own = [
         *([] if named else apart),
-        *_import_mode(named, scenarios),
+        *_import_mode(named),
         *(f"--rootdir={root}", f"--confcutdir={root}", "-o", "console_output_style=classic"),
         *("-o", f"cache_dir={settings.state_dir / 'pytest'}", *_plugin()),
         *("-o", f"swarmdrill_origins={shlex.join(origins)}"),
@@ -51,10 +51,10 @@ def pytest_arguments(given: Iterable[str], wanted: Mapping[str, str], settings: 
     return [*own, *options, *given, *([] if named else [str(scenarios)])]
 
 
-def _import_mode(named: Sequence[Path], scenarios: Path) -> tuple[str, ...]:
-    """Files of two projects can have the same name. A user's files alone are imported as their project says."""
-    bundled = not named or any(path.is_relative_to(scenarios) for path in named)
-    return ("--import-mode=importlib",) if bundled else ()
+def _import_mode(named: Sequence[Path]) -> tuple[str, ...]:
+    """Named files are imported as their project says, unless two have the same name: only importlib can do that."""
+    files = {file for path in named for file in (path.rglob("test_*.py") if path.is_dir() else [path])}
+    return () if named and len({file.name for file in files}) == len(files) else ("--import-mode=importlib",)
 
 
 def _conftest(file: Path, root: Path) -> tuple[str, ...]:

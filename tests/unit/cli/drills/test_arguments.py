@@ -53,6 +53,7 @@ def test_mine(cluster):
 @pytest.fixture
 def drills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
+    (tmp_path / ".git").mkdir()
     (tmp_path / "drills").mkdir()
     return tmp_path / "drills"
 
