@@ -54,6 +54,7 @@ def test_mine(cluster):
 def drills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.chdir(tmp_path)
     (tmp_path / ".git").mkdir()
+    (tmp_path / "pytest.ini").touch()
     (tmp_path / "drills").mkdir()
     return tmp_path / "drills"
 
