@@ -82,8 +82,8 @@ def configuration(results: Path, history: Path | None) -> dict[str, Any]:
                 "options": {
                     "singleFile": True,
                     "reportLanguage": "en",
-                    # No group above the claims: it would count a scenario once for each of its claims.
-                    "groupBy": ["feature", "story"],
+                    # Not by claim: a scenario would count once for each, and a refuted claim would look green.
+                    "groupBy": ["suite"],
                     "stepTreeExpansion": "expand_failed_only",
                 }
             },
