@@ -20,7 +20,11 @@ RESULT = {
     "name": "One manager restored",
     "status": "failed",
     "statusDetails": {"message": "swarmdrill.base.errors.ClaimRefuted: the old state won", "trace": ""},
-    "labels": [{"name": "feature", "value": "Restore"}, {"name": "host", "value": "name-of-this-machine"}],
+    "labels": [
+        {"name": "suite", "value": "Restore"},
+        {"name": "feature", "value": "D1 A claim"},
+        {"name": "host", "value": "name-of-this-machine"},
+    ],
     "start": 1_700_000_000_000,
     "stop": 1_700_000_048_000,
 }
@@ -53,6 +57,7 @@ def test_the_real_generator_makes_one_file_that_asks_nobody(results: Path, tmp_p
     ]
     assert category["name"] == "Claim refuted"
     assert "Restore" in data["widgets/tree.json"]
+    assert "D1 A claim" not in data["widgets/tree.json"]
     (result,) = [json.loads(content) for name, content in data.items() if name.startswith("data/test-results/")]
     assert "host" not in result["groupedLabels"]
     assert (tmp_path / "history.jsonl").stat().st_size > 0
