@@ -8,8 +8,10 @@ from swarmdrill.base import trace
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.waiting import reached
 from swarmdrill.observe import leadership, state_directory
+from swarmdrill.observe.recovery.timing import expect_networks, recovering
+from swarmdrill.observe.recovery.users import Users
 from swarmdrill.observe.state import ClusterState, state_again, state_when_well
-from swarmdrill.observe.verdicts import expect, vouched
+from swarmdrill.observe.verdicts import expect, expecting, require, vouched
 from swarmdrill.procedures.live import HotBackup
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
@@ -37,15 +39,20 @@ class Restored:
     undecided: int = 0
 
     @property
+    def usable(self) -> bool:
+        """Whether it came back, served its users, and had all that was there before the load."""
+        return self.came_back and self.whole
+
+    @property
     def sound(self) -> bool:
         """Whether it came back with all that was acknowledged when the copy began."""
-        return self.came_back and self.whole and not self.missing
+        return self.usable and not self.missing
 
 
 @scenario(
     id="hot-copies",
     title=said("Hot copies under write load"),
-    claims=("D4", "A11"),
+    claims=("D4", "A11", "libnetwork#1765"),
     severity="critical",
     restarts=COPIES,
 )
@@ -56,7 +63,11 @@ def test_hot_copies(cluster: Cluster) -> None:
     that. A hot one has more, and who is elected after the restore decides how much: the managers' logs were copied one
     after another, and end at different entries. Every hot copy has `0.tmp` beside its log, the segment that a running
     engine keeps ready.
+
+    D4 and A11 say that a hot copy can work, and warn that it may not. They are refuted when no copy is usable. A single
+    bad copy fails the scenario, and refutes neither.
     """
+    users = Users.of(cluster)
     leader = cluster.leader()
     before = state_when_well(leader.engine)
     procedures = [HotBackup(f"/var/lib/docker/swarm-hot{number}") for number in range(COPIES)]
@@ -65,10 +76,12 @@ def test_hot_copies(cluster: Cluster) -> None:
         for procedure in procedures:
             acknowledged.append(written(leader))
             backups.append(procedure.backup(cluster))
+    with expecting((), said("users are still served after the hot copies")):
+        users.service.wait_whole(cluster)
 
     hot = sum(is_hot(cluster, backup) for backup in backups)
     restored = [
-        bring_back(cluster, procedure, backup, known, before)
+        bring_back(users, procedure, backup, known, before)
         for procedure, backup, known in zip(procedures, backups, acknowledged, strict=True)
     ]
     back = sum(each.came_back for each in restored)
@@ -89,6 +102,12 @@ def test_hot_copies(cluster: Cluster) -> None:
     )
     expect(
         ("D4", "A11"),
+        said("at least one hot copy comes back with the state of before the load, and serves its users"),
+        holds=any(each.usable for each in restored),
+        observed=counts,
+    )
+    expect(
+        (),
         said("every hot copy comes back, with all that was acknowledged when it began"),
         holds=all(each.sound for each in restored),
         observed=counts,
@@ -109,14 +128,17 @@ def is_hot(cluster: Cluster, backup: Backup) -> bool:
 
 
 def bring_back(
-    cluster: Cluster, procedure: HotBackup, backup: Backup, acknowledged: Set[str], before: ClusterState
+    users: Users, procedure: HotBackup, backup: Backup, acknowledged: Set[str], before: ClusterState
 ) -> Restored:
-    """Restore one hot copy on every manager. One without a leader, or with members that are not ready, is a result."""
+    """Restore one hot copy on every manager. One without a leader, or that does not serve its users, is a result."""
+    cluster = users.cluster
     mark = cluster.mark(cluster.managers)
 
     def restore() -> Message:
-        procedure.restore(cluster, backup)
-        cluster.wait_ready()
+        with recovering(cluster, users.service, said("the restore")) as recovery:
+            procedure.restore(cluster, backup)
+        expect_networks(recovery)
+        require(said("users are served"), holds=recovery.is_served, observed=recovery.describe())
         return said("comes back")
 
     came_back, answer = vouched(reached(restore))

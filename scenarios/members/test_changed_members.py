@@ -99,7 +99,8 @@ def test_manager_gone_after_the_backup(cluster: Cluster, procedure: Procedure, c
     services.run_everywhere(cluster, through, SERVICE)
     users = Users.of(cluster)
     kept = quorum.still_running(worker, SERVICE)
-    backup = procedure.backup(cluster)
+    with users.served_after(said("the backup")):
+        backup = procedure.backup(cluster)
     with phase("{member} is {change}", member=member, change=change):
         membership.demote(member, through=through)
         membership.wait_worker(cluster, through, member)

@@ -80,11 +80,13 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
         else said("it caught up at its first start")
     )
     manages, reply = quorum.manages(cluster, victim)
+    # A manager forwards the question to its leader. Only its own log shows what it got back.
+    caught_up, logs = reached(lambda: wait_alike(cluster)) if manages else (False, said("its log was not compared"))
     expect(
         ("R8",),
         said("it is brought up to date, and manages"),
-        holds=manages,
-        observed=said("{answer}; {reply}", answer=answer, reply=reply),
+        holds=caught_up,
+        observed=in_turn([answer, reply, logs]),
     )
     with phase("{victim} leaves, is demoted and removed", victim=victim):
         membership.leave(victim)

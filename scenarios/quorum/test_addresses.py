@@ -7,6 +7,7 @@ from swarmdrill.members import membership, quorum
 from swarmdrill.members.repair import ask_new_cluster, ask_new_cluster_anywhere
 from swarmdrill.observe.held_states import BACKED_UP, make_old_state
 from swarmdrill.observe.ports import MANAGEMENT_PORT, listening
+from swarmdrill.observe.recovery.users import Users
 from swarmdrill.observe.verdicts import expect, expecting
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
@@ -20,7 +21,7 @@ OTHER_PORT = 2378
 @scenario(
     id="all-managers-change-their-addresses",
     title=said("All managers change their addresses"),
-    claims=("A3",),
+    claims=("A3", "libnetwork#1765"),
     severity="critical",
     restarts=3,
 )
@@ -32,6 +33,7 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
                 membership.leave(machine)
             form(there)
             make_old_state(there)
+        users = Users.of(there)
         with phase("stop all managers, and change all addresses"):
             cluster.stop_docker()
     with addresses.others(cluster, cluster.managers, AFTER):
@@ -40,7 +42,8 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
             seen.append(quorum.stays_leaderless(cluster, cluster.managers))
         cluster.stop_docker()
     with addresses.others(cluster, cluster.managers, BEFORE), phase("start all managers at the old addresses"):
-        cluster.start_docker()
+        with users.served_after(said("the start at the old addresses")):
+            cluster.start_docker()
         with expecting((), said("the swarm is back")):
             cluster.wait_ready()
             wait_everywhere(cluster, f"config/{BACKED_UP}")

@@ -18,6 +18,8 @@ from swarmdrill.swarm.views import describe_members
 from swarmdrill.workload.objects import create_config, wait_listed
 
 OTHER_PORT = 5789
+# How a manager refuses to force a new cluster in moby#34384 (comment of 2019-01-09).
+NO_MANAGER = "not a swarm manager"
 
 
 @scenario(
@@ -83,17 +85,22 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
         observed=reply.describe(),
     )
     led, answer = reached(lambda: membership.wait_successor(cluster, other, former))
-    seen, forced = [reply.describe(), answer], led
+    seen, forced, refused = [reply.describe(), answer], False, False
     if not led:
         # Where the former leader leads on, it was not demoted, and nothing is said of the trouble.
         seen.append(quorum.wait_leaderless(cluster, other).describe())
         again = ask_new_cluster(other)
-        forced = again.done
+        forced, refused = again.done, again.refused(NO_MANAGER)
         seen.append(again.describe())
+    require(
+        said("a manager leads, or a new cluster is forced, or it is refused in the words of the thread"),
+        holds=led or forced or refused,
+        observed=in_turn(seen),
+    )
     expect(
         ("moby#34384",),
         said("no manager leads, and a new cluster cannot be forced"),
-        holds=not led and not forced,
+        holds=not led and refused,
         observed=in_turn(seen),
     )
     if led:

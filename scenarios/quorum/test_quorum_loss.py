@@ -51,7 +51,7 @@ def divided(cluster: Cluster, lost: int) -> tuple[tuple[Machine, ...], tuple[Mac
 @scenario(
     id="loss-of-a-minority",
     title=said("A swarm bears the loss of a minority"),
-    claims=("A1", "A16"),
+    claims=("A1", "A16", "libnetwork#1765"),
     severity="critical",
 )
 @pytest.mark.parametrize("size", SIZES, ids=["1 of 3", "2 of 5"])
@@ -59,6 +59,7 @@ def test_loss_of_a_minority(cluster: Cluster, size: int) -> None:
     """The leader and all but a majority of the managers are killed: the rest elects a leader, manages, and goes on."""
     staying, gone = divided(cluster, (size - 1) // 2)
     serve_everywhere(cluster)
+    users = Users.of(cluster)
     engines.kill_engines(cluster, gone)
     with expecting(
         ("A1",),
@@ -67,8 +68,8 @@ def test_loss_of_a_minority(cluster: Cluster, size: int) -> None:
         seen.append(quorum.wait_managed(cluster, staying[0]).describe())
         create_config_once_led(cluster, staying[0], "meanwhile", "made while a minority is away")
     with expecting(("A16",), said("when they are back, every manager has what was done meanwhile")) as seen:
-        cluster.start_docker(gone)
-        cluster.wait_ready()
+        with users.served_after(said("the minority's return"), ("A16",)):
+            cluster.start_docker(gone)
         wait_everywhere(cluster, "config/meanwhile")
         seen.append(wait_alike(cluster))
 

@@ -11,6 +11,7 @@ from swarmdrill.base.trace import phase
 from swarmdrill.members import quorum
 from swarmdrill.members.repair import ask_new_cluster
 from swarmdrill.observe.held_states import BACKED_UP, make_old_state
+from swarmdrill.observe.recovery.users import Users
 from swarmdrill.observe.state import state_of
 from swarmdrill.observe.verdicts import expect, require
 from swarmdrill.procedures import archives, looks
@@ -55,12 +56,14 @@ def test_archive_by_other_paths(cluster: Cluster, packed: str, unpacked: str) ->
 @scenario(
     id="archive-by-the-same-paths",
     title=said("An archive is unpacked where it was packed"),
+    claims=("libnetwork#1765",),
     shape=Shape(managers=1),
     restarts=1,
 )
 def test_archive_by_the_same_paths(cluster: Cluster) -> None:
     """The same commands with the right paths: the swarm is back, with all that is read in its backup."""
-    restored = _restored(cluster, "by its name", "in the data root")
+    with Users.of(cluster).served_after(said("the restore from an archive")):
+        restored = _restored(cluster, "by its name", "in the data root")
     expect(
         (),
         said("before the engine starts, the directory is the one that was packed"),

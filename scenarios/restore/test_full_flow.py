@@ -66,7 +66,7 @@ def test_full_flow(cluster: Cluster, procedure: Procedure, tmp_path: Path) -> No
             expect_config(cluster, stack)
         with numbered("19"):
             expect_page(cluster, stack)
-    restored = state_again(cluster.client, backed_up)
+        restored = state_again(cluster.client, backed_up)
     expect(
         ("D1",),
         said("everything that the swarm held is back as it was"),

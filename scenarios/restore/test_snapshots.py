@@ -49,7 +49,7 @@ def test_snapshots_of_every_manager(cluster: Cluster, stack: Stack) -> None:
             roll_back(cluster, BACKUP)
         seen.append(stack.wait_running(cluster))
         wait_nowhere(cluster, "config/newest")
-    after = state_again(cluster.client, kept)
+        after = state_again(cluster.client, kept)
     expect(
         ("D7",), said("everything that the swarm held is as it was"), holds=after == kept, observed=changes(kept, after)
     )

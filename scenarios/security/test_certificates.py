@@ -9,6 +9,7 @@ from swarmdrill.base.trace import phase
 from swarmdrill.members import membership, pki
 from swarmdrill.observe import state_directory
 from swarmdrill.observe.held_states import BACKED_UP, make_old_state
+from swarmdrill.observe.recovery.users import Users
 from swarmdrill.observe.verdicts import expect, expecting, require
 from swarmdrill.procedures.interface import Procedure
 from swarmdrill.pytestplugin.markers import Shape, case, scenario
@@ -86,7 +87,7 @@ def test_snapshots_kept(cluster: Cluster, kept: int) -> None:
 @scenario(
     id="rotated-after-the-backup",
     title=said("Tokens or root CA rotated after the backup"),
-    claims=("E5",),
+    claims=("E5", "libnetwork#1765"),
     restarts=2,
 )
 @pytest.mark.parametrize("rotated", ["tokens", case("root CA", shape=Shape(workers=1))])
@@ -98,8 +99,10 @@ def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotate
     """
     client = cluster.managers[0]
     make_old_state(cluster)
+    users = Users.of(cluster)
     old, root = membership.tokens(client), pki.root_digest(client)
-    backup = procedure.backup(cluster)
+    with users.served_after(said("the backup")):
+        backup = procedure.backup(cluster)
     with phase("rotate the {rotated}", rotated=rotated):
         if rotated == "tokens":
             new = membership.rotate_tokens(client)
@@ -108,24 +111,29 @@ def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotate
             new = membership.tokens(client)
     require(said("the tokens are new"), holds=new != old, observed=compared(said("tokens"), new == old))
 
-    with expecting(("E5",), said("with the backup come its join tokens and its root CA")) as seen:
-        procedure.restore(cluster, backup)
-        now = membership.tokens(client)
-        same_root = pki.root_digest(client) == root
-        seen += [compared(said("tokens"), now == old), compared(said("root CA"), same_root)]
-        require(said("both are the backup's"), holds=now == old and same_root, observed=in_turn(seen))
+    def restore() -> None:
+        with expecting(("E5",), said("with the backup come its join tokens and its root CA")) as seen:
+            procedure.restore(cluster, backup)
+            now = membership.tokens(client)
+            same_root = pki.root_digest(client) == root
+            seen += [compared(said("tokens"), now == old), compared(said("root CA"), same_root)]
+            require(said("both are the backup's"), holds=now == old and same_root, observed=in_turn(seen))
+
     if rotated == "tokens":
+        with users.served_after(said("the restore"), ("E5",)):
+            restore()
         with expecting(("E5",), said("every node is ready, and the old state is back")):
             cluster.wait_ready()
             wait_everywhere(cluster, f"config/{BACKED_UP}")
         return
+    restore()
     worker = cluster.workers[0]
     with expecting((), said("the worker, which has a certificate of the newer root CA, is lost to the swarm")) as seen:
         seen.append(membership.wait_lost(cluster, client, worker))
-    with expecting((), said("it leaves and joins again")) as seen:
+    with users.served_after(said("the worker's return")), expecting((), said("it leaves and joins again")) as seen:
         membership.leave(worker).or_raise()
         membership.remove(worker.name, through=client, force=True).or_raise()
-        seen.append(membership.join_with(worker, now.worker, client).describe())
+        seen.append(membership.join_with(worker, old.worker, client).describe())
         cluster.wait_ready()
 
 

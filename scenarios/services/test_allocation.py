@@ -3,7 +3,7 @@
 from swarmdrill.base.messages import said
 from swarmdrill.base.trace import phase
 from swarmdrill.observe.state import changes, state_again, state_of
-from swarmdrill.observe.verdicts import expect
+from swarmdrill.observe.verdicts import expect, relying_on
 from swarmdrill.procedures.interface import Procedure
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
@@ -42,7 +42,8 @@ def test_allocation(cluster: Cluster, procedure: Procedure) -> None:
 
     procedure.restore(cluster, backup)
 
-    after = state_again(client, kept)
+    with relying_on(("D1",), said("the restored state can be read")):
+        after = state_again(client, kept)
     expect(
         ("swarmkit#2656",),
         said("networks have another id, subnet or VXLAN id"),

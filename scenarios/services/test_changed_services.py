@@ -69,7 +69,7 @@ def test_services_changed_after_the_backup(cluster: Cluster, procedure: Procedur
         with users.served_after(said("the restore"), ("D1",)):
             procedure.restore(cluster, backup)
         seen.append(wait_running(cluster, growing=2))
-    now = state_again(client, before)
+        now = state_again(client, before)
     expect(
         ("D1",),
         said("everything is as at the backup, and so is what a rollback of a service would go back to"),

@@ -2,7 +2,7 @@
 
 import pytest
 
-from swarmdrill.base.messages import in_turn, said
+from swarmdrill.base.messages import said
 from swarmdrill.base.trace import phase, trial
 from swarmdrill.observe.recovery.timing import Recovery, expect_served, recovering
 from swarmdrill.observe.recovery.users import Users
@@ -71,12 +71,7 @@ def test_served_after_a_restart_of_all_machines(cluster: Cluster) -> None:
 
     require_ready(restarted)
     tell(restarted)
-    expect(
-        ("R11",),
-        said("all nodes are ready, all tasks run, and at once every machine finds each by name"),
-        holds=restarted.found_at_once,
-        observed=restarted.describe(),
-    )
+    expect_found_at_once("R11", restarted)
     expect_served((), restarted)
 
 
@@ -87,21 +82,30 @@ def recover_twice(cluster: Cluster, procedure: DocumentProcedure) -> None:
     with recovering(cluster, service, said("the backup")) as backed_up:
         backup = procedure.backup(cluster)
     require_ready(backed_up)
+    if not backed_up.is_served:
+        # The backup's verdict ends the scenario: a restore cannot be blamed for users who were unserved before it.
+        tell(backed_up)
+    expect_found_at_once("R10", backed_up)
+    expect_served((), backed_up)
+
     with expecting(("D1",), said("after {restart} all nodes are ready again", restart=said("the restore"))):
         with recovering(cluster, service, said("the restore")) as restored:
             procedure.restore(cluster, backup)
         require_ready(restored)
 
     tell(backed_up, restored)
-    found = (backed_up.found_at_once, restored.found_at_once)
-    expect(
-        ("R10",),
-        said("after both restarts all nodes are ready, all tasks run, and at once every machine finds each by name"),
-        holds=False if False in found else None if None in found else True,
-        observed=in_turn([backed_up.describe(), restored.describe()]),
-    )
-    expect_served((), backed_up)
+    expect_found_at_once("R10", restored)
     expect_served(("D1",), restored)
+
+
+def expect_found_at_once(claim: str, recovery: Recovery) -> None:
+    """Give the verdict on one restart: tasks find each other as soon as all of them run."""
+    expect(
+        (claim,),
+        said("all nodes are ready, all tasks run, and at once every machine finds each by name"),
+        holds=recovery.found_at_once,
+        observed=recovery.describe(),
+    )
 
 
 def require_ready(recovery: Recovery) -> None:

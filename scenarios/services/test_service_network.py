@@ -48,7 +48,7 @@ def test_service_network(cluster: Cluster, procedure: Procedure) -> None:
     with expecting(("D1",), said("the swarm is back with every manager")):
         procedure.restore(cluster, backup)
         cluster.wait_ready()
-    after = state_again(cluster.client, before)
+        after = state_again(cluster.client, before)
     expect(
         ("D1",),
         said("services, networks and their addresses are as at the backup"),

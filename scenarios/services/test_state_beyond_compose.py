@@ -64,7 +64,7 @@ def test_state_beyond_compose(cluster: Cluster, procedure: Procedure, stack: Sta
             procedure.restore(cluster, backup)
         seen.append(stack.wait_running(cluster))
         seen.append(canaries.wait_intact(cluster))
-    after = state_again(client, backed_up)
+        after = state_again(client, backed_up)
     expect(
         ("D1", "D2"),
         said("everything that the swarm held is back as it was"),

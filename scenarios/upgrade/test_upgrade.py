@@ -62,7 +62,8 @@ def test_backup_of_another_version(
     stack.bring_up(cluster)
     users = Users.of(cluster)
     kept = of_any_version(state_when_well(cluster.client))
-    backup = procedure.backup(cluster)
+    with users.served_after(said("the backup")):
+        backup = procedure.backup(cluster)
     with_snapshots = backup.with_snapshots()
     expect(
         (),

@@ -24,7 +24,7 @@ S = TypeVar("S", ClaimHeld, ClaimRefuted)
 _OUTCOMES = {True: Outcome.HELD, False: Outcome.REFUTED, None: Outcome.UNKNOWN}
 
 
-def _nobody_doubts() -> Message:
+def _nobody_doubts(*_: object) -> Message:
     return UNSAID
 
 
@@ -36,6 +36,8 @@ class Judgement:
         engine: the version whose expectations count; "" for those that every version has.
         doubts: says why the lab cannot be judged now, UNSAID where it can (`observe.vouching.doubts`).
         leads: names the swarm's leader as soon as there is one; UNSAID if none appears in the time that elections take.
+        crashes: of an error of the lab, the last words of the engines whose own crash caused it; UNSAID where it has
+            another cause (`observe.vouching.crashes`).
         named: the claims that the scenario names: no other is judged. None where it names none and may judge all.
         owed: those of them that this case of it checks: it has to come to a verdict on one at the least.
         surprises: verdicts that are not what the registry expects. They fail the scenario at its end, whatever it does
@@ -46,6 +48,7 @@ class Judgement:
     engine: str = ""
     doubts: Callable[[], Message] = _nobody_doubts
     leads: Callable[[], Message] = _nobody_doubts
+    crashes: Callable[[LabBroken], Message] = _nobody_doubts
     named: Sequence[str] | None = None
     owed: Sequence[str] = ()
     surprises: list[ClaimHeld | ClaimRefuted] = field(default_factory=list)
@@ -76,7 +79,8 @@ def judged(judgement: Judgement) -> Iterator[None]:
     """
     token = _judgement.set(judgement)
     try:
-        yield
+        with _crash_is_an_answer():
+            yield
     except (ClaimRefuted, ClaimHeld):  # every machine has vouched for itself by then
         raise
     except Exception as problem:
@@ -89,6 +93,17 @@ def judged(judgement: Judgement) -> Iterator[None]:
         _judgement.reset(token)
     judgement.require_no_surprise()
     judgement.require_verdict()
+
+
+@contextmanager
+def _crash_is_an_answer() -> Iterator[None]:
+    """Raise ConditionNotMet instead of LabBroken where an engine is silent because it crashed by itself."""
+    try:
+        yield
+    except LabBroken as problem:
+        if last_words := _judgement.get(Judgement()).crashes(problem):
+            raise ConditionNotMet(last_words) from problem
+        raise
 
 
 def not_of_the_scenario(problem: BaseException) -> HarnessError:
@@ -219,7 +234,8 @@ def expecting(claims: tuple[str, ...], expected: Message) -> Iterator[list[Messa
     """
     seen: list[Message] = []
     try:
-        yield seen
+        with _crash_is_an_answer():
+            yield seen
     except (ClaimRefuted, ClaimHeld):
         raise
     except Exception as problem:
@@ -239,7 +255,8 @@ def relying_on(claims: tuple[str, ...], expected: Message) -> Iterator[None]:
     condition of several, and the scenario has its own.
     """
     try:
-        yield
+        with _crash_is_an_answer():
+            yield
     except (ClaimRefuted, ClaimHeld):
         raise
     except Exception as problem:

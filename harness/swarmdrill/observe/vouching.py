@@ -5,12 +5,13 @@ import time
 from functools import partial
 
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet, LabBroken
+from swarmdrill.base.errors import ConditionNotMet, LabBroken, MachineErrors
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, in_turn, quoted, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, WORKLOAD, Cluster
 from swarmdrill.swarm.engine import SOCKET
 from swarmdrill.swarm.machine import BOTH_LOGS, ENDED, Machine, Taken
+from swarmdrill.swarm.replies import EngineSilent
 
 # The questions take a fraction of a second, and one or two with ten labs on two processors. A machine that takes longer
 # than this, before scaling, is too slow to be judged: it misses the time-outs of its engine too.
@@ -32,7 +33,8 @@ LAST_WORDS = (
     "failed to start cluster",
 )
 # Whose fault such an end is where the same line says it: a host without memory, or a containerd that has gone.
-OF_THE_LAB = ("out of memory", "cannot allocate memory", "containerd")
+NO_MEMORY = ("out of memory", "cannot allocate memory")
+OF_THE_LAB = (*NO_MEMORY, "containerd")
 # One that was told to end says so: SIGTERM, SIGINT.
 TOLD_TO_END = "Processing signal"
 
@@ -42,11 +44,11 @@ def _contains(*words: str) -> str:
     return " || ".join(f"index($0, {json.dumps(each)})" for each in words)
 
 
-# How often an engine ended without a word and was started again, by the socket that it leaves behind or by its unit,
+# How often an engine ended without a word, or for lack of memory, and was started again by its socket or its unit,
 # since the scenario last ended it that way itself.
 REVIVED = f"""
 {_contains(FIRST_WORDS)} {{ if (began && !told) revived++; began = 1; told = 0 }}
-{_contains(TOLD_TO_END, *LAST_WORDS)} {{ told = 1 }}
+({_contains(TOLD_TO_END, *LAST_WORDS)}) && !({_contains(*NO_MEMORY)}) {{ told = 1 }}
 {_contains(ENDED)} {{ revived = 0; told = 1 }}
 END {{ print revived + 0 }}
 """
@@ -86,6 +88,24 @@ def doubts(cluster: Cluster) -> Message:
     with trace.step("every machine vouches for itself"):
         found = cluster.on_each(partial(_doubt, cluster), cluster.machines)
     return in_turn([each for each in found.values() if each], none=UNSAID)
+
+
+def crashes(cluster: Cluster, problem: LabBroken) -> Message:
+    """The last words of the engines that did not answer, if each ended with a panic or a fatal error of its own.
+
+    UNSAID where `problem` has any other cause, also beside a crash. Raises LabBroken where a log cannot be read.
+    """
+    untouched = {each.name: each for each in cluster.machines if Taken.ENGINE not in each.taken}
+    found = []
+    for cause in problem.causes.values() if isinstance(problem, MachineErrors) else [problem]:
+        if not isinstance(cause, EngineSilent) or cause.machine not in untouched:
+            return UNSAID
+        machine = untouched[cause.machine]
+        words = _last_words(machine)
+        if not words or _is_of_the_lab(words):
+            return UNSAID
+        found.append(said("{machine}'s engine crashed: {words}", machine=machine, words=words))
+    return in_turn(found, none=UNSAID)
 
 
 def leads(cluster: Cluster) -> Message:
@@ -144,13 +164,22 @@ def _engine(machine: Machine, state: str, answer: str) -> Message:
             if answer == "OK"
             else said("{machine}'s engine does not answer: {answer}", machine=machine, answer=answer)
         )
-    last = machine.engine_log(0).rpartition(FIRST_WORDS)[2].splitlines()
-    if ends := [line for line in last if any(words in line for words in LAST_WORDS)]:
-        if any(words in ends[0] for words in OF_THE_LAB):
-            return said("{machine}'s engine could not go on: {words}", machine=machine, words=ends[0])
+    if words := _last_words(machine):
+        if _is_of_the_lab(words):
+            return said("{machine}'s engine could not go on: {words}", machine=machine, words=words)
         return UNSAID
     return said(
         "{machine}'s engine ended without a word ({active}), and the scenario did not end it",
         machine=machine,
         active=active,
     )
+
+
+def _last_words(machine: Machine) -> str:
+    """The line with which the engine ended by itself since its last start; empty where there is none."""
+    lines = machine.engine_log(0).rpartition(FIRST_WORDS)[2].splitlines()
+    return next((line for line in lines if any(words in line for words in LAST_WORDS)), "")
+
+
+def _is_of_the_lab(last_words: str) -> bool:
+    return any(words in last_words for words in OF_THE_LAB)

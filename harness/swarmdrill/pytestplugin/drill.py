@@ -176,6 +176,7 @@ class Around:
         if cluster is not None:
             judgement.doubts = partial(vouching.doubts, cluster)
             judgement.leads = partial(vouching.leads, cluster)
+            judgement.crashes = partial(vouching.crashes, cluster)
         try:
             with judged(judgement), _missed():
                 result = yield

@@ -30,6 +30,10 @@ class SilenceSign:
 # What precedes the words of a daemon. A manager forwards what it is asked to the leader, and hands on gRPC's words.
 FROM_DAEMON = "Error response from daemon:"
 DAEMON_SAID = (FROM_DAEMON, "rpc error:")
+# A no of the daemon's that the client puts into words of its own (docker/cli, cli/command), in lower case.
+RETOLD = ("no such ", "not found", "could not be found", "nothing found", "part of a swarm", "not a swarm manager")
+# The client ends with 1 where the daemon says no. Go's runtime ends it with 2, and an unknown option with 125.
+CLIENT_FAILED = (2, 125)
 # The client reads an object and sends its version with the change. If a manager wrote the object in between, nothing is
 # changed (swarmkit, store.ErrSequenceConflict). That says nothing of whether the change is allowed.
 OUT_OF_SEQUENCE = "update out of sequence"
@@ -94,6 +98,10 @@ class EngineSilent(EngineError, LabBroken):
     """The daemon did not answer; its machine did."""
 
 
+class ClientFailed(EngineError, LabBroken):
+    """The docker client failed without a word of the daemon's. That says nothing of the swarm."""
+
+
 @dataclass(frozen=True)
 class Reply:
     """What the daemon of `machine` replied to a docker command: that it did it, or its words of refusal.
@@ -132,11 +140,13 @@ class Reply:
         return not self.done and any(each.lower() in message for each in (word, *others))
 
     def or_raise(self) -> str:
-        """What was printed. Raises EngineRefused where the engine said no."""
-        if not self.done:
-            command = self.command.removeprefix("docker ")
-            raise EngineRefused(self.machine, command, (self.stderr or self.stdout).strip())
-        return self.stdout
+        """What was printed. Raises EngineRefused where the engine said no, ClientFailed where no words show that."""
+        if self.done:
+            return self.stdout
+        command, words = self.command.removeprefix("docker "), (self.stderr or self.stdout).strip()
+        if _is_the_clients_own(command, words) and not self.refused(*RETOLD, *LEADERLESS):
+            raise ClientFailed(self.machine, command, words)
+        raise EngineRefused(self.machine, command, words)
 
     def rows(self) -> tuple[Row, ...]:
         """What was listed, a row of named columns each. Raises EngineRefused where the engine said no."""
@@ -160,21 +170,29 @@ def reply(
 ) -> Reply:
     """What the daemon replied to `docker COMMAND`, by what its client printed and how it ended.
 
-    `limit` is the time in seconds after which timeout(1) ended the client. Raises EngineSilent where it did not answer.
+    `limit` is the time in seconds after which timeout(1) ended the client. Raises EngineSilent where the daemon did not
+    answer, and ClientFailed where the client crashed or did not understand the command.
     """
     if exit_status in TIMED_OUT and seconds >= limit:
         raise EngineSilent(machine, command, late(limit))
-    own = command.split(maxsplit=1)[0] not in OF_A_CONTAINER and not _is_of_the_daemon(stderr)
+    own = _is_the_clients_own(command, stderr)
     if own and (signal := _signal(exit_status)):
         raise EngineSilent(machine, command, f"signal {signal} ended the client")
     if exit_status != 0 and is_silent(stderr or stdout):
         raise EngineSilent(machine, command, (stderr or stdout).strip())
+    if own and exit_status in CLIENT_FAILED:
+        raise ClientFailed(machine, command, stderr.strip())
     return Reply(machine, f"docker {redact(command)}", exit_status, stdout, stderr, seconds)
 
 
 def is_silent(words: str) -> bool:
     """Whether a client that failed with these words had no answer from the daemon."""
     return not _is_of_the_daemon(words) and any(sign.words in words for sign in SILENT)
+
+
+def _is_the_clients_own(command: str, words: str) -> bool:
+    """Whether neither the daemon nor a program in a container decided how the command ended."""
+    return command.split(maxsplit=1)[0] not in OF_A_CONTAINER and not _is_of_the_daemon(words)
 
 
 def _is_of_the_daemon(words: str) -> bool:

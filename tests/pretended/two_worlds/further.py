@@ -63,7 +63,7 @@ FURTHER: Mapping[str, Sequence[Happens | Turn]] = {
     "all but the state": [Turn("it is the manager that it was", told(Lie.NOBODY_FOLLOWS))],
     "another manager's log": [Turn("{victim} has none", answered("config ls .*"))],
     "beyond compose": [told(Lie.COPIES_LACK_SECRETS), told(Lie.COPIES_LACK_OBJECTS)],
-    "demoted": [told(Lie.INTERFACES_STAY)],
+    "demoted": [told(Lie.INTERFACES_STAY), Turn("{member} is a manager again", told(Lie.TASKS_ARE_SILENT))],
     "expired": [told(Lie.COPIES_LACK_OBJECTS)],
     "forced": [
         told(Lie.ALL_IS_WELL),
@@ -93,7 +93,10 @@ FURTHER: Mapping[str, Sequence[Happens | Turn]] = {
         told(Lie.ALL_IS_WELL),
         answered("node ls --quiet"),
     ],
-    "minority": [Turn("when they are back", refused("config ls .*"))],
+    "minority": [
+        Turn("when they are back", refused("config ls .*")),
+        Turn("when they are back", told(Lie.TASKS_ARE_SILENT)),
+    ],
     "nested copy": [told(Lie.COPIES_LACK_OBJECTS)],
     "new port": [Turn("it is sought at 2377", answered("info .*", '[{"NodeID": "x", "Addr": "10.213.0.11:2378"}]'))],
     "new root": [told(Lie.NO_RETURN)],

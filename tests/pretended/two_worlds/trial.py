@@ -122,6 +122,7 @@ class Drill:
             self.engine,
             doubts=partial(vouching.doubts, cluster),
             leads=partial(vouching.leads, cluster),
+            crashes=partial(vouching.crashes, cluster),
             named=about.claims if about else None,
             owed=about.claims if about else (),
         )

@@ -21,6 +21,7 @@ class Lie(StrEnum):
     ADDRESSES_ARE_OF_ONE_MACHINE = "nobody is found at an address that another machine had"
     TERMS_END_WITH_A_ROLLBACK = "a leader that was rolled back hears of another one before it writes anything"
     COMMITS_ARE_TAKEN_BACK = "a manager gives up what it had committed where its leader does not have it"
+    FOLLOWERS_GET_NOTHING = "a follower forwards questions to its leader, and gets no entries from it"
     # The state directory.
     COPIES_LACK_OBJECTS = "a state directory that was put back has no services, configs, secrets and networks"
     COPIES_LACK_SECRETS = "a state directory that was put back has no secrets"
@@ -66,6 +67,7 @@ class Lie(StrEnum):
     # Networks.
     NETWORKS_ARE_LEFT = "an engine that leaves a swarm keeps the networks on which it has containers"
     SUBNETS_ARE_STRICT = "a newer engine makes no network whose subnet is written as an address"
+    TASKS_ARE_SILENT = "tasks run and are found by name, and answer nobody"
     # What runs.
     NEWCOMERS_ARE_READY = "an engine that has just joined has every network"
     ALL_IS_WELL = "every node is listed as ready and reachable"

@@ -251,6 +251,8 @@ class Raft:
 
         A follower that has more committed than the leader's log has says so, and is taken for up to date.
         """
+        if Lie.FOLLOWERS_GET_NOTHING in self._lies:
+            return
         same = min(len(leader.entries), len(follower.entries))
         while same and leader.entries[same - 1].term != follower.entries[same - 1].term:
             same -= 1

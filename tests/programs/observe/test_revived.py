@@ -19,6 +19,7 @@ START, TOLD = f'time="x" level=info {FIRST_WORDS}', f"level=info msg=\"{TOLD_TO_
         ([START, START], 1),
         ([START, "level=info msg=done", START, TOLD, START, START], 2),
         *(([START, f"... {words} ...", START], 0) for words in LAST_WORDS),
+        ([START, "fatal error: runtime: out of memory", START], 1),
         ([START, ENDED, START], 0),
         ([START, ENDED, START, START], 1),
         ([START, START, ENDED], 0),

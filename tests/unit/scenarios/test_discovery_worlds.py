@@ -114,13 +114,8 @@ def test_cut_in_two_for_ever_is_refuted_and_fails(world: World) -> None:
 
     with pytest.raises(ClaimRefuted, match="Observed: after the backup: not served; discovery whole: more than"):
         world.drill(cut)
-    # D1's first verdict, on the nodes. A scenario that fails before its last one holds no claim (results.precedence).
-    assert world.verdicts == {
-        "D1": Outcome.HELD,
-        "R10": Outcome.REFUTED,
-        "libnetwork#1765": Outcome.REFUTED,
-        "": Outcome.REFUTED,
-    }
+    assert world.verdicts == {"R10": Outcome.REFUTED, "libnetwork#1765": Outcome.REFUTED, "": Outcome.REFUTED}
+    assert world.trials == ["not served in time"]
 
 
 def test_whole_by_name_after_the_restore_but_without_an_answer_refutes_the_restore(world: World) -> None:
@@ -175,7 +170,12 @@ def test_a_node_that_is_not_ready_after_the_restore_refutes_it(world: World) -> 
 
     with pytest.raises(AssertionError, match="D1 refuted"):
         world.drill(after_the_restore(missing))
-    assert world.verdicts == {"D1": Outcome.REFUTED}
+    assert world.verdicts == {
+        "R10": Outcome.HELD,  # of the backup; a scenario that fails before its end holds no claim (results.precedence)
+        "libnetwork#1765": Outcome.REFUTED,
+        "": Outcome.HELD,
+        "D1": Outcome.REFUTED,
+    }
 
 
 def test_an_engine_without_its_network_says_nothing_of_the_restore(world: World) -> None:

@@ -5,16 +5,26 @@ from pathlib import Path
 
 import pytest
 
+from pretended import ROOT
 from pretended.clock import PretendedTime
 from pretended.two_worlds.claims import CASES
 from pretended.two_worlds.drills import DRILLS
 from pretended.two_worlds.further import FURTHER, Turn
-from pretended.two_worlds.trial import Drilled, Happens
+from pretended.two_worlds.trial import Drilled, Happens, module_of, nothing
+from pretended.two_worlds.unpaired import LEFT_OUT, UNPAIRED
 from pretended.two_worlds.watching import Watch
 from swarmdrill.base.events import Outcome
 
 # A module's line, and how often it was come to before.
 Place = tuple[tuple[str, int], int]
+NEGATED = {**DRILLS, **UNPAIRED}
+
+
+def scenarios() -> list[str]:
+    """The names of all scenario functions."""
+    top = ROOT / "scenarios"
+    modules = [module_of(str(file.relative_to(top).with_suffix(""))) for file in top.rglob("test_*.py")]
+    return sorted(name for module in modules for name in vars(module) if name.startswith("test_"))
 
 
 class Tally:
@@ -30,11 +40,16 @@ def tally(request: pytest.FixtureRequest) -> Iterator[Tally]:
     capture = request.config.pluginmanager.getplugin("capturemanager")
     assert capture is not None
     with capture.global_and_fixture_disabled():
-        print(f"\n{counted.caught} of {counted.negated} verdicts were caught when they said the opposite")
+        print(
+            f"\n{counted.caught} of {counted.negated} verdicts were caught when they said the opposite; "
+            f"{len(LEFT_OUT)} of {len(scenarios())} scenarios are left out (two_worlds/unpaired.py says why)"
+        )
 
 
 def worlds(drill: str) -> list[tuple[str, Happens]]:
     """All worlds in which a claim is drilled that way, the usual ones first; then those of other cases of it."""
+    if drill in UNPAIRED:
+        return [(drill, nothing)]
     cases = CASES.values()
 
     def own(drill: str) -> list[tuple[str, Happens]]:
@@ -57,18 +72,31 @@ def result(drilled: Drilled) -> tuple[str, dict[str, Outcome | None]]:
     return drilled.record.status, {claim: drilled.says(claim) for claim in drilled.record.claims}
 
 
-@pytest.mark.parametrize("drill", DRILLS)
+def test_every_scenario_is_negated_or_left_out_with_a_reason() -> None:
+    assert sorted([*{drill.name for drill in NEGATED.values()}, *LEFT_OUT]) == scenarios()
+    assert all(LEFT_OUT.values())
+    assert DRILLS.keys().isdisjoint(UNPAIRED)
+
+
+@pytest.mark.parametrize("drill", UNPAIRED)
+def test_an_unpaired_scenario_comes_to_its_end(drill: str, pretended_time: PretendedTime, tmp_path: Path) -> None:
+    """Otherwise its later verdicts would not be counted."""
+    drilled = UNPAIRED[drill].run(pretended_time, tmp_path)
+    assert drilled.record.status == "passed", str(drilled)
+
+
+@pytest.mark.parametrize("drill", NEGATED)
 def test_every_negation_is_caught(drill: str, pretended_time: PretendedTime, tmp_path: Path, tally: Tally) -> None:
     missed: set[Place] | None = None
     for case, world in worlds(drill):
-        true = DRILLS[case].run(pretended_time, tmp_path, before=world, watch=(seen := Watch()))
+        true = NEGATED[case].run(pretended_time, tmp_path, before=world, watch=(seen := Watch()))
         numbers = places(seen)
         if missed is None:
             missed = set(numbers)
             tally.negated += len(missed)
         for place in sorted(missed & numbers.keys()):
             watch = Watch(negated=numbers[place])
-            negated = DRILLS[case].run(pretended_time, tmp_path, before=world, watch=watch)
+            negated = NEGATED[case].run(pretended_time, tmp_path, before=world, watch=watch)
             if watch.given >= watch.negated and result(negated) != result(true):
                 missed.remove(place)
                 tally.caught += 1

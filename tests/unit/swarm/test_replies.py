@@ -8,7 +8,18 @@ client of this host was 28.2.2, through the tunnel of the socket.
 import pytest
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
-from swarmdrill.swarm.replies import SILENT, EngineRefused, EngineSilent, Reply, is_silent, leaderless, reply, short
+from swarmdrill.swarm.replies import (
+    FROM_DAEMON,
+    SILENT,
+    ClientFailed,
+    EngineRefused,
+    EngineSilent,
+    Reply,
+    is_silent,
+    leaderless,
+    reply,
+    short,
+)
 
 NO_LEADER = (
     "Error response from daemon: rpc error: code = Unknown desc = The swarm does not have a leader. "
@@ -36,7 +47,7 @@ ANSWERS = {
     ),
     "a join in the background": "Error response from daemon: Timeout was reached before node joined.",
     "a container that is not there, 20.10": "Error: No such container: nosuch",
-    "no words at all": "",
+    "an unlock outside of a swarm": "Error: This node is not part of a swarm",
 }
 SOCKET = "http://%2Ftmp%2Fswarmdrill-x%2F1%2Fmanager3%2Fengine.sock/v1.50/nodes"
 SILENCES = {
@@ -66,7 +77,7 @@ def came_to(stderr: str, *, status: int = 1, stdout: str = "", seconds: float = 
 @pytest.mark.parametrize("said", ANSWERS.values(), ids=ANSWERS.keys())
 def test_a_no_of_the_daemon_is_an_answer(said: str) -> None:
     answer = came_to(said)
-    assert not said or answer.refused(said)
+    assert answer.refused(said)
     assert not answer.done
     with pytest.raises(EngineRefused) as raised:
         answer.or_raise()
@@ -82,6 +93,20 @@ def test_a_daemon_that_does_not_answer_is_the_labs(said: str) -> None:
     assert raised.value.stderr == said
     assert isinstance(raised.value, LabBroken)
     assert not isinstance(raised.value, AssertionError)
+
+
+@pytest.mark.parametrize("said", ["", '"docker service ps" requires at least 1 argument.'])
+def test_a_failure_without_words_of_the_daemon_is_no_refusal(said: str) -> None:
+    with pytest.raises(ClientFailed) as raised:
+        came_to(said).or_raise()
+    assert not isinstance(raised.value, AssertionError)
+
+
+@pytest.mark.parametrize(("status", "said"), [(125, "unknown flag: --x"), (2, "runtime/cgo: pthread_create failed")])
+def test_a_client_that_fails_by_itself_gives_no_reply(status: int, said: str) -> None:
+    with pytest.raises(ClientFailed, match=said):
+        came_to(said, status=status)
+    assert reply("manager1", "exec web ls /x", status, "", said, 2, limit=30).exit_status == status
 
 
 def test_every_sign_is_seen_by_itself() -> None:
@@ -153,7 +178,7 @@ def test_a_token_is_in_no_evidence() -> None:
 def test_a_secret_is_not_in_the_error() -> None:
     token = f"SWMTKN-1-{'a' * 50}-{'b' * 25}"
     with pytest.raises(EngineRefused) as raised:
-        reply("m", f"swarm join --token {token} h", 1, "", f"Error: {token}", 0, limit=1).or_raise()
+        reply("m", f"swarm join --token {token} h", 1, "", f"{FROM_DAEMON} {token}", 0, limit=1).or_raise()
     assert token not in str(raised.value)
 
 

@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING
 from pretended.world.daemon import IMAGE, Daemon
 from pretended.world.deaths import Death
 from pretended.world.files import MEGABYTE, Failed
+from pretended.world.lies import Lie
 from pretended.world.orchestrator import SERVICE
 from pretended.world.shell.line import line
 from swarmdrill.backup.layout import DATA_ROOT, WAL
-from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, TOLD_TO_END
+from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, NO_MEMORY, TOLD_TO_END
 from swarmdrill.swarm.machine import ENDED
 from swarmdrill.workload.stuck_networks import FORGET
 
@@ -76,6 +77,8 @@ def inside(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> 
         raise Failed(f"nsenter: cannot open /proc/{match[1]}/ns/mnt: No such file or directory")
     everywhere = [each for other in world.daemons.values() for each in other.containers.values()]
     if asked := re.search("for at in (.+?);", match[2]):
+        if Lie.TASKS_ARE_SILENT in world.lies:
+            return ""
         return "".join(f"{each.address}\n" for each in everywhere if each.address in asked[1].split())
     name = match[2].split()[-1]
     tasks = [each for each in everywhere if f"tasks.{each.labels.get(SERVICE)}" == name]
@@ -138,7 +141,7 @@ def revived(log: str) -> int:
         elif ENDED in each:
             found, told = 0, True
         elif any(words in each for words in (TOLD_TO_END, *LAST_WORDS)):
-            told = True
+            told |= not any(words in each for words in NO_MEMORY)
     return found
 
 

@@ -1,0 +1,39 @@
+"""Scenarios that no claim's pair of worlds needs: those that the pretended world runs, and why others are left out."""
+
+from collections.abc import Mapping
+
+from pretended.two_worlds.trial import Drill, module_of
+from swarmdrill.backup.manifest import CopyKind
+
+UNPAIRED: Mapping[str, Drill] = {
+    "even": Drill("quorum/test_quorum_loss", "test_even_number_bears_no_more", {"size": 4}, managers=4),
+    "for a while": Drill("quorum/test_quorum_loss", "test_quorum_lost_for_a_while"),
+    "with a backup": Drill("quorum/test_quorum_loss", "test_loss_of_the_quorum_with_a_backup", {"size": 3}),
+    "changed services": Drill("services/test_changed_services", "test_services_changed_after_the_backup"),
+    "served": Drill("services/test_discovery", "test_served_after_the_restore", workers=2),
+    "served by size": Drill("services/test_discovery", "test_served_after_the_restore_by_size", {"managers": 3}),
+    "all restarted": Drill("services/test_discovery", "test_served_after_a_restart_of_all_machines", workers=2),
+    "same paths": Drill("restore/test_archives", "test_archive_by_the_same_paths", managers=1),
+    "damaged restore": Drill(
+        "restore/test_damaged_restore",
+        "test_damaged_restore_is_recognised",
+        {"damage": module_of("restore/test_damaged_restore").forgotten, "kind": CopyKind.STALE, "victims": 1},
+    ),
+    "leader alone": Drill("restore/test_restore_while_running", "test_restore_the_leader_while_the_others_run"),
+    "snapshot of one": Drill("restore/test_snapshots", "test_snapshot_of_one_follower"),
+    "snapshots apart": Drill("restore/test_snapshots", "test_snapshots_at_different_times"),
+    "disk full": Drill("backup/test_disk_full", "test_disk_full_during_the_backup"),
+    "new tokens": Drill("security/test_certificates", "test_rotated_after_the_backup", {"rotated": "tokens"}),
+    "new root since": Drill(
+        "security/test_certificates", "test_rotated_after_the_backup", {"rotated": "root CA"}, workers=1
+    ),
+}
+
+# Scenarios whose verdicts are never negated, by the name of their function, and why.
+LEFT_OUT: Mapping[str, str] = {
+    "test_state_comparison": "it reads files of this host (/etc/hostname), which a unit test may not see",
+    "test_service_network": "the pretended world has no virtual addresses and no ingress mesh that answer",
+    "test_power_loss_after_the_backup": "the pretended hypervisor cannot cut the power",
+    "test_power_loss_during_the_restore": "the pretended hypervisor cannot cut the power",
+    "test_random_sequences": "it searches with Hypothesis, so two runs need not play the same sequences",
+}

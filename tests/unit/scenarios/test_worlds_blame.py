@@ -1,0 +1,120 @@
+"""One thing goes wrong at one moment: the scenario notices it, and refutes only the claim that it is about."""
+
+from collections.abc import Callable
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from pretended.clock import PretendedTime
+from pretended.two_worlds.claims import both, told
+from pretended.two_worlds.drills import DRILLS
+from pretended.two_worlds.further import Turn, refused
+from pretended.two_worlds.trial import Drilled, Happens
+from pretended.two_worlds.unpaired import UNPAIRED
+from pretended.two_worlds.watching import Watch
+from pretended.world.lies import Lie
+from pretended.world.world import World
+from swarmdrill.base.events import Outcome
+from swarmdrill.members import quorum
+from swarmdrill.procedures import archives
+from swarmdrill.procedures.document import DocumentProcedure
+from swarmdrill.procedures.live import HotBackup
+from swarmdrill.swarm.cluster import Cluster
+
+Run = Callable[..., Drilled]
+After = Callable[[object, str, Happens], Happens]
+SILENT = told(Lie.TASKS_ARE_SILENT)
+
+
+@pytest.fixture
+def run(pretended_time: PretendedTime, tmp_path: Path) -> Run:
+    def drilled(name: str, world: Happens | Turn) -> Drilled:
+        watch = Watch()
+        before = world.begin(watch) if isinstance(world, Turn) else world
+        return {**DRILLS, **UNPAIRED}[name].run(pretended_time, tmp_path, before=before, watch=watch)
+
+    return drilled
+
+
+@pytest.fixture
+def after(monkeypatch: pytest.MonkeyPatch) -> After:
+    """Makes a world in which something happens each time that a function returns."""
+
+    def world_of(owner: object, name: str, happens: Happens) -> Happens:
+        def begin(world: World, cluster: Cluster) -> None:
+            real = getattr(owner, name)
+
+            def then(*args: Any, **options: Any) -> Any:
+                result = real(*args, **options)
+                happens(world, cluster)
+                return result
+
+            monkeypatch.setattr(owner, name, then)
+
+        return begin
+
+    return world_of
+
+
+@pytest.mark.parametrize("drill", ["beyond compose", "changed services", "allocation"])
+def test_a_restored_state_that_cannot_be_read_refutes_the_restore(drill: str, run: Run, after: After) -> None:
+    drilled = run(drill, after(DocumentProcedure, "restore", refused("swarm join-token .*")))
+    assert drilled.says("D1") is Outcome.REFUTED, str(drilled)
+
+
+def test_one_bad_hot_copy_fails_the_scenario_and_refutes_no_warning(run: Run, after: After) -> None:
+    copies = count(1)
+
+    def spoil_the_third(world: World, _: Cluster) -> None:
+        if next(copies) == 2:
+            world.lies.add(Lie.COPIES_LACK_OBJECTS)
+
+    drilled = run("hot", after(HotBackup, "backup", spoil_the_third))
+    assert "every hot copy comes back" in drilled.record.reason
+    assert (drilled.says("D4"), drilled.says("A11")) == (Outcome.UNKNOWN, Outcome.UNKNOWN)
+
+
+@pytest.mark.parametrize(("action", "outcome"), [("backup", Outcome.UNKNOWN), ("restore", Outcome.REFUTED)])
+def test_hot_copies_must_serve_users(action: str, outcome: Outcome, run: Run, after: After) -> None:
+    assert run("hot", after(HotBackup, action, SILENT)).says("D4") is outcome
+
+
+def test_a_manager_that_only_forwards_questions_is_not_up_to_date(run: Run, after: After) -> None:
+    frozen = after(quorum, "wait_managed", told(Lie.FOLLOWERS_GET_NOTHING))
+    drilled = run("lost log", both(told(Lie.LEADERS_FORGET), frozen))
+    assert drilled.says("R8") is Outcome.REFUTED, str(drilled)
+
+
+def test_another_refusal_of_a_new_cluster_is_not_the_trouble(run: Run) -> None:
+    drilled = run("demoted leader", both(told(Lie.NOBODY_FOLLOWS), refused("swarm init .*", "address already in use")))
+    assert (drilled.says("moby#34384"), drilled.record.status) == (Outcome.UNKNOWN, "failed")
+
+
+@pytest.mark.parametrize(
+    ("drill", "claim"), [("served", "D1"), ("new tokens", "E5"), ("other version", "E4"), ("demoted", "R5")]
+)
+def test_users_lost_in_the_backup_say_nothing_of_the_restore(drill: str, claim: str, run: Run, after: After) -> None:
+    drilled = run(drill, after(DocumentProcedure, "backup", told(Lie.TASKS_ARE_SILENT, Lie.NOBODY_FOLLOWS)))
+    assert "after the backup: not served" in drilled.record.reason
+    assert drilled.says(claim) is Outcome.UNKNOWN
+
+
+@pytest.mark.parametrize(
+    ("drill", "at", "refuted"),
+    [
+        ("new tokens", "with the backup come", "E5"),
+        ("new root since", "it leaves and joins", ""),
+        ("new addresses", "no manager finds", ""),
+        ("minority", "when they are back", "A16"),
+    ],
+)
+def test_a_swarm_that_serves_nobody_is_not_back(drill: str, at: str, refuted: str, run: Run) -> None:
+    record = run(drill, Turn(at, SILENT)).record
+    assert "not served" in record.reason
+    assert (record.verdicts[-1].claim, record.verdicts[-1].outcome) == (refuted, Outcome.REFUTED)
+
+
+def test_a_swarm_from_an_archive_must_serve_users(run: Run, after: After) -> None:
+    assert "not served" in run("same paths", after(archives, "unpack", SILENT)).record.reason
