@@ -36,6 +36,7 @@ FIGURES = (
     Figure("command in a session", "the same in a persistent ssh session", unit="ms"),
     Figure("flow", "full flow: scenario with its report", slower=1.05, against="shell", times=1.10),
     Figure("flow, no elections", "the same without the two elections", slower=1.05),
+    Figure("flow, no stops", "and without the two stops", slower=1.05),
     Figure("shell", "full flow: shell script"),
     Figure("shell, no elections", "the same without the two elections"),
     Figure("inspect", "`swarmdrill inspect` of a manager's backup, 128 MB", most=0.5, unit="ms"),

@@ -67,8 +67,9 @@ class Subject:
     def flow(self) -> Seconds:
         """The full flow as a scenario, with its report; and the part of it in which no leader is waited for."""
         with tempfile.TemporaryDirectory() as reports:
-            seconds, waited = self.bench.scenario_seconds(self.cluster, Path(reports))
-        return {"flow": seconds, "flow, no elections": seconds - waited}
+            seconds, _ = self.bench.scenario_seconds(self.cluster, Path(reports))
+            # The module beside this file: the package `bench` is the measured checkout's.
+            return dict(import_module("steps").flow_figures(seconds, Path(reports)))
 
     def imports(self) -> Seconds:
         """What the plugin costs a session; there was no other than one with a lab."""

@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from bench import long_log
+from bench.steps import flow_figures
 from fresh.pace import pace
 from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.settings import Settings, ini_file
@@ -207,6 +208,4 @@ def scenario_seconds(cluster: Cluster, reports: Path) -> Seconds:
     phases = [(e["title"].strip(), e["duration"]) for e in events if e["event"] == "StepFinished" and e["phase"]]
     beside = [each for title, each in phases if not title[0].isdigit() and not title.endswith("after the restore")]
     seconds = (reports / "html" / "index.html").stat().st_mtime - begun - sum(beside)
-    # Steps 9 and 16 start the engines and wait for a leader.
-    waits = [duration for title, duration in phases if title.split()[0] in ("9", "16")]
-    return {"flow": seconds, "flow, no elections": seconds - sum(waits)}
+    return flow_figures(seconds, reports)

@@ -46,6 +46,11 @@ class Session:
 
 def drill(directory: Path, *arguments: str, **environment: str) -> Session:
     """Run the scenarios of `drilled` with these arguments in a directory of their own."""
+    return drill_by(("-m", "pytest"), directory, *arguments, **environment)
+
+
+def drill_by(program: tuple[str, ...], directory: Path, *arguments: str, **environment: str) -> Session:
+    """The same, where `program` are the arguments with which Python starts pytest."""
     shutil.copy(HERE / "hooks.py", directory / "conftest.py")
     shutil.copy(HERE / "scenarios.py", directory / "test_it.py")
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(("PYTEST_", "SWARMDRILL_", "GITHUB_"))}
@@ -55,7 +60,7 @@ def drill(directory: Path, *arguments: str, **environment: str) -> Session:
     script(programs / "vagrant", "exit 1")
     done = subprocess.run(
         [
-            *(sys.executable, "-m", "pytest", "-c", os.devnull, "--rootdir", str(directory), "-p", "no:cacheprovider"),
+            *(sys.executable, *program, "-c", os.devnull, "--rootdir", str(directory), "-p", "no:cacheprovider"),
             *(f"--reports-dir={reports}", "test_it.py", *arguments),
         ],
         cwd=directory,

@@ -4,6 +4,7 @@ import os
 import sys
 from collections import defaultdict
 from collections.abc import Callable, Generator, Iterable, Mapping
+from contextlib import ExitStack
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -78,20 +79,27 @@ class Reporting:
 
     def subscribe(self) -> None:
         """Show on the terminal what happens, and hold it for the files that `open_files` opens."""
-        trace.TRACE.subscribe(self._notes)
+        self._subscribe(self._notes)
         if not self._controls_workers:
-            self._let_go = trace.TRACE.subscribe(self._held.append)
+            self._let_go = self._subscribe(self._held.append)
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is not None:
             reporter.showfspath = False  # pytest's own file names would break into the progress lines
         if teller := self._config.pluginmanager.get_plugin(TELLER):
-            trace.TRACE.subscribe(teller)
+            self._subscribe(teller)
             return
         # pytest captures both streams; execnet points a worker's stdout nowhere.
         stream = os.fdopen(os.dup(2 if self._worker else 1), "w", encoding="utf-8", buffering=1)
         host = told(self._config).get(HOST)
         who = f"{self._worker}@{host}" if host else self._worker
-        trace.TRACE.subscribe(Console(stream, prefix=f"{who} " if who else ""))
+        self._subscribe(Console(stream, prefix=f"{who} " if who else ""))
+
+    def _subscribe(self, subscriber: Subscriber) -> Callable[[], None]:
+        """Subscribe until the session ends: a later session of this process has its own terminal and files."""
+        subscription = ExitStack()
+        subscription.callback(trace.TRACE.subscribe(subscriber))
+        self._config.add_cleanup(subscription.close)
+        return subscription.close
 
     def open_files(self) -> None:
         """Replace what the last run left: the host can do what was asked for, so this run begins.
@@ -115,8 +123,8 @@ class Reporting:
         for listener in listeners:
             for event in self._held:
                 listener(event)
-            trace.TRACE.subscribe(listener)
-        trace.TRACE.subscribe(AllureReport(self._config))
+            self._subscribe(listener)
+        self._subscribe(AllureReport(self._config))
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_protocol(self, item: pytest.Item) -> Generator[None, Any, Any]:

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from pretended.drills import Session, drill
+from pretended.drills import Session, drill, drill_by
 
 pytestmark = pytest.mark.session
 
@@ -189,3 +189,14 @@ def test_who_has_other_tests_too_gets_pytests_own_junit_file(tmp_path: Path, how
     assert 'tests="0"' in junit.read_text()
     drill(tmp_path, "test_plain.py", "-k", "plain", f"--junitxml={junit}", *how)
     assert 'name="test_plain"' in junit.read_text()
+
+
+def test_a_second_session_of_one_process_adds_nothing_to_the_first(tmp_path: Path) -> None:
+    twice = "import sys, pytest; sys.exit(pytest.main() or pytest.main([*sys.argv[1:], '--reports-dir=second']))"
+    both = drill_by(("-c", twice), tmp_path, "-k", "some")
+    assert both.status == 0, both.text
+    first, second = (
+        (reports / "events.jsonl").read_text(encoding="utf-8").count("ScenarioStarted")
+        for reports in (both.reports, tmp_path / "second")
+    )
+    assert first == second > 0
