@@ -83,6 +83,10 @@ nightly: setup  ## what does not fit in .ci/run, with expected counts; the recor
 campaign: setup  ## drill what the stored runs lack, for hours, and keep every run; ARGS=--plan only says what that is
 	@.venv/bin/python -m campaign $(ARGS)
 
+.PHONY: pages
+pages: setup  ## write every page anew that is made from the runs in docs/results
+	@.venv/bin/python -m campaign.pages
+
 # Only the product knows what is its own: nothing is removed here.
 .PHONY: clean
 clean:  ## remove everything this product made on this machine; .venv and reports/ stay

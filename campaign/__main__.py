@@ -1,9 +1,10 @@
 """`python -m campaign [--minutes N] [--plan]`: drill what the stored runs lack, and keep every run in docs/results.
 
 It can be interrupted and begun again: what is stored counts. A session of drills takes half an hour, by estimate, and
-is kept when it ends, whatever it says.
+is kept when it ends, whatever it says. The pages are written when the campaign ends or is interrupted.
 
-Exit status: 0 nothing is lacking any more, or the time is over; 2 the request was bad; 3 something is still lacking.
+Exit status: 0 nothing is lacking any more, or the time is over; 2 the request was bad; 3 something is still lacking,
+or a page could not be written.
 """
 
 import argparse
@@ -15,7 +16,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from campaign import profile
+from campaign import pages, profile
 from campaign.lacking import Lacking, Session, lacking, session
 from campaign.profile import Column
 from nightly import night
@@ -35,12 +36,11 @@ PROGRAMS = ROOT / ".venv" / "bin"
 # Nobody else's runs are here, and what an interrupted campaign has left is kept by the next one.
 REPORTS = ROOT / "reports" / "campaign"
 SESSION_SECONDS = 1800
-PAGE_SECONDS = 300
 # Before each trial the lab is reset, or another one is booted.
 RESET_SECONDS = 20
 # A session that takes so many times as long as was estimated has come to a stand.
 TOO_LONG = 8
-# What breaks the lab is tried so many times more than trials are lacking.
+# What breaks the lab gets spare tries: half as many as trials are lacking, and at least so many.
 MORE_TRIES = 2
 
 
@@ -55,7 +55,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     for each in (signal.SIGTERM, signal.SIGHUP):
         signal.signal(each, signal.default_int_handler)
     try:
-        return run(profile.columns(), until, drills=not options.plan)
+        return plan(profile.columns()) if options.plan else run(profile.columns(), until)
     except UsageProblem as problem:
         print(f"make campaign: {problem}", file=sys.stderr)
         return ExitStatus.BAD_REQUEST
@@ -64,17 +64,32 @@ def main(arguments: Sequence[str] | None = None) -> int:
         return ExitStatus.INTERRUPTED
 
 
-def run(columns: Sequence[Column], until: float | None, *, drills: bool) -> int:
-    """Drill one column after the other; say what is lacking before and after. `until` is a time of `time.monotonic`."""
-    if drills and not facts.source(PACKAGE)["clean"]:
+def plan(columns: Sequence[Column]) -> int:
+    """Say what is lacking."""
+    for column in columns:
+        say(column, told(lacks(column, catalogue(column)), clusters(column)))
+    return ExitStatus.GOOD
+
+
+def run(columns: Sequence[Column], until: float | None) -> int:
+    """Drill, then write the pages. `until` is a time of `time.monotonic`."""
+    if not facts.source(PACKAGE)["clean"]:
         raise UsageProblem(said("a run is stored with its commit: commit what is changed first"))
+    try:
+        status = drill_columns(columns, until)
+    finally:
+        # Not between sessions: this changes `seconds.KNOWN` too, and later runs would be stored as not clean.
+        written = pages.write()
+    return status or written
+
+
+def drill_columns(columns: Sequence[Column], until: float | None) -> int:
+    """Drill one column after the other; say what is lacking before and after."""
     status = ExitStatus.GOOD
     for column in columns:
         scenarios = catalogue(column)
         parallel = clusters(column)
         say(column, told(lacks(column, scenarios), parallel))
-        if not drills:
-            continue
         reason = drilled(column, scenarios, parallel, until)
         left = lacks(column, scenarios)
         say(column, f"{reason}; {told(left, parallel)}")
@@ -90,18 +105,31 @@ def drilled(column: Column, scenarios: Mapping[str, float], parallel: int, until
     if lacked and (reason := night.lacking(column.provider, ROOT)):
         return f"not possible here: {reason}"
     tried: Counter[str] = Counter()
+    # The scenarios of sessions that said nothing. They wait until another session shows that the lab works.
+    silent: set[str] = set()
     while not is_over(until):
-        left = [e for e in lacks(column, scenarios) if tried[e.name] < lacked.get(e.name, e.trials) + MORE_TRIES]
+        lacking_now = lacks(column, scenarios)
+        # A scenario's first stored trial can show that it varies, and then more trials are wanted.
+        lacked |= {each.name: max(each.trials, lacked.get(each.name, 0)) for each in lacking_now}
+        left = [each for each in lacking_now if tried[each.name] < tries(lacked[each.name])]
         if not left:
             return "drilled"
-        chosen = session(left, SESSION_SECONDS * parallel)
+        others = [each for each in left if each.name not in silent]
+        if not others:
+            return f"a session said nothing, see {REPORTS / 'session.log'}"
+        chosen = session(others, SESSION_SECONDS * parallel)
         tried.update(dict.fromkeys(chosen.names, chosen.times))
         drill(column, chosen, parallel)
-        kept = keep(column)
-        night.run([str(PROGRAMS / "swarmdrill"), "claims", "--docs"], ROOT, REPORTS / "claims.log", PAGE_SECONDS)
-        if not any(record.status != "broken" for path in kept for record in records.read(path).scenarios):
-            return f"a session said nothing, see {REPORTS / 'session.log'}"
+        if any(record.status != "broken" for path in keep(column) for record in records.read(path).scenarios):
+            silent.clear()
+        else:
+            silent.update(chosen.names)
     return "the time is over"
+
+
+def tries(trials: int) -> int:
+    """How often a scenario is tried that lacks so many trials."""
+    return trials + max(MORE_TRIES, trials // 2)
 
 
 def drill(column: Column, chosen: Session, parallel: int) -> None:

@@ -3,61 +3,96 @@
 Every trial that was ever stored counts, also those of sources that changed since: times are no verdicts.
 """
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from statistics import median
 
 from swarmdrill.base.text import between
+from swarmdrill.report.claims.words import machines
 from swarmdrill.results import store
 from swarmdrill.results.cells import Column
 from swarmdrill.results.names import id_of
-from swarmdrill.results.records import StoredRun, Timing, read
+from swarmdrill.results.records import ScenarioRecord, StoredRun, Timing, read
 
 PAGE = store.DOCS / "recovery.md"
 BEGIN, END = "<!-- times: what follows is written by docs/site/recovery_times.py -->", "<!-- times: end -->"
+RESTARTS = "<!-- restarts: what follows is written by docs/site/recovery_times.py -->", "<!-- restarts: end -->"
+# The titles of `observe.recovery.timing`.
 TITLE = "recovery after the restore"
+HELPED, UNSERVED = f"{TITLE}, with networks to be freed", "not served after the restore: the phases that ended"
 # The scenario of three managers and two workers, and that of other sizes, whose cases are named for them.
 SCENARIO, SIZES = "served-after-the-restore", "served-after-the-restore-by-size"
+WORKERS_TOO = "served-after-a-restart-of-all-machines"
 PHASES = ("stop", "copy", "start", "elect", "nodes ready", "tasks run", "discovery whole", "served")
 HEAD = [
-    f"| engine | managers and workers | | trials | until users were served | {' | '.join(PHASES)} |",
-    f"|---|---|---|---:|---{'|---:' * len(PHASES)}|",
+    "| engine | managers and workers | | trials | helped | not served | not timed | until users were served "
+    f"| {' | '.join(PHASES)} |",
+    f"|---|---|---|---:|---:|---:|---:|---{'|---:' * len(PHASES)}|",
 ]
-# Engine, members, and whether other clusters were drilled at the same time.
-Kind = tuple[str, str, str]
+# Engine with its machines, members, and whether other clusters were drilled at the same time.
+Kind = tuple[Column, str, str]
+# Each trial's restore; None where the trial ended before that was timed.
+Restores = Sequence[Timing | None]
 
 
-def timed(stored: Iterable[StoredRun]) -> Mapping[Kind, Sequence[Timing]]:
-    """What was timed after restores, by kind. What had to be helped has another title, and is in none."""
-    found: dict[Kind, list[Timing]] = defaultdict(list)
+def timed(stored: Iterable[StoredRun]) -> Mapping[Kind, Restores]:
+    """The restore of every trial that was not skipped, by kind."""
+    found: dict[Kind, list[Timing | None]] = defaultdict(list)
     for each in stored:
         beside = "alone" if each.run.parallel <= 1 else "beside others"
         for record in each.scenarios:
-            if id_of(record.name) in (SCENARIO, SIZES):
+            if id_of(record.name) in (SCENARIO, SIZES) and record.status != "skipped":
                 members = record.name.partition("[")[2].removesuffix("]") or "3 and 2"
-                kind = (record.engine or each.run.engine, members, beside)
-                found[kind] += [timing for timing in record.times if timing.title == TITLE]
-    return {kind: times for kind, times in found.items() if times}
+                kind = (Column(record.engine or each.run.engine, each.run.provider), members, beside)
+                found[kind].append(next((t for t in record.times if t.title in (TITLE, HELPED, UNSERVED)), None))
+    return found
 
 
-def table(times: Mapping[Kind, Sequence[Timing]]) -> str:
-    """A row for each kind: medians in seconds, of the whole with the lowest and the highest."""
-
-    def order(kind: Kind) -> tuple[object, ...]:
-        return Column(kind[0], "docker").order, kind[1:]
-
+def table(times: Mapping[Kind, Restores]) -> str:
+    """A row for each kind: how its trials ended, and the times of all that were served."""
     rows = []
-    for kind in sorted(times, key=order):
-        whole = [each.seconds for each in times[kind]]
-        parts = (f"{median(each.parts.get(phase, 0.0) for each in times[kind]):.1f}" for phase in PHASES)
-        spread = f"{median(whole):.0f} s ({min(whole):.0f} to {max(whole):.0f})"
-        rows.append(f"| {' | '.join((*kind, str(len(whole)), spread, *parts))} |")
+    for kind in sorted(times, key=lambda kind: (kind[0].order, kind[1:])):
+        ended = [each for each in times[kind] if each]
+        # The first runs have the usual title also where nobody was served.
+        served = [each for each in ended if PHASES[-1] in each.parts]
+        helped = sum(each.title == HELPED for each in served)
+        counts = (len(times[kind]), helped, len(ended) - len(served), len(times[kind]) - len(ended))
+        engine = f"{kind[0].engine}, {machines(kind[0].provider)}"
+        rows.append(f"| {' | '.join((engine, *kind[1:], *map(str, counts), *_seconds(served)))} |")
     return "\n".join([*HEAD, *rows])
 
 
+def _seconds(served: Sequence[Timing]) -> list[str]:
+    """Medians: of the whole, with the lowest and the highest, then of each phase."""
+    if not served:
+        return ["\N{EN DASH}"] * (1 + len(PHASES))
+    whole = [each.seconds for each in served]
+    parts = (f"{median(each.parts.get(phase, 0.0) for each in served):.1f}" for phase in PHASES)
+    return [f"{median(whole):.0f} s ({min(whole):.0f} to {max(whole):.0f})", *parts]
+
+
+def restarts(stored: Iterable[StoredRun]) -> str:
+    """How the trials ended in which the workers were restarted too: a row for each outcome, with its runs."""
+    found: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
+    for each in stored:
+        for record in each.scenarios:
+            if record.name == WORKERS_TOO and record.status != "skipped":
+                found[each.run.engine, _outcome(record)][each.run.id] += 1
+    rows = ["| engine | outcome | trials | runs |", "|---|---|---:|---|"]
+    for (engine, outcome), runs in sorted(found.items()):
+        links = ", ".join(f"[{run.rpartition('-')[2]}](results/{run}.json)" for run in runs)
+        rows.append(f"| {engine} | {outcome} | {runs.total()} | {links} |")
+    return "\n".join(rows)
+
+
+def _outcome(record: ScenarioRecord) -> str:
+    return record.trial_outcome.outcome if record.trial_outcome else f"without an outcome: {record.status}"
+
+
 def page(text: str) -> str:
-    """The page with the table between its marks."""
-    return between(text, BEGIN, END, table(timed(map(read, sorted(store.KEPT.glob("*.json"))))))
+    """The page with the tables between their marks."""
+    stored = [read(path) for path in sorted(store.KEPT.glob("*.json"))]
+    return between(between(text, BEGIN, END, table(timed(stored))), *RESTARTS, restarts(stored))
 
 
 if __name__ == "__main__":

@@ -38,12 +38,16 @@ class Tried:
     Args:
         case: which ones, such as "2 of 3, not the leader".
         newest: whether the newest state won.
+        engine: the version of the Docker Engine.
+        company: "alone" on the host, or "beside others": other clusters were drilled in the same run.
         ahead: how many seconds before the restored managers the others began, to half a second; None where no log was
             asked.
     """
 
     case: str
     newest: bool
+    engine: str
+    company: str
     ahead: float | None = None
 
     @property
@@ -59,6 +63,8 @@ def tried(stored: Iterable[StoredRun]) -> list[Tried]:
         Tried(
             record.name.partition("[")[2].removesuffix("]"),
             record.trial_outcome.outcome.startswith(NEWEST),
+            record.engine or found.run.engine,
+            "alone" if found.run.parallel <= 1 else "beside others",
             _ahead(record.trial_outcome.factors.get(BEGAN)),
         )
         for found in stored
@@ -85,7 +91,7 @@ def numbers(trials: Iterable[Tried]) -> list[dict[str, int]]:
 
 
 def table(trials: Sequence[Tried]) -> str:
-    """Measured against simulated: a row for each case, and one for all cases of a shape where there are several.
+    """Measured against simulated: a row for each shape, then its trials by case, by company and by engine.
 
     The last columns are of the trials that say who began when, and are simulated with these head starts.
     """
@@ -94,10 +100,13 @@ def table(trials: Sequence[Tried]) -> str:
         "|---|---|---|---|---|---|---|---|",
     ]
     for shape, found in sorted(_grouped(trials, lambda each: each.shape).items()):
+        name = f"{shape[1]} of {shape[0]}"
+        rows.append(_row(f"**{name}**", found))
         cases = _grouped(found, lambda each: each.case)
         if len(cases) > 1:
             rows += [_row(case, own) for case, own in sorted(cases.items())]
-        rows.append(_row(f"**{shape[1]} of {shape[0]}**", found))
+        for groups in (_grouped(found, lambda each: each.company), _grouped(found, lambda each: f"on {each.engine}")):
+            rows += [_row(f"{name}, {condition}", own) for condition, own in sorted(groups.items())]
     return "\n".join(rows)
 
 

@@ -47,7 +47,7 @@ class Claim:
     `kind` is claim, or trouble for the symptom of a public thread. `expected` is what the scenarios are expected to
     find, `because` of what; `expected_on` has it by engine version where that differs. `out_of_reach` says why no
     scenario checks it, and is empty where one does. Where scenarios meet a trouble that is `mended`, they do what an
-    operator has to, and go on: what held in such a trial did not by itself. `written` says when the expectation was.
+    operator has to, and go on: what held after that did not by itself. `written` says when the expectation was.
     """
 
     id: str

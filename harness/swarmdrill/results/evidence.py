@@ -4,16 +4,19 @@ import shlex
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
+from math import comb
 
 from swarmdrill.base import places
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.settings import OPTIONS
 from swarmdrill.base.statistics import wilson
-from swarmdrill.results.precedence import mended_in, verdict_on
+from swarmdrill.results.precedence import mended_before, verdict_on
 from swarmdrill.results.records import RunRecord, ScenarioRecord
 
 # A claim that was seen a hundred times needs no hundred texts: the newest of each kind, the rest is a number.
 SHOWN = 3
+# At most this share of comparisons calls two equal shares different.
+FALSE_ALARMS = 0.05
 Records = Sequence[tuple[RunRecord, ScenarioRecord]]
 _DEFAULTS = {option.name: option.default for option in OPTIONS}
 
@@ -77,7 +80,7 @@ class ScenarioEvidence:
 
     `sightings` are the newest few of each outcome, `untold` is how many others there are. `reason` is why trials
     said nothing, for a scenario that never did. `mended` has the troubles that the scenario met and mended, and in how
-    many of the trials in which the claim held.
+    many of the trials in which the claim held after that.
     """
 
     name: str
@@ -93,15 +96,21 @@ class ScenarioEvidence:
 def has_another_share(claim: str, today: Records, stored: Records, resting: Sequence[str]) -> bool:
     """Whether the share of today's trials in which the claim holds is another one than in the runs of `resting`.
 
-    It is where their intervals, both at 95 %, have no value in common: one trial contradicts no share.
+    It is where Fisher's exact test tells them apart. Today's bare share is not compared with the stored interval: the
+    share of one trial is 0 or 1, which is outside the interval of everything that varies.
     """
     before = [(run, record) for run, record in stored if run.id in resting]
     others = [(run, record) for run, record in today if run.id not in resting]
     if not before or not others:
         return False
-    low, high = gather(claim, before).counts.interval
-    lowest, highest = gather(claim, others).counts.interval
-    return high < lowest or highest < low
+    return _fisher_p(gather(claim, before).counts, gather(claim, others).counts) < FALSE_ALARMS
+
+
+def _fisher_p(one: Counts, other: Counts) -> float:
+    """How likely a split of the held trials is that is no likelier, if both have one share; as R's fisher.test."""
+    held = one.held + other.held
+    ways = [comb(one.seen, own) * comb(other.seen, held - own) for own in range(held + 1)]
+    return sum(each for each in ways if each <= ways[one.held]) / sum(ways)
 
 
 def gather(claim: str, records: Records) -> ScenarioEvidence:
@@ -114,7 +123,7 @@ def gather(claim: str, records: Records) -> ScenarioEvidence:
         outcome = verdict_on(claim, record, run.engine)
         counts += _count(record, outcome)
         if outcome is Outcome.HELD:
-            mended.update(mended_in(record, run.engine) - {claim})
+            mended.update(mended_before(claim, record))
         if outcome is None or outcome is Outcome.UNKNOWN:
             reasons.append(_reason(claim, record))
         if outcome is not None:

@@ -40,11 +40,15 @@ def verdict_on(claim: str, record: ScenarioRecord, engine: str = "") -> Outcome 
     return Outcome.UNKNOWN if record.status == "failed" and (outcomes or claim in record.claims) else None
 
 
-def mended_in(record: ScenarioRecord, engine: str = "") -> frozenset[str]:
-    """The known troubles that one trial met, and mended to go on."""
+def mended_before(claim: str, record: ScenarioRecord) -> frozenset[str]:
+    """The known troubles that one trial met and mended before its last verdict on the claim.
+
+    Verdicts are stored in their order. A scenario gives the one on a trouble before those that the help made possible.
+    """
     known = all_claims()
-    troubles = {verdict.claim for verdict in record.verdicts if verdict.claim in known and known[verdict.claim].mended}
-    return frozenset(id_ for id_ in troubles if verdict_on(id_, record, engine) is Outcome.HELD)
+    last = max((index for index, verdict in enumerate(record.verdicts) if verdict.claim == claim), default=0)
+    met = {verdict.claim for verdict in record.verdicts[:last] if verdict.outcome is Outcome.HELD}
+    return frozenset(id_ for id_ in met - {claim} if id_ in known and known[id_].mended)
 
 
 def _decisive(claim: str, engine: str) -> tuple[Outcome, ...]:

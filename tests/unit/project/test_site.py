@@ -3,12 +3,14 @@
 import ast
 import importlib.util
 import json
+import re
 from pathlib import Path
 from types import ModuleType
 
 from pretended import ROOT
 from pretended.stored_runs import a_run, record
 from swarmdrill.base.statistics import Trial
+from swarmdrill.results.records import Timing, read
 
 SITE = ROOT / "docs" / "site"
 
@@ -73,3 +75,38 @@ def test_how_long_drills_took_is_of_all_stored_runs() -> None:
     runs = load("catalogue_runs")
     shown = runs.PAGE.read_text(encoding="utf-8")
     assert shown == runs.page(shown), "run: python docs/site/catalogue_runs.py"
+
+
+def test_the_odds_are_told_by_company_and_by_engine() -> None:
+    odds = load("restore_odds")
+    vars(odds)["SIMULATED"] = 10
+    won, lost = (record(name="restore-some[2 of 3]", trial_outcome=Trial(o, {})) for o in (odds.NEWEST, "the old"))
+    runs = [a_run(won, parallel=0), a_run(lost, parallel=4), a_run(lost, parallel=4, engine="28.5.2")]
+    shown = odds.table(odds.tried(runs))
+    for row in ("alone | 1 of 1", "beside others | 0 of 2", "on 26.1.5 | 1 of 2", "on 28.5.2 | 0 of 1"):
+        assert f"| 2 of 3, {row} |" in shown
+
+
+def test_a_helped_restore_has_a_time_and_an_unserved_one_is_only_counted() -> None:
+    times = load("recovery_times")
+    found = [Timing(times.TITLE, {"served": 40.0}), Timing(times.HELPED, {"served": 200.0})]
+    found += [Timing(title, {"stop": 1.0}) for title in (times.UNSERVED, times.TITLE, "recovery after the backup")]
+    trials = [record(name=times.SCENARIO, times=(each,)) for each in found]
+    assert "| 5 | 1 | 2 | 1 | 120 s (40 to 200) |" in times.table(times.timed([a_run(*trials)]))
+    assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in times.table(times.timed([a_run(trials[2])]))
+
+
+def test_restarts_of_all_machines_are_counted_with_their_runs() -> None:
+    times = load("recovery_times")
+    whole = record(name=times.WORKERS_TOO, trial_outcome=Trial("whole at once", {}))
+    stored = a_run(whole, whole, record(name=times.WORKERS_TOO, status="failed"))
+    for part in ("| whole at once | 2 |", "failed | 1 |", f"(results/{stored.run.id}.json)"):
+        assert part in times.restarts([stored])
+
+
+def test_the_timeline_is_of_the_run_that_the_page_names() -> None:
+    times = load("recovery_times")
+    shown = times.PAGE.read_text(encoding="utf-8")
+    ((picture, run),) = re.findall(r"\((images/\S+\.svg)\).*?\((results/\S+\.json)\)", shown, re.DOTALL)
+    (trial,) = (each for each in read(SITE.parent / run).scenarios if each.name == times.SCENARIO)
+    assert f"{times.TITLE}: {trial.times[-1].seconds:.1f} s" in (SITE.parent / picture).read_text(encoding="utf-8")

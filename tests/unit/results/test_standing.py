@@ -25,6 +25,13 @@ class TestVaries:
             assert only_cell(matrix).unexpected is strange
         assert not only_cell(build([a_claim(expected=VARIED)], [self.RESTING, later])).unexpected
 
+    @pytest.mark.parametrize(("held", "strange"), [(2, True), (3, False), (15, False), (16, True)])
+    def test_shares_differ_although_their_intervals_overlap(self, held: int, strange: bool) -> None:
+        claim = a_claim(expected=VARIED, written=Written(runs=(run_id(1),)))
+        resting = a_run(*trials((HELD,) * 9 + (REFUTED,) * 11), id=run_id(1))
+        later = a_run(*trials((HELD,) * held + (REFUTED,) * (20 - held)), id=run_id(2))
+        assert only_cell(build([claim], [later], outdated=[resting])).unexpected is strange
+
     def test_it_was_never_seen_to(self) -> None:
         claim, held, refuted = (
             a_claim(expected=VARIED),

@@ -15,6 +15,9 @@ _LEGEND = (
     "By scenario: they differ, and each has a share of its own. \N{EN DASH} not checked: no trial is evidence of "
     "today, and the claim's own section says why. Outdated: found by sources that changed since ([runs](#runs)). "
     "**Unexpected** is what differs from the expectation in the [registry](../harness/swarmdrill/results/claims.toml). "
+    "A claim that is expected to vary is unexpected where a scenario's share differs from its share in the runs that "
+    "the expectation rests on (Fisher's exact test, two-sided, p below 0.05). Few trials seldom differ, and without "
+    "such runs on the same engine and machines nothing is compared. "
     "1 unknown: one more trial came to no verdict. A scenario that broke because a machine or the host failed is no "
     "evidence. Engines are Debian's builds of Docker, with Debian's libraries: Docker's own may differ."
 )

@@ -2,7 +2,7 @@
 
 from swarmdrill.report.claims import words
 from swarmdrill.report.claims.escaping import GENERATED, code, link, plain, prose, table
-from swarmdrill.results.cells import Cell, ClaimRow
+from swarmdrill.results.cells import Cell, ClaimRow, finding_of
 from swarmdrill.results.evidence import Counts, ScenarioEvidence
 from swarmdrill.results.matrix import Matrix
 
@@ -12,6 +12,23 @@ INTRODUCTION = (
     "Outdated: the drill changed since, and has not come to the same again yet. All observations are in "
     "[claims.md](claims.md)."
 )
+FIELD_INTRODUCTION = (
+    "Cases from tutorials, threads and runbooks that the registry has as claims. Each says what happens, good or bad. "
+    "One more case is about swarmdrill and not about Docker: `make fresh` drills in a path with a blank."
+)
+# What was done in the field, by the claim that says what comes of it.
+FIELD_CASES = {
+    "R10": "discovery after a restart",
+    "R11": "the workers restarted too",
+    "R13": "a tutorial's paths",
+    "R14": "two addresses",
+    "R15": "a wiped data root",
+    "R16": "constraints",
+    "R17": "a cure for an old address",
+    "R18": "that cure taken away",
+    "R19": "a clone beside production",
+    "R20": "a downgrade with unknown fields",
+}
 
 
 def as_markdown(matrix: Matrix) -> str:
@@ -19,7 +36,25 @@ def as_markdown(matrix: Matrix) -> str:
     rows = [[_trouble(row), _seen(row), _command(row)] for row in matrix.of_kind("trouble")]
     lines = ["# Track record", "", GENERATED, "", INTRODUCTION, ""]
     lines += table(["known trouble", "seen", "command that reproduces it"], rows) if rows else ["There are none yet."]
+    if cases := [_case(row) for row in matrix.of_kind("claim") if row.claim.id in FIELD_CASES]:
+        lines += ["", "## Cases from the field that are claims", "", FIELD_INTRODUCTION, ""]
+        lines += table(["case", "found", "command that drills it"], cases)
     return "\n".join(lines) + "\n"
+
+
+def _case(row: ClaimRow) -> list[str]:
+    """A claim is held or refuted, not reproduced: the trouble of the field can be either."""
+    id_ = row.claim.id
+    found = [_found(cell, cell.counts) for cell in row.cells if cell.counts.seen]
+    found += [f"outdated: {_found(cell, cell.outdated)}" for cell in row.cells if cell.has_changed]
+    case = f"[{id_}](claims.md#{words.slug(id_)}) {FIELD_CASES[id_]}: {prose(row.claim.text)}"
+    drilled = [each for cell in row.cells for each in (*cell.scenarios, *cell.former) if each.counts.seen]
+    most = max(drilled, key=lambda each: each.counts.seen, default=None)
+    return [case, "<br>".join(found) or _why_not(row), code(most.command) if most else "\N{EN DASH}"]
+
+
+def _found(cell: Cell, counts: Counts) -> str:
+    return f"**{words.sign('claim', finding_of(counts)).word}** on {_where(cell)} ({words.tally('claim', counts)})"
 
 
 def _trouble(row: ClaimRow) -> str:
@@ -31,14 +66,14 @@ def _seen(row: ClaimRow) -> str:
     today = [(cell, cell.counts) for cell in row.cells]
     former = [(cell, cell.outdated) for cell in row.cells if cell.has_changed]
     parts = [*_looked_for(today), *(f"outdated: {found}" for found in _looked_for(former))]
-    if not parts:
-        reasons = dict.fromkeys(cell.reason for cell in row.cells)
-        out = row.claim.out_of_reach
-        why = (
-            f"**out of reach**: {prose(out)}" if out else f"**not tried**: {plain('; '.join(reasons)) or 'no run yet'}"
-        )
-        parts.append(why)
-    return "<br>".join(parts)
+    return "<br>".join(parts) or _why_not(row)
+
+
+def _why_not(row: ClaimRow) -> str:
+    if row.claim.out_of_reach:
+        return f"**out of reach**: {prose(row.claim.out_of_reach)}"
+    reasons = dict.fromkeys(cell.reason for cell in row.cells)
+    return f"**not tried**: {plain('; '.join(reasons)) or 'no run yet'}"
 
 
 def _looked_for(cells: list[tuple[Cell, Counts]]) -> list[str]:

@@ -18,7 +18,7 @@ from pretended.stored_runs import (
 )
 from swarmdrill.report.claims import markdown, track_record
 from swarmdrill.report.claims.escaping import code, link, plain, prose
-from swarmdrill.results.claims import Written
+from swarmdrill.results.claims import Written, all_claims
 
 # Where the share lies of which one trial is known: it held, or it did not.
 ONE = "(95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}21\N{EN DASH}100\N{NO-BREAK SPACE}%)"
@@ -143,8 +143,9 @@ class TestClaims:
     def test_what_did_not_hold_by_itself_is_told(self) -> None:
         """A scenario that had to free an engine of its networks."""
         alone = record(says("D1", HELD), says("libnetwork#1765", REFUTED))
-        helped = record(says("D1", HELD), says("libnetwork#1765", HELD))
-        page = markdown.as_markdown(build([a_claim()], [a_run(alone, helped)]))
+        helped = record(says("D1", HELD), says("libnetwork#1765", HELD), says("D1", HELD))
+        before = record(says("libnetwork#1765", REFUTED), says("D1", HELD), says("libnetwork#1765", HELD))
+        page = markdown.as_markdown(build([a_claim()], [a_run(alone, helped, before)]))
         assert row(page, "[D1]")[2].endswith("; in 1 of them after help: libnetwork#1765")
 
     def test_every_stored_run_is_listed_with_what_failed_and_why_it_counts_or_not(self) -> None:
@@ -225,6 +226,12 @@ class TestTrackRecord:
     def test_hostile_text_leaves_the_table_whole(self) -> None:
         ((*lines,),) = tables(track_record.as_markdown(hostile_matrix()))
         assert {len(BAR.findall(line)) for line in lines} == {4}
+
+    def test_a_case_from_the_field_that_is_a_claim_has_a_row(self) -> None:
+        page = track_record.as_markdown(build(list(all_claims().values()), [a_run(record(says("R10", REFUTED)))]))
+        assert row(page, "[R10]")[1] == "**refuted** on Debian's 26.1.5, containers (1 of 1)"
+        for id_ in track_record.FIELD_CASES.keys() - {"R10"}:
+            assert row(page, f"[{id_}]")[1].startswith("**not tried**")
 
     def test_without_troubles(self) -> None:
         assert track_record.as_markdown(build([a_claim()], [])).endswith("There are none yet.\n")

@@ -1,0 +1,32 @@
+"""`make pages`: write every page anew that is made from the runs in docs/results."""
+
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+
+from swarmdrill.base.errors import ExitStatus
+
+ROOT = Path(__file__).resolve().parents[1]
+# The picture is drawn from the numbers that the command before it writes.
+COMMANDS = (
+    ".venv/bin/swarmdrill claims --docs",
+    ".venv/bin/python docs/site/catalogue_runs.py",
+    ".venv/bin/python docs/site/recovery_times.py",
+    ".venv/bin/python docs/site/restore_odds.py",
+    ".venv/bin/python -m swarmdrill.raft.plot --measured docs/images/restore-odds.json"
+    " --out docs/images/restore-odds.svg",
+)
+
+
+def write() -> int:
+    """Run every command, also after one that failed; one of `base.errors.ExitStatus`."""
+    print("== writing the pages of the stored runs takes minutes; if you interrupt it, run `make pages`", flush=True)
+    failed = [each for each in COMMANDS if subprocess.run(shlex.split(each), cwd=ROOT, check=False).returncode]
+    for command in failed:
+        print(f"a page was not written: `{command}` failed; mend that, then run `make pages`", file=sys.stderr)
+    return ExitStatus.LAB_BROKE if failed else ExitStatus.GOOD
+
+
+if __name__ == "__main__":
+    sys.exit(write())

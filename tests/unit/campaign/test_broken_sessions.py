@@ -1,0 +1,97 @@
+"""A campaign goes on after sessions that break, and leaves the pages as the stored runs have them."""
+
+from collections.abc import Callable
+from pathlib import Path
+from unittest.mock import Mock
+
+import pytest
+
+from campaign import __main__ as program, pages
+from campaign.lacking import Lacking, Session
+from campaign.profile import Column
+from pretended import ROOT
+from pretended.stored_runs import a_run, record, run_id
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.results import records, store
+
+COLUMN = Column("libvirt", "26.1.5", trials=1)
+
+
+class Lab:
+    """Each trial fills a session. It breaks where `breaks` says so of its scenario."""
+
+    def __init__(self) -> None:
+        self.wanted: dict[str, int] = {}
+        self.drilled = ""
+        # How many runs were kept when each page was written.
+        self.written: list[int] = []
+        self.breaks: Callable[[str], bool] = lambda _: False
+
+    def lacks(self, *_: object) -> list[Lacking]:
+        return [Lacking(name, trials, program.SESSION_SECONDS) for name, trials in self.wanted.items() if trials]
+
+    def write(self, command: list[str], **_: object) -> Mock:
+        self.written.append(len(list(store.KEPT.glob("*.json"))))
+        return Mock(returncode=int(command == ["false"]))
+
+    def drill(self, _column: Column, chosen: Session, _parallel: int) -> None:
+        (name,) = chosen.names
+        self.drilled += name
+        broken = self.breaks(name)
+        self.wanted[name] -= not broken
+        trial = record(name=name, status="broken" if broken else "passed")
+        records.write(a_run(trial, id=run_id(len(self.drilled))), program.REPORTS / "results")
+
+
+@pytest.fixture
+def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Lab:
+    made = Lab()
+    monkeypatch.setattr(store, "KEPT", tmp_path)
+    monkeypatch.setattr(program, "REPORTS", tmp_path / "reports")
+    monkeypatch.setattr(program, "lacks", made.lacks)
+    monkeypatch.setattr(program, "drill", made.drill)
+    monkeypatch.setattr(program, "catalogue", lambda _: {})
+    monkeypatch.setattr(program, "clusters", lambda _: 1)
+    monkeypatch.setattr("nightly.night.lacking", lambda *_: "")
+    monkeypatch.setattr("swarmdrill.host.facts.source", lambda _: {"clean": True})
+    monkeypatch.setattr(pages, "subprocess", Mock(run=made.write))
+    monkeypatch.setattr(pages, "COMMANDS", ("true",))
+    return made
+
+
+@pytest.mark.parametrize(("broken", "drilled"), [("a", "abaca"), ("abc", "abc")])
+def test_a_broken_session_does_not_block_other_scenarios(lab: Lab, broken: str, drilled: str) -> None:
+    lab.wanted, lab.breaks = dict.fromkeys("abc", 1), lambda name: name in broken
+    assert program.run([COLUMN], None) == ExitStatus.LAB_BROKE
+    assert lab.drilled == drilled
+
+
+def test_spare_tries_grow_with_the_trials(lab: Lab) -> None:
+    lab.wanted, lab.breaks = {"a": 6, "b": 3}, lambda name: name == "a" and lab.drilled.count("a") <= 3
+    assert program.run([COLUMN], None) == ExitStatus.GOOD
+
+
+def test_pages_are_written_of_what_an_earlier_campaign_left(lab: Lab) -> None:
+    records.write(a_run(record()), program.REPORTS / "results")
+    assert program.run([COLUMN], None) == ExitStatus.GOOD
+    assert lab.written == [1]
+
+
+def test_pages_are_written_after_an_interruption(lab: Lab) -> None:
+    lab.wanted, lab.breaks = {"a": 1}, Mock(side_effect=KeyboardInterrupt)
+    with pytest.raises(KeyboardInterrupt):
+        program.run([COLUMN], None)
+    assert lab.written == [0]
+
+
+def test_a_page_that_fails_fails_the_campaign_and_no_other_page(lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pages, "COMMANDS", ("false", *pages.COMMANDS))
+    assert program.run([COLUMN], None) == ExitStatus.LAB_BROKE
+    assert lab.written == [0, 0]
+
+
+def test_no_page_of_stored_runs_is_left_out() -> None:
+    scripts = {path.name: path.read_text(encoding="utf-8") for path in (ROOT / "docs" / "site").glob("*.py")}
+    names = [name for name, text in scripts.items() if "store.KEPT" in text and "PAGE" in text]
+    assert names
+    assert [name for name in names if name not in " ".join(pages.COMMANDS)] == []
