@@ -3,10 +3,11 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from pretended.two_worlds.claims import told
+from pretended.two_worlds.claims import both, told
 from pretended.two_worlds.trial import Happens
 from pretended.two_worlds.watching import Watch
 from pretended.world.docker.instead import Instead
+from pretended.world.docker.settings import HOUR, SECOND
 from pretended.world.lies import Lie
 from pretended.world.world import World
 from swarmdrill.swarm.cluster import Cluster
@@ -27,6 +28,20 @@ def _instead(other: Instead) -> Happens:
         world.instead.append(other)
 
     return happens
+
+
+def containers_end(world: World, _: Cluster) -> None:
+    """Every engine ends its containers."""
+    for daemon in world.daemons.values():
+        daemon.containers.clear()
+
+
+def expiry_is_30_days(world: World, _: Cluster) -> None:
+    """The swarm is set to issue certificates for 30 days, although nobody asked for that."""
+    leader = next(each for each in world.raft.running if each.leads)
+    swarm = leader.store.cluster
+    spec = {**swarm["Spec"], "CAConfig": {"NodeCertExpiry": 30 * 24 * HOUR * SECOND}}
+    world.change(leader, [("cluster", swarm["ID"], {**swarm, "Spec": spec})])
 
 
 @dataclass(frozen=True)
@@ -59,23 +74,34 @@ FURTHER: Mapping[str, Sequence[Happens | Turn]] = {
         told(Lie.MINORITY_LEADS),
         told(Lie.TASKS_END_WITH_THE_LEADER),
         Turn("{added} has no leader", told(Lie.TASKS_END_WITH_THE_LEADER)),
+        Turn("it leaves and joins again", told(Lie.NO_RETURN)),
     ],
     "all but the state": [Turn("it is the manager that it was", told(Lie.NOBODY_FOLLOWS))],
     "another manager's log": [Turn("{victim} has none", answered("config ls .*"))],
     "beyond compose": [told(Lie.COPIES_LACK_SECRETS), told(Lie.COPIES_LACK_OBJECTS)],
-    "demoted": [told(Lie.INTERFACES_STAY), Turn("{member} is a manager again", told(Lie.TASKS_ARE_SILENT))],
+    "demoted": [
+        told(Lie.INTERFACES_STAY),
+        Turn("{member} is a manager again", told(Lie.TASKS_ARE_SILENT)),
+        Turn("{member} runs its task again", both(containers_end, told(Lie.TASKS_NEVER_START))),
+    ],
+    "deployed again": [Turn("the stack is back", told(Lie.TASKS_ARE_SILENT))],
     "expired": [told(Lie.COPIES_LACK_OBJECTS)],
+    "follower alone": [
+        Turn("under another leader", told(Lie.FOLLOWERS_GET_NOTHING)),
+        Turn("under another leader", told(Lie.FOLLOWERS_CATCH_UP_ONCE)),
+    ],
     "forced": [
         told(Lie.ALL_IS_WELL),
         told(Lie.ANYBODY_CAN_GO),
         Turn("{chosen} tells the state", refused("service ls --quiet")),
         Turn("{chosen} is the only manager", refused("node ls .*")),
+        Turn("the others join", told(Lie.TASKS_ARE_SILENT)),
     ],
     "full flow": [told(Lie.NETWORKS_CHANGE)],
     "hot": [answered(r"config create load(?![1-5] ).*")],
     "key while down": [Turn("the old key", refused("swarm unlock", "invalid key"))],
     "left network": [told(Lie.COPIES_LACK_OBJECTS)],
-    "lifetime": [answered("info .*NodeCertExpiry.*", "720h0m0s")],
+    "lifetime": [expiry_is_30_days],
     "locked restart": [
         answered("node ls"),
         Turn("the key opens it", refused("swarm unlock", "invalid key")),
@@ -109,9 +135,17 @@ FURTHER: Mapping[str, Sequence[Happens | Turn]] = {
         Turn("a node that is not down", refused("node rm --force .*", "is not down")),
         answered("swarm join .*"),
     ],
-    "restore one": [Turn("restoring every manager", told(Lie.NOBODY_FOLLOWS))],
+    "restore one": [
+        Turn("every manager shows the newest state", told(Lie.FOLLOWERS_GET_NOTHING)),
+        Turn("every manager shows the newest state", told(Lie.FOLLOWERS_CATCH_UP_ONCE)),
+        Turn("restoring every manager", told(Lie.NOBODY_FOLLOWS)),
+        Turn("restoring every manager", told(Lie.TASKS_ARE_SILENT)),
+    ],
     "rolling": [Turn("a manager leads after the restore", told(Lie.NOBODY_FOLLOWS))],
-    "snapshots of all": [Turn("rolling every manager back", answered("swarm join-token .*", "SWMTKN-1-another"))],
+    "snapshots of all": [
+        Turn("rolling every manager back", answered("swarm join-token .*", "SWMTKN-1-another")),
+        Turn("rolling every manager back", told(Lie.TASKS_ARE_SILENT)),
+    ],
     "some, the newest wins": [Turn("a manager leads after the restore", told(Lie.NOBODY_FOLLOWS))],
     "two addresses": [told(Lie.NOBODY_FOLLOWS)],
 }

@@ -29,6 +29,9 @@ UNPAIRED: Mapping[str, Drill] = {
     ),
 }
 
+# The drill of each claim that has no two worlds yet (claims_without_two_worlds.txt). Its lab can still die.
+UNPAIRED_CLAIMS: Mapping[str, str] = {"R10": "served", "R11": "all restarted"}
+
 # Scenarios whose verdicts are never negated, by the name of their function, and why.
 LEFT_OUT: Mapping[str, str] = {
     "test_state_comparison": "it reads files of this host (/etc/hostname), which a unit test may not see",

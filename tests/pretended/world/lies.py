@@ -22,6 +22,7 @@ class Lie(StrEnum):
     TERMS_END_WITH_A_ROLLBACK = "a leader that was rolled back hears of another one before it writes anything"
     COMMITS_ARE_TAKEN_BACK = "a manager gives up what it had committed where its leader does not have it"
     FOLLOWERS_GET_NOTHING = "a follower forwards questions to its leader, and gets no entries from it"
+    FOLLOWERS_CATCH_UP_ONCE = "a follower gets the log of a new leader, and no later entries"
     # The state directory.
     COPIES_LACK_OBJECTS = "a state directory that was put back has no services, configs, secrets and networks"
     COPIES_LACK_SECRETS = "a state directory that was put back has no secrets"
@@ -77,6 +78,7 @@ class Lie(StrEnum):
     WORKERS_BEGIN_ANEW = "a worker starts all tasks anew for a new leader"
     WORKERS_KEEP_ALL = "a node goes on with containers that its managers do not know"
     TASKS_ARE_GIVEN_UP = "a task for which there was no machine gets none later"
+    TASKS_NEVER_START = "a task that is assigned to a node gets no container"
     MESSAGES_ARE_SMALL = "a node is told of no tasks that use more than 4 MB"
     INGRESS_IS_LOST = "an engine that took the place of another one has no ingress network"
     COPIES_ARE_TOLD_APART = "a leader knows which of two engines with the same certificate is its node"

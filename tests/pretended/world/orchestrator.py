@@ -103,7 +103,7 @@ class Round:
         elif state == "running" and not wanted:
             del engine.containers[task["Status"]["ContainerStatus"]["ContainerID"]]
             self._put(task, state="shutdown")
-        elif state == "assigned" and wanted:
+        elif state == "assigned" and wanted and Lie.TASKS_NEVER_START not in self.lies:
             self._begin(task, engine)
 
     def _network_error(self, engine: Daemon) -> str:

@@ -226,6 +226,8 @@ class Raft:
     def _commit(self, leader: Replica, now: float) -> None:
         leader.commit = len(leader.entries)
         leader.store.follow(leader.entries)
+        if Lie.FOLLOWERS_CATCH_UP_ONCE in self._lies:
+            return
         for follower in [each for each in self.running if each.leader is leader and each is not leader]:
             self._hand_on(leader, follower)
 

@@ -1,6 +1,6 @@
 """Whatever a lab dies of, and whenever: the scenario is broken, and says nothing of the claim that comes next."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from itertools import cycle
 from pathlib import Path
 
@@ -10,12 +10,21 @@ from pretended.clock import PretendedTime
 from pretended.two_worlds.claims import CASES
 from pretended.two_worlds.drills import DRILLS
 from pretended.two_worlds.trial import Drill, Drilled, Happens, nothing
+from pretended.two_worlds.unpaired import UNPAIRED, UNPAIRED_CLAIMS
 from pretended.two_worlds.watching import Watch
 from pretended.world.deaths import Death
 from pretended.world.world import World
 from swarmdrill.base.events import Outcome
+from swarmdrill.results.claims import all_claims
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Taken
+
+DRILLED: Mapping[str, Drill] = {**DRILLS, **{name: UNPAIRED[name] for name in UNPAIRED_CLAIMS.values()}}
+# Each claim's drill, and its usual world.
+CLAIMS: Mapping[str, tuple[Drill, Happens]] = {
+    **{claim: (DRILLS[case.drill], case.usual) for claim, case in CASES.items()},
+    **{claim: (UNPAIRED[name], nothing) for claim, name in UNPAIRED_CLAIMS.items()},
+}
 
 
 class Dying:
@@ -47,25 +56,29 @@ class Dying:
 
 def before_the_verdict(claim: str, way: Death, time: PretendedTime, scratch: Path) -> Drilled:
     """The claim's scenario, on a lab that dies right before the first verdict that names it."""
-    case = CASES[claim]
-    dying = Dying(way, case.usual)
+    drill, usual = CLAIMS[claim]
+    dying = Dying(way, usual)
     watch = Watch(before=lambda claims, _: dying.die() if claim in claims else None)
-    drilled = DRILLS[case.drill].run(time, scratch, before=dying.begin, watch=watch)
+    drilled = drill.run(time, scratch, before=dying.begin, watch=watch)
     assert dying.victim, "no verdict names the claim"
     return drilled
 
 
 def ways(claim: str) -> tuple[Death, ...]:
     """All that the claim's lab can die of. A machine that is alone has no others to reach."""
-    drill = DRILLS[CASES[claim].drill]
+    drill, _ = CLAIMS[claim]
     return tuple(way for way in Death if way is not Death.CUT_OFF or drill.managers + drill.workers > 1)
+
+
+def test_every_claim_has_a_dead_lab() -> None:
+    assert CLAIMS.keys() == {id_ for id_, claim in all_claims().items() if not claim.out_of_reach}
 
 
 @pytest.mark.parametrize(
     ("claim", "deaths"),
     [
-        *((claim, [ways(claim)[number % len(ways(claim))]]) for number, claim in enumerate(CASES)),
-        *(pytest.param(claim, ways(claim), marks=pytest.mark.nightly) for claim in CASES),
+        *((claim, [ways(claim)[number % len(ways(claim))]]) for number, claim in enumerate(CLAIMS)),
+        *(pytest.param(claim, ways(claim), marks=pytest.mark.nightly) for claim in CLAIMS),
     ],
     ids=lambda value: value if isinstance(value, str) else " ".join(way.name for way in value),
 )
@@ -91,13 +104,13 @@ def at_a_phase(drill: Drill, way: Death, number: int, time: PretendedTime, scrat
 
 
 # Every way comes at every third of some scenario.
-@pytest.mark.parametrize(("drill", "way"), list(zip(DRILLS, cycle(Death), strict=False)))
+@pytest.mark.parametrize(("drill", "way"), list(zip(DRILLED, cycle(Death), strict=False)))
 def test_it_refutes_nothing_whenever_it_dies(
     drill: str, way: Death, pretended_time: PretendedTime, tmp_path: Path
 ) -> None:
     """Where it dies after the last verdict, or where the scenario has ended that engine itself, the scenario passes."""
     watch = Watch()
-    DRILLS[drill].run(pretended_time, tmp_path, watch=watch)
+    DRILLED[drill].run(pretended_time, tmp_path, watch=watch)
     for number in {1, watch.phases // 3, 2 * watch.phases // 3, watch.phases}:
-        drilled = at_a_phase(DRILLS[drill], way, number, pretended_time, tmp_path)
+        drilled = at_a_phase(DRILLED[drill], way, number, pretended_time, tmp_path)
         assert drilled.record.status in ("broken", "passed"), f"{way}, phase {number}: {drilled}"
