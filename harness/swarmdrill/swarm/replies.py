@@ -30,8 +30,18 @@ class SilenceSign:
 # What precedes the words of a daemon. A manager forwards what it is asked to the leader, and hands on gRPC's words.
 FROM_DAEMON = "Error response from daemon:"
 DAEMON_SAID = (FROM_DAEMON, "rpc error:")
+_KINDS = ("config", "container", "image", "network", "node", "object", "secret", "service", "task", "volume")
 # A no of the daemon's that the client puts into words of its own (docker/cli, cli/command), in lower case.
-RETOLD = ("no such ", "not found", "could not be found", "nothing found", "part of a swarm", "not a swarm manager")
+RETOLD = (
+    *(f"no such {kind}" for kind in _KINDS),
+    "not found",
+    "could not be found",
+    "nothing found",
+    "part of a swarm",
+    "not a swarm manager",
+    "swarm is not locked",
+    "no unlock key is set",
+)
 # The client ends with 1 where the daemon says no. Go's runtime ends it with 2, and an unknown option with 125.
 CLIENT_FAILED = (2, 125)
 # The client reads an object and sends its version with the change. If a manager wrote the object in between, nothing is
@@ -49,6 +59,7 @@ SILENT = (
     SilenceSign(
         "unexpected EOF", "the daemon ended during the call", "Go net/http; 26.1.5: dockerd killed during a call"
     ),
+    SilenceSign("permission denied while trying to connect", "the socket is closed to it", "moby client/request.go"),
     SilenceSign("connection reset by peer", "the connection broke", "Go syscall, ECONNRESET"),
     SilenceSign("broken pipe", "the connection broke", "Go syscall, EPIPE"),
     SilenceSign("i/o timeout", "the connection broke", "Go net, os.ErrDeadlineExceeded"),
@@ -98,7 +109,7 @@ class EngineSilent(EngineError, LabBroken):
     """The daemon did not answer; its machine did."""
 
 
-class ClientFailed(EngineError, LabBroken):
+class DockerClientFailed(EngineError, LabBroken):
     """The docker client failed without a word of the daemon's. That says nothing of the swarm."""
 
 
@@ -140,12 +151,12 @@ class Reply:
         return not self.done and any(each.lower() in message for each in (word, *others))
 
     def or_raise(self) -> str:
-        """What was printed. Raises EngineRefused where the engine said no, ClientFailed where no words show that."""
+        """What was printed. Raises EngineRefused where the engine said no, and else DockerClientFailed."""
         if self.done:
             return self.stdout
         command, words = self.command.removeprefix("docker "), (self.stderr or self.stdout).strip()
         if _is_the_clients_own(command, words) and not self.refused(*RETOLD, *LEADERLESS):
-            raise ClientFailed(self.machine, command, words)
+            raise DockerClientFailed(self.machine, command, words)
         raise EngineRefused(self.machine, command, words)
 
     def rows(self) -> tuple[Row, ...]:
@@ -171,7 +182,7 @@ def reply(
     """What the daemon replied to `docker COMMAND`, by what its client printed and how it ended.
 
     `limit` is the time in seconds after which timeout(1) ended the client. Raises EngineSilent where the daemon did not
-    answer, and ClientFailed where the client crashed or did not understand the command.
+    answer, and DockerClientFailed where the client crashed or did not understand the command.
     """
     if exit_status in TIMED_OUT and seconds >= limit:
         raise EngineSilent(machine, command, late(limit))
@@ -181,7 +192,7 @@ def reply(
     if exit_status != 0 and is_silent(stderr or stdout):
         raise EngineSilent(machine, command, (stderr or stdout).strip())
     if own and exit_status in CLIENT_FAILED:
-        raise ClientFailed(machine, command, stderr.strip())
+        raise DockerClientFailed(machine, command, stderr.strip())
     return Reply(machine, f"docker {redact(command)}", exit_status, stdout, stderr, seconds)
 
 

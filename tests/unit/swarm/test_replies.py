@@ -11,7 +11,7 @@ from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.swarm.replies import (
     FROM_DAEMON,
     SILENT,
-    ClientFailed,
+    DockerClientFailed,
     EngineRefused,
     EngineSilent,
     Reply,
@@ -47,6 +47,8 @@ ANSWERS = {
     ),
     "a join in the background": "Error response from daemon: Timeout was reached before node joined.",
     "a container that is not there, 20.10": "Error: No such container: nosuch",
+    "an unlock of an open swarm": "Error: swarm is not locked",
+    "the key of a swarm without auto-lock": "no unlock key is set",
     "an unlock outside of a swarm": "Error: This node is not part of a swarm",
 }
 SOCKET = "http://%2Ftmp%2Fswarmdrill-x%2F1%2Fmanager3%2Fengine.sock/v1.50/nodes"
@@ -55,6 +57,7 @@ SILENCES = {
         "Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?"
     ),
     "stopped or killed, through the tunnel": f'error during connect: Get "{SOCKET}": EOF',
+    "a socket of somebody else": "permission denied while trying to connect to the Docker daemon socket",
     "killed during a call": "unexpected EOF",
     "docker info of 20.10 without a daemon": (
         'template: :1:7: executing "" at <.Swarm>: reflect: '
@@ -95,16 +98,18 @@ def test_a_daemon_that_does_not_answer_is_the_labs(said: str) -> None:
     assert not isinstance(raised.value, AssertionError)
 
 
-@pytest.mark.parametrize("said", ["", '"docker service ps" requires at least 1 argument.'])
+@pytest.mark.parametrize(
+    "said", ["", '"docker service ps" requires at least 1 argument.', "open x.yml: no such file or directory"]
+)
 def test_a_failure_without_words_of_the_daemon_is_no_refusal(said: str) -> None:
-    with pytest.raises(ClientFailed) as raised:
+    with pytest.raises(DockerClientFailed) as raised:
         came_to(said).or_raise()
     assert not isinstance(raised.value, AssertionError)
 
 
 @pytest.mark.parametrize(("status", "said"), [(125, "unknown flag: --x"), (2, "runtime/cgo: pthread_create failed")])
 def test_a_client_that_fails_by_itself_gives_no_reply(status: int, said: str) -> None:
-    with pytest.raises(ClientFailed, match=said):
+    with pytest.raises(DockerClientFailed, match=said):
         came_to(said, status=status)
     assert reply("manager1", "exec web ls /x", status, "", said, 2, limit=30).exit_status == status
 
