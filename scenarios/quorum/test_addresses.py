@@ -31,6 +31,7 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
         with phase("form the swarm anew, at addresses that can be taken away"):
             for machine in reversed(cluster.managers):
                 membership.leave(machine)
+            addresses.send_from(there)
             form(there)
             make_old_state(there)
         users = Users.of(there)
@@ -42,6 +43,7 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
             seen.append(quorum.stays_leaderless(cluster, cluster.managers))
         cluster.stop_docker()
     with addresses.others(cluster, cluster.managers, BEFORE), phase("start all managers at the old addresses"):
+        addresses.send_from(there)
         with users.served_after(said("the start at the old addresses")):
             cluster.start_docker()
         with expecting((), said("the swarm is back")):

@@ -50,3 +50,21 @@ def more(cluster: Cluster, addresses: Mapping[str, str]) -> Iterator[Cluster]:
     finally:
         with trace.step("take {addresses:,} away", addresses=addresses.values()):
             cluster.on_each(drop, machines)
+
+
+def send_from(there: Cluster) -> None:
+    """Make the machines send to each other from the addresses that `there` sees them at, until those are taken away.
+
+    Linux sends from an interface's first address. Overlay networks drop what does not come from the advertised one
+    (docs/findings.md). Raises CommandFailed where a route cannot be set.
+    """
+
+    def route(machine: Machine) -> None:
+        peers = " ".join(each.address for each in there.machines if each != machine)
+        machine.run(
+            f"set -- $(ip -4 -oneline address show to {machine.address}) && "
+            f'for peer in {peers}; do ip route replace "$peer" dev "$2" src {machine.address} || exit; done',
+            why=said("send from the advertised address"),
+        )
+
+    there.on_each(route, there.machines)

@@ -165,6 +165,12 @@ def fewer_addresses(world: "World", daemon: Daemon, match: re.Match[str], stdin:
     return ""
 
 
+@line(r"set -- \$\(ip -4 .* do ip route replace .*")
+def routed(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
+    """A pretended network does not look at where a packet comes from."""
+    return ""
+
+
 @line(r"ss --listening --tcp --numeric --no-header")
 def ports(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     return f"LISTEN 0 4096 *:22 *:*\nLISTEN 0 4096 *:{daemon.port} *:*\n"
