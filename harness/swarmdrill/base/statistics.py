@@ -3,7 +3,7 @@
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from math import sqrt
+from math import comb, sqrt
 from statistics import NormalDist
 
 # A longer text is cut in the head of a table. The line above the table shows it in full.
@@ -38,6 +38,13 @@ def wilson(successes: int, trials: int, confidence: float = 0.95) -> tuple[float
     margin = z * sqrt(share * (1 - share) / trials + z * z / (4 * trials * trials)) / scale
     # Both ends are exact where all or none saw it; rounding would leave something like 1e-17.
     return (centre - margin if successes else 0.0), (centre + margin if successes < trials else 1.0)
+
+
+def fisher_p(successes: int, trials: int, other_successes: int, other_trials: int) -> float:
+    """The p value, from 0 to 1, that two series have one share: Fisher's exact test, two-sided as R's fisher.test."""
+    both = successes + other_successes
+    ways = [comb(trials, own) * comb(other_trials, both - own) for own in range(both + 1)]
+    return sum(each for each in ways if each <= ways[successes]) / sum(ways)
 
 
 def exact_p(successes: int, shares: Sequence[float]) -> float:

@@ -4,12 +4,11 @@ import shlex
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, fields
-from math import comb
 
 from swarmdrill.base import places
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.settings import OPTIONS
-from swarmdrill.base.statistics import wilson
+from swarmdrill.base.statistics import fisher_p, wilson
 from swarmdrill.results.precedence import mended_before, verdict_on
 from swarmdrill.results.records import RunRecord, ScenarioRecord
 
@@ -103,14 +102,8 @@ def has_another_share(claim: str, today: Records, stored: Records, resting: Sequ
     others = [(run, record) for run, record in today if run.id not in resting]
     if not before or not others:
         return False
-    return _fisher_p(gather(claim, before).counts, gather(claim, others).counts) < FALSE_ALARMS
-
-
-def _fisher_p(one: Counts, other: Counts) -> float:
-    """How likely a split of the held trials is that is no likelier, if both have one share; as R's fisher.test."""
-    held = one.held + other.held
-    ways = [comb(one.seen, own) * comb(other.seen, held - own) for own in range(held + 1)]
-    return sum(each for each in ways if each <= ways[one.held]) / sum(ways)
+    then, now = gather(claim, before).counts, gather(claim, others).counts
+    return fisher_p(then.held, then.seen, now.held, now.seen) < FALSE_ALARMS
 
 
 def gather(claim: str, records: Records) -> ScenarioEvidence:
