@@ -22,6 +22,8 @@ TITLE = "recovery after the restore"
 HELPED, UNSERVED = f"{TITLE}, with networks to be freed", "not served after the restore: the phases that ended"
 # The scenario of three managers and two workers, and that of other sizes, whose cases are named for them.
 SCENARIO, SIZES = "served-after-the-restore", "served-after-the-restore-by-size"
+# Three managers and two workers too; its cases are named for what the operator tries.
+ORDERS = "served-after-the-restore-by-order"
 WORKERS_TOO = "served-after-a-restart-of-all-machines"
 PHASES = ("stop", "copy", "start", "elect", "nodes ready", "tasks run", "discovery whole", "served")
 HEAD = [
@@ -41,11 +43,16 @@ def timed(stored: Iterable[StoredRun]) -> Mapping[Kind, Restores]:
     for each in stored:
         beside = "alone" if each.run.parallel <= 1 else "beside others"
         for record in each.scenarios:
-            if id_of(record.name) in (SCENARIO, SIZES) and record.status != "skipped":
-                members = record.name.partition("[")[2].removesuffix("]") or "3 and 2"
-                kind = (Column(record.engine or each.run.engine, each.run.provider), members, beside)
+            if id_of(record.name) in (SCENARIO, SIZES, ORDERS) and record.status != "skipped":
+                kind = (Column(record.engine or each.run.engine, each.run.provider), _members(record.name), beside)
                 found[kind].append(next((t for t in record.times if t.title in (TITLE, HELPED, UNSERVED)), None))
     return found
+
+
+def _members(name: str) -> str:
+    """Managers and workers of a trial, and what the operator tried in it."""
+    case = name.partition("[")[2].removesuffix("]")
+    return f"3 and 2, {case}" if id_of(name) == ORDERS else case or "3 and 2"
 
 
 def table(times: Mapping[Kind, Restores]) -> str:

@@ -37,7 +37,7 @@ class Tried:
 
     Args:
         case: which ones, such as "2 of 3, not the leader".
-        newest: whether the newest state won.
+        newest: whether the newest state won; it did not where nobody led after the restore.
         engine: the version of the Docker Engine.
         company: "alone" on the host, or "beside others": other clusters were drilled in the same run.
         ahead: how many seconds before the restored managers the others began, to half a second; None where no log was

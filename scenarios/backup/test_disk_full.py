@@ -55,7 +55,8 @@ def test_disk_full_during_the_backup(cluster: Cluster, procedure: DocumentProced
         cluster.on_each(lambda machine: files.remove(machine, BACKUP_DIR), cluster.managers)
         cluster.start_docker()
         cluster.leader()
-    backup = procedure.backup(cluster)
+    with users.served_after(said("the backup")):
+        backup = procedure.backup(cluster)
     stack.take_away(cluster)
 
     with phase("a restored log that is cut off"):

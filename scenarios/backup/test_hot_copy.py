@@ -11,7 +11,7 @@ from swarmdrill.observe import leadership, state_directory
 from swarmdrill.observe.recovery.timing import expect_networks, recovering
 from swarmdrill.observe.recovery.users import Users
 from swarmdrill.observe.state import ClusterState, state_again, state_when_well
-from swarmdrill.observe.verdicts import expect, expecting, require, vouched
+from swarmdrill.observe.verdicts import crash_is_an_answer, expect, expecting, require, vouched
 from swarmdrill.procedures.live import HotBackup
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
@@ -134,6 +134,7 @@ def bring_back(
     cluster = users.cluster
     mark = cluster.mark(cluster.managers)
 
+    @crash_is_an_answer()
     def restore() -> Message:
         with recovering(cluster, users.service, said("the restore")) as recovery:
             procedure.restore(cluster, backup)

@@ -19,7 +19,6 @@ from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.objects import (
     agreed_configs,
     configs,
-    create_config,
     create_config_once_led,
     wait_nowhere,
 )
@@ -37,7 +36,7 @@ def meanwhile(name: str) -> str:
 
 def change_before(cluster: Cluster, machine: Machine) -> None:
     """One more config, named for the manager that is backed up next; it is in every manager's own log."""
-    create_config(cluster.client, before(machine.name), "made before its backup")
+    create_config_once_led(cluster, cluster.managers[0], before(machine.name), "made before its backup")
     logs_held.shared(cluster)
 
 
@@ -70,7 +69,7 @@ def test_rolling_backup(cluster: Cluster) -> None:
     procedure = RollingBackup(between=change_before, while_stopped=change_while_stopped)
     backup = procedure.backup(cluster)
     with phase("one more change, after the last backup"):
-        create_config(cluster.client, "newest", "made after the last backup")
+        create_config_once_led(cluster, cluster.managers[0], "newest", "made after the last backup")
         logs_held.shared(cluster)
         made = agreed_configs(cluster)
     for name in order:

@@ -1,4 +1,8 @@
-"""A manager loses a part of its state directory, or all beside it, while the others run."""
+"""A manager loses a part of its state directory, or all beside it, while the others run.
+
+A follower that returns just as its heartbeat expires can stay listed as down (docs/findings.md). To avoid that race,
+the scenarios of the list of tasks and of the data root wait until the leader has noticed the loss.
+"""
 
 import pytest
 
@@ -135,8 +139,8 @@ def test_manager_loses_its_certificate(cluster: Cluster) -> None:
 @pytest.mark.parametrize("damage", ["cut in half", "a page of zeroes"])
 def test_damaged_list_of_tasks(cluster: Cluster, damage: str) -> None:
     """As a crash or a full disk leaves it. Its engine panics, or has no swarm; without the file it is well."""
-    victim = cluster.followers()[0]
-    services.run_everywhere(cluster, cluster.leader(), "everywhere")
+    leader, victim = cluster.led()[:2]
+    services.run_everywhere(cluster, leader, "everywhere")
     with phase("{victim}'s list of its tasks is damaged", victim=victim):
         victim.stop_docker()
         damage_tasks(victim, damage)
@@ -154,10 +158,32 @@ def test_damaged_list_of_tasks(cluster: Cluster, damage: str) -> None:
     )
     with phase("delete the list"):
         lose_tasks(victim)
+        membership.wait_lost(cluster, leader, victim)
         victim.start_docker()
     with expecting((), said("without the list it is well, and runs its tasks")) as seen:
         cluster.wait_ready()
         seen.append(services.wait_everywhere(cluster, cluster.leader(), "everywhere"))
+
+
+@scenario(id="empty-list-of-tasks", title=said("A node's own list of its tasks is an empty file"), restarts=1)
+def test_empty_list_of_tasks(cluster: Cluster) -> None:
+    """The engine takes an empty file for a new database, so this damage needs no cure (unlike for-linux#984).
+
+    That was seen by hand on 26.1.5 before this scenario was written.
+    """
+    leader, victim = cluster.led()[:2]
+    services.run_everywhere(cluster, leader, "everywhere")
+    with phase("{victim}'s list of its tasks is damaged", victim=victim):
+        victim.stop_docker()
+        damage_tasks(victim, "empty")
+        membership.wait_lost(cluster, leader, victim)
+        mark = cluster.mark([victim])
+        victim.start_docker()
+    with expecting((), said("with an empty list it is well, and runs its tasks")) as seen:
+        start = started(cluster, victim, mark)
+        require(said("no panic, it is ready"), holds=not start.failed, observed=start.describe())
+        cluster.wait_ready()
+        seen += [start.describe(), services.wait_everywhere(cluster, leader, "everywhere")]
 
 
 @scenario(
@@ -174,6 +200,7 @@ def test_manager_loses_all_but_its_state(cluster: Cluster) -> None:
     with phase("{victim} loses all but the swarm's state, images and volumes", victim=victim):
         victim.stop_docker()
         lose_all_but_state(victim)
+        membership.wait_lost(cluster, leader, victim)
         victim.start_docker()
     with expecting(("R15",), said("it is the manager that it was, and runs its tasks")) as seen:
         cluster.wait_ready()
@@ -181,3 +208,4 @@ def test_manager_loses_all_but_its_state(cluster: Cluster) -> None:
         after = membership.members(leader)
         same = {node.id for node in after} == before
         require(said("no node is new"), holds=same, observed=describe_members(after))
+        seen.append(wait_alike(cluster))

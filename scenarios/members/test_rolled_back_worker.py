@@ -3,6 +3,7 @@
 from swarmdrill.base.messages import said
 from swarmdrill.base.trace import phase
 from swarmdrill.members import membership
+from swarmdrill.observe.logs_held import wait_alike
 from swarmdrill.observe.verdicts import expect, expecting, require
 from swarmdrill.procedures.document import DocumentProcedure
 from swarmdrill.procedures.live import backup_alone, restore_alone
@@ -44,5 +45,6 @@ def test_worker_is_rolled_back_and_promoted(cluster: Cluster, procedure: Documen
         holds=not reachable,
         observed=said("{reply}; {answer}", reply=reply.describe(), answer=answer),
     )
-    with expecting((), said("it has what happened meanwhile")):
+    with expecting((), said("it has what happened meanwhile")) as seen:
         wait_everywhere(cluster, "config/meanwhile")
+        seen.append(wait_alike(cluster))

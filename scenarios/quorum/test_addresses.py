@@ -8,7 +8,7 @@ from swarmdrill.members.repair import ask_new_cluster, ask_new_cluster_anywhere
 from swarmdrill.observe.held_states import BACKED_UP, make_old_state
 from swarmdrill.observe.ports import MANAGEMENT_PORT, listening
 from swarmdrill.observe.recovery.users import Users
-from swarmdrill.observe.verdicts import expect, expecting
+from swarmdrill.observe.verdicts import expect, expecting, require
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.formation import form
@@ -132,5 +132,7 @@ def test_force_with_two_addresses(cluster: Cluster) -> None:
             survivor.stop_docker()
             survivor.start_docker()
         with expecting(("R14",), said("after a restart a new cluster can be forced, with the address")) as seen:
-            seen.append(ask_new_cluster(survivor).describe())
+            forced = ask_new_cluster(survivor)
+            require(said("the new cluster is forced"), holds=forced.done, observed=forced.describe())
+            seen.append(forced.describe())
             seen.append(quorum.wait_managed(cluster, survivor).describe())

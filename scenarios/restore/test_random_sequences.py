@@ -28,6 +28,7 @@ def test_random_sequences(
     found = search(stage, names, examples=drill_settings.examples, database=drill_settings.reports_dir / "sequences")
 
     trace.observe(said("what the sequences came to"), found.describe())
+    found.record_trial()
     expect(
         (), said("every sequence ends as the model allows"), holds=not found.contradiction, observed=found.describe()
     )

@@ -64,8 +64,9 @@ def test_restore_only_one(cluster: Cluster, procedure: Procedure, stack: Stack, 
         seen.append(stack.wait_running(cluster))
         wait_nowhere(cluster, "config/newest")
         found = logs_held.settled(cluster)
-        gone = found.alike and found.none_continues(newest)
+        gone = found.none_continues(newest)
         require(said("no manager's own log has the newest state"), holds=gone, observed=found.describe())
+    logs_held.expect_alike(found)
 
 
 @scenario(

@@ -1,9 +1,13 @@
 """Restore some of the managers: more than one, not all."""
 
+from collections.abc import Mapping
+from contextlib import suppress
+
 import pytest
 
 from swarmdrill.base import trace
-from swarmdrill.base.messages import as_message, said
+from swarmdrill.base.errors import ClaimRefuted, ConditionNotMet, LabBroken
+from swarmdrill.base.messages import Message, as_message, said
 from swarmdrill.base.trace import phase
 from swarmdrill.observe import held_states, logs_held, starts
 from swarmdrill.observe.held_states import Holds, TwoStates, make_newest_state, make_old_state
@@ -12,6 +16,7 @@ from swarmdrill.procedures.interface import Procedure
 from swarmdrill.pytestplugin.markers import Shape, case, scenario
 from swarmdrill.raft.model import StartOutcome
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.logs import LogMark
 from swarmdrill.swarm.machine import Machine
 
 
@@ -28,6 +33,22 @@ def chosen(cluster: Cluster, restored: str | int) -> list[Machine]:
 def five(restored: int) -> object:
     """A case of five managers."""
     return case(restored, id=f"{restored} of 5", shape=Shape(managers=5))
+
+
+def record_failed_restore(
+    cluster: Cluster, mark: LogMark, states: TwoStates, led: str, factors: Mapping[Message, Message]
+) -> None:
+    """Record the trial of a restore after which nobody leads, or not all are ready; `led` is the leader before it."""
+    # The verdict is given already: a question that fails here must not replace it.
+    with suppress(LabBroken, ConditionNotMet):
+        now = held_states.leader_of_unready(cluster)
+        outcome = said("nobody leads after the restore")
+        if now.name:
+            outcome = said("{state}, but not all are ready after the restore", state=now.shown)
+        trace.trial(outcome, factors)
+        begun = starts.read(mark)
+        factors = {**factors, **begun.factors(begun.histories(states.newest))}
+        trace.trial(outcome, factors, begun.timeline(states.newest, led, now.name))
 
 
 @scenario(id="restore-some", title=said("Restore some managers"), claims=("R1", "R2"), severity="critical", restarts=2)
@@ -52,14 +73,20 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
     make_newest_state(cluster)
     states = TwoStates(old, newest=logs_held.shared(cluster))
     some = chosen(cluster, restored)
+    led = cluster.leader().name
+    factors = {said("restored"): said("{number} of {all}", number=len(some), all=len(cluster.managers))}
 
     mark = cluster.mark(cluster.managers)
-    with expecting(("R1",), said("a manager leads after the restore, and all are ready")) as seen:
-        procedure.restore(cluster, backup, only=some)
-        begun = starts.read(mark)
-        cluster.wait_ready()
-        shown = held_states.common_state(held_states.states_shown(cluster))
-        seen.append(said("every manager shows {shown}", shown=shown))
+    try:
+        with expecting(("R1",), said("a manager leads after the restore, and all are ready")) as seen:
+            procedure.restore(cluster, backup, only=some)
+            begun = starts.read(mark)
+            cluster.wait_ready()
+            shown = held_states.common_state(held_states.states_shown(cluster))
+            seen.append(said("every manager shows {shown}", shown=shown))
+    except ClaimRefuted:  # every machine has vouched for itself: the lab is not the reason
+        record_failed_restore(cluster, mark, states, led, factors)
+        raise
     started_with = begun.histories(states.newest)
     require(
         said("who was restored starts with the old state, who was not with the newest"),
@@ -68,14 +95,13 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
     )
     allowed = begun.prediction(started_with)
     trace.observe(said("what the model allows"), allowed.why)
+    # Each later step can fail, most often where the old state won. So the trial is recorded now; the last call counts.
+    factors |= begun.factors(started_with)
+    trace.trial(shown, factors, begun.timeline(states.newest, led))
+    expect(("R1",), said("the newest state wins"), holds=shown == str(Holds.NEWEST), observed=shown)
     found = logs_held.settled(cluster)
-    with phase("another manager becomes the leader"):
-        later = held_states.let_another_lead(cluster)
-    outcome = later.outcome(shown)
-    restored_of = said("{number} of {all}", number=len(some), all=len(cluster.managers))
-    factors = {said("restored"): restored_of, said("logs after it"): found.fate, **begun.factors(started_with)}
-    trace.trial(outcome, factors)
-    expect(("R1",), said("the newest state wins"), holds=shown == str(Holds.NEWEST), observed=outcome)
+    factors[said("logs after it")] = as_message(found.fate)
+    trace.trial(shown, factors, begun.timeline(states.newest, led, found.leader))
     expect(
         ("R2",),
         said("all managers hold the same log"),
@@ -87,13 +113,16 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
             logs=found.describe(),
         ),
     )
+    with phase("another manager becomes the leader"):
+        later = held_states.let_another_lead(cluster)
+    trace.trial(later.outcome(shown), factors, begun.timeline(states.newest, led, found.leader, later.name))
     expect(
         (),
         said("what the model allows: {possible:;}", possible=allowed.describe()),
         holds=allowed.allows(StartOutcome(shown, found.fate)),
         observed=StartOutcome(shown, found.fate).describe(),
     )
-    if later.name:
+    if later.name and later.ready:
         holds = as_message(states.in_log(found.logs[later.name]))
         expect(
             (),

@@ -17,7 +17,7 @@ from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.logs import LogMark
 from swarmdrill.swarm.replies import EngineError
 from swarmdrill.swarm.snapshots import roll_back, snapshot
-from swarmdrill.workload.objects import agreed_configs, create_config, wait_everywhere, wait_nowhere
+from swarmdrill.workload.objects import agreed_configs, create_config_once_led, wait_everywhere, wait_nowhere
 from swarmdrill.workload.stack import Stack
 
 BACKUP = "backup"
@@ -42,7 +42,7 @@ def test_snapshots_of_every_manager(cluster: Cluster, stack: Stack) -> None:
         snapshot(cluster, BACKUP)
     stack.take_away(cluster)
     with phase("create a config that only the newest state has"):
-        create_config(cluster.client, "newest", "made after the snapshot")
+        create_config_once_led(cluster, cluster.managers[0], "newest", "made after the snapshot")
 
     with expecting(("D7",), said("rolling every manager back brings the stack back")) as seen:
         with users.served_after(said("the rollback"), ("D7",)):
@@ -76,7 +76,7 @@ def test_snapshot_of_one_follower(cluster: Cluster, stack: Stack) -> None:
         snapshot(cluster, BACKUP)
         stack.remove(cluster)
         stack.wait_gone(cluster)
-        create_config(cluster.client, "newest", "made after the snapshot")
+        create_config_once_led(cluster, cluster.managers[0], "newest", "made after the snapshot")
         newest = logs_held.shared(cluster)
     chosen = cluster.followers()[0]
 
@@ -117,11 +117,11 @@ def test_snapshots_at_different_times(cluster: Cluster) -> None:
     mark = LogMark({})
     with phase("snapshot the managers one after another, with a change before each"):
         for number, machine in enumerate(order):
-            create_config(cluster.client, f"change{number}", "made between the snapshots")
+            create_config_once_led(cluster, cluster.managers[0], f"change{number}", "made between the snapshots")
             logs_held.shared(cluster)
             mark |= cluster.mark([machine])
             snapshot(cluster, BACKUP, [machine])
-        create_config(cluster.client, "newest", "made after the last snapshot")
+        create_config_once_led(cluster, cluster.managers[0], "newest", "made after the last snapshot")
 
     with phase("roll every manager back"):
         roll_back(cluster, BACKUP)

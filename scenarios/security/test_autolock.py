@@ -1,5 +1,7 @@
 """Auto-lock: which key opens a manager that was restarted, that was away, or that was restored."""
 
+from functools import partial
+
 import pytest
 
 from swarmdrill.base.messages import in_turn, said
@@ -31,6 +33,7 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
 
     with phase("restart the engine of {restarted}", restarted=restarted):
         restarted.stop_docker()
+        membership.wait_lost(cluster, leader, restarted)
         restarted.start_docker()
         answer = autolock.wait_locked(cluster, [restarted])
     replies = autolock.ask_management(restarted)
@@ -76,6 +79,7 @@ def test_key_rotated_while_down(cluster: Cluster) -> None:
     with phase("rotate the key while {away} is down", away=away):
         away.stop_docker()
         new = autolock.rotate_key(leader)
+        membership.wait_lost(cluster, leader, away)
         away.start_docker()
         autolock.wait_locked(cluster, [away])
     refused = autolock.unlock(away, new)
@@ -98,7 +102,7 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
     """The backup opens with the key that was valid when it was made, also when the swarm has got another one since.
 
     The key is not in the backup: whoever keeps only the newest key cannot restore an older backup. Users are
-    asked after the unlock of the restore only, so that is the one in which moby#34864 is looked for.
+    asked before the backup, after it and after the restore. Both unlocks can show moby#34864.
     """
     leader = cluster.leader()
     autolock.switch(leader, on=True)
@@ -106,7 +110,9 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
     procedure = DocumentProcedure(Unlocking(DocumentSteps(), then))
     make_old_state(cluster)
     users = Users.of(cluster)
-    backup = procedure.backup(cluster)
+    # Auto-lock stays on here: switching it off and on would make another key.
+    with users.served_after_unlock(said("the backup"), partial(autolock.reopen, cluster, then)):
+        backup = procedure.backup(cluster)
     make_newest_state(cluster)
     now = autolock.rotate_key(cluster.leader()) if key == "rotated" else then
 
@@ -131,7 +137,7 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
         observed=said("{answer}; {wrong}", answer=answer, wrong=wrong.describe()),
     )
     # A10 is about the key. Users who are not served fail this scenario, and refute no claim (docs/findings.md).
-    with users.served_after_unlock():
+    with users.served_after_unlock(said("every manager was opened")):
         with expecting(
             ("A10",), said("the key of the backup's time opens every manager, and the old state is back")
         ) as seen:

@@ -1,9 +1,16 @@
-"""Recovery ends when users are served: when do tasks find each other after the managers were restarted."""
+"""Recovery ends when users are served: when do tasks find each other after the managers were restarted.
+
+Where there are workers, a random delay precedes each timed restart. It is a factor of the trial (docs/recovery.md).
+"""
+
+from collections.abc import Callable, Mapping
 
 import pytest
 
-from swarmdrill.base.messages import said
+from swarmdrill.backup.backup import Backup
+from swarmdrill.base.messages import Message, said
 from swarmdrill.base.trace import phase, trial
+from swarmdrill.observe.recovery.gossip import delay_at_random
 from swarmdrill.observe.recovery.timing import Recovery, expect_served, recovering
 from swarmdrill.observe.recovery.users import Users
 from swarmdrill.observe.verdicts import expect, expecting, require
@@ -62,6 +69,7 @@ def test_served_after_a_restart_of_all_machines(cluster: Cluster) -> None:
     """The workers' engines are stopped and started together with the managers': is the service whole sooner."""
     service = Users.of(cluster).service
 
+    delay = delay_at_random(cluster)
     with (
         recovering(cluster, service, said("a restart of managers and workers")) as restarted,
         phase("stop the docker service on all machines, and start it"),
@@ -70,30 +78,78 @@ def test_served_after_a_restart_of_all_machines(cluster: Cluster) -> None:
         cluster.start_docker(cluster.machines)
 
     require_ready(restarted)
-    tell(restarted)
+    tell({restarted: delay})
     expect_found_at_once("R11", restarted)
     expect_served((), restarted)
+
+
+def restore_and_restart_workers(cluster: Cluster, procedure: DocumentProcedure, backup: Backup) -> None:
+    """Restore all managers. Once one leads, restart the workers' engines."""
+    procedure.restore(cluster, backup)
+    with phase("restart the workers' engines"):
+        cluster.stop_docker(cluster.workers)
+        cluster.start_docker(cluster.workers)
+
+
+def restore_and_start_in_turn(cluster: Cluster, procedure: DocumentProcedure, backup: Backup) -> None:
+    """Restore all managers. Start each when `systemctl start` has returned on the one before."""
+    procedure.put_back(cluster, backup)
+    with phase("start the managers one after the other"):
+        for manager in cluster.managers:
+            manager.start_docker()
+
+
+@scenario(
+    id="served-after-the-restore-by-order",
+    title=said("Served after the restore, by the order of restarts"),
+    claims=("libnetwork#1765",),
+    shape=Shape(managers=3, workers=2),
+    restarts=2,
+)
+@pytest.mark.parametrize(
+    "restore",
+    [case(restore_and_restart_workers, id="workers restarted"), case(restore_and_start_in_turn, id="managers in turn")],
+)
+def test_served_after_the_restore_by_order(
+    cluster: Cluster, procedure: DocumentProcedure, restore: Callable[[Cluster, DocumentProcedure, Backup], None]
+) -> None:
+    """An operator tries to shorten the recovery. Users must be served in the end; the time is a measurement.
+
+    Up to the restore it does what `served-after-the-restore` does, so that their times can be compared.
+    """
+    users = Users.of(cluster)
+    delay_at_random(cluster)
+    with users.served_after(said("the backup")):
+        backup = procedure.backup(cluster)
+
+    delay = delay_at_random(cluster)
+    with recovering(cluster, users.service, said("the restore")) as restored:
+        restore(cluster, procedure, backup)
+    tell({restored: delay})
+    expect_served((), restored)
 
 
 def recover_twice(cluster: Cluster, procedure: DocumentProcedure) -> None:
     """Time the recovery after the backup, and the one after the restore, of a service on every machine."""
     service = Users.of(cluster).service
 
+    before_backup = delay_at_random(cluster)
     with recovering(cluster, service, said("the backup")) as backed_up:
         backup = procedure.backup(cluster)
     require_ready(backed_up)
     if not backed_up.is_served:
         # The backup's verdict ends the scenario: a restore cannot be blamed for users who were unserved before it.
-        tell(backed_up)
+        tell({backed_up: before_backup})
     expect_found_at_once("R10", backed_up)
     expect_served((), backed_up)
 
+    before_restore = delay_at_random(cluster)
     with expecting(("D1",), said("after {restart} all nodes are ready again", restart=said("the restore"))):
         with recovering(cluster, service, said("the restore")) as restored:
             procedure.restore(cluster, backup)
         require_ready(restored)
 
-    tell(backed_up, restored)
+    tell({backed_up: before_backup, restored: before_restore})
     expect_found_at_once("R10", restored)
     expect_served(("D1",), restored)
 
@@ -114,8 +170,11 @@ def require_ready(recovery: Recovery) -> None:
     require(what, holds=recovery.is_ready, observed=recovery.describe())
 
 
-def tell(*recoveries: Recovery) -> None:
-    """Say as a trial whether the service was whole at once, and how long it took after each restart."""
+def tell(recoveries: Mapping[Recovery, Message]) -> None:
+    """Say as a trial whether the service was whole at once, and how long it took after each restart.
+
+    `recoveries` maps each recovery to the delay before it.
+    """
     if not all(each.is_served for each in recoveries):
         outcome = said("not served in time")
     elif any(each.freed for each in recoveries):
@@ -124,4 +183,6 @@ def tell(*recoveries: Recovery) -> None:
         outcome = said("whole at once")
     else:
         outcome = said("cut in two at first")
-    trial(outcome, {said("discovery whole after {what}", what=each.after): each.time_to_find for each in recoveries})
+    times = {said("discovery whole after {what}", what=each.after): each.time_to_find for each in recoveries}
+    delays = {said("delay before {what}", what=each.after): delay for each, delay in recoveries.items()}
+    trial(outcome, times | delays)

@@ -17,7 +17,7 @@ NETWORK, OWN = "shared", "own"
 @scenario(
     id="network-of-a-swarm-that-was-left",
     title=said("A swarm is left while a container that is no service's is on one of its networks"),
-    claims=("moby#30084", "D1"),
+    claims=("moby#30084",),
     shape=Shape(managers=1),
     restarts=2,
 )
@@ -42,7 +42,7 @@ def test_network_of_a_swarm_that_was_left(cluster: Cluster, procedure: Procedure
     procedure.restore(cluster, backup)
     restored = containers.scopes(manager, NETWORK)
     expect(
-        ("D1",),
+        (),
         said("after the restore the network is there once, as the swarm's"),
         holds=restored == ("swarm",),
         observed=said("{scopes:,}", scopes=restored or [said("no network of that name")]),

@@ -14,7 +14,7 @@ from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 from swarmdrill.observe.recovery.timing import expect_networks, recovering
 from swarmdrill.observe.recovery.users import Users
 from swarmdrill.observe.state import ClusterState, changes, state_again, state_when_well
-from swarmdrill.observe.verdicts import expect, expecting, require, vouched
+from swarmdrill.observe.verdicts import crash_is_an_answer, expect, expecting, require, vouched
 from swarmdrill.procedures.interface import Procedure
 from swarmdrill.pytestplugin.markers import Shape, case, scenario
 from swarmdrill.swarm.cluster import Cluster
@@ -72,12 +72,14 @@ def test_backup_of_another_version(
         observed=said("{machines:,} have one", machines=with_snapshots),
     )
 
+    @crash_is_an_answer()
     def go_on() -> Message:
         upgrade.change_engine(cluster, cluster.managers, versions.after)
         cluster.wait_ready()
         stack.take_away(cluster)
         return said("the swarm goes on with {version}", version=versions.after)
 
+    @crash_is_an_answer()
     def restore() -> Message:
         with recovering(cluster, users.service, said("the restore")) as recovery:
             procedure.restore(cluster, backup)
@@ -93,7 +95,8 @@ def test_backup_of_another_version(
     expect(
         ("E4",),
         said("{before}'s backup does not come back on {after}", before=versions.before, after=versions.after),
-        holds=not restored,
+        # A stack that may never have been removed does not show that the backup came back.
+        holds=None if restored and not went_on else not restored,
         observed=said(
             "{versions}: {before}; then restored: {after}", versions=versions.describe(), before=before, after=after
         ),

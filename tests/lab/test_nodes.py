@@ -17,7 +17,8 @@ from swarmdrill.base.waiting import Answer, Done, NotYet, wait_until
 from swarmdrill.host.host import this_host
 from swarmdrill.machines.build import box, releases
 from swarmdrill.machines.containers import abilities, image, provider as containers
-from swarmdrill.swarm.machine import Machine
+from swarmdrill.observe.vouching import REVIVED
+from swarmdrill.swarm.machine import BOTH_LOGS, Machine
 from swarmdrill.swarm.replies import EngineSilent
 
 CAP_SYS_TIME = 25
@@ -57,6 +58,7 @@ def test_a_node_has_the_tools_and_its_labs_key_alone() -> None:
         public = Path(f"{config}.pub").read_text(encoding="ascii").split()[1]
         assert [key.split()[1] for key in keys] == [public]
         a_look_starts_no_engine(machine)
+        a_foreign_signal_is_told_from_a_stop(machine)
         if PROVIDER == "docker":
             its_clock_is_out_of_reach(machine)
 
@@ -71,6 +73,16 @@ def a_look_starts_no_engine(machine: Machine) -> None:
     machine.run("docker version")
     assert machine.run(active).stdout.split() == ["active", "active"]
     assert machine.engine.docker("version").or_raise()
+
+
+def a_foreign_signal_is_told_from_a_stop(machine: Machine) -> None:
+    """The engine logs the same for both, and was stopped once by now."""
+    count = f"{BOTH_LOGS} | awk '{REVIVED}'"
+    machine.run("systemctl restart docker && systemctl stop docker.socket && systemctl start docker")
+    assert int(machine.run(count).stdout) == 0
+    machine.run("pkill -TERM -x dockerd; until systemctl is-active docker | grep -x inactive; do sleep 0.05; done")
+    machine.run("docker version")
+    assert int(machine.run(count).stdout) == 1
 
 
 def its_clock_is_out_of_reach(machine: Machine) -> None:

@@ -179,6 +179,7 @@ class TrialObserved(Event):
 
     outcome: Message
     factors: Mapping[Message, Message]
+    details: str = ""
 
     @property
     def message(self) -> Message:

@@ -68,10 +68,14 @@ def exact_p(successes: int, shares: Sequence[float]) -> float:
 
 @dataclass(frozen=True)
 class Trial:
-    """What one run of a scenario whose outcome may vary saw: `factors` are what may have decided it, by name."""
+    """What one run of a scenario whose outcome may vary saw: `factors` are what may have decided it, by name.
+
+    `details` is a text for later analysis. It may differ in every trial, so no report groups by it.
+    """
 
     outcome: str
     factors: Mapping[str, str]
+    details: str = ""
 
 
 @dataclass(frozen=True)

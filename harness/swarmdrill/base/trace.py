@@ -213,18 +213,20 @@ def verdict(
     )
 
 
-def trial(outcome: Message, factors: Mapping[Message, Argument] | None = None) -> None:
+def trial(outcome: Message, factors: Mapping[Message, Argument] | None = None, details: str = "") -> None:
     """Say what this run saw, in a scenario whose outcome may vary from run to run; the last one said counts.
 
     `outcome` is a few words that are the same whenever the same happened ("old state"): trials are counted by them.
     `factors` are what may have decided it, by name ("first candidate": "manager2 (old log)"): each is set against the
     outcomes, to see what distinguishes the cases. Say it before the verdict, which may end the scenario.
+    `details` is a text for later analysis: it is stored, and no report groups by it.
     """
     deciding = {
         as_message(name).redacted(): said("{value}", value=value).redacted() for name, value in (factors or {}).items()
     }
     seen = as_message(outcome).redacted()
-    TRACE.emit(TrialObserved(at=time.time(), step=_current_step.get(), outcome=seen, factors=deciding))
+    kept = redact(details)
+    TRACE.emit(TrialObserved(at=time.time(), step=_current_step.get(), outcome=seen, factors=deciding, details=kept))
 
 
 def timed(title: Message, spans: Iterable[Span]) -> None:

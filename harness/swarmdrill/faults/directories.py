@@ -103,6 +103,7 @@ def truncate_log(machine: Machine, state_directory: str) -> None:
 # A node's own list of its tasks, and how it is damaged: a manager has all of it, and sends it anew.
 _TASKS = f"{SWARM_DIR}/worker/tasks.db"
 TASKS_DAMAGED: Mapping[str, str] = {
+    "empty": f"truncate --size 0 {_TASKS}",
     "cut in half": f"truncate --size $(($(stat --format %s {_TASKS}) / 2)) {_TASKS}",
     "a page of zeroes": f"dd if=/dev/zero of={_TASKS} bs=4096 seek=2 count=1 conv=notrunc status=none",
 }

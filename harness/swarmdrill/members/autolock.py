@@ -93,8 +93,15 @@ def rotate_key(machine: Machine) -> str:
 
 
 def unlock(machine: Machine, with_key: str) -> Reply:
-    """`docker swarm unlock` on the machine with a key."""
-    return machine.engine.typed("swarm unlock", stdin=f"{with_key}\n", why=said("unlock"))
+    """`docker swarm unlock` on the machine with a key. It returns only once a manager leads."""
+    return machine.engine.typed("swarm unlock", stdin=f"{with_key}\n", why=said("unlock"), timeout=ELECTION_SECONDS)
+
+
+def reopen(cluster: Cluster, with_key: str, machines: Sequence[Machine]) -> None:
+    """Unlock the managers among restarted `machines`, all at once. Raises EngineRefused when one refuses the key."""
+    if managers := [machine for machine in machines if machine in cluster.managers]:
+        wait_locked(cluster, managers)
+        cluster.on_each(lambda machine: unlock(machine, with_key).or_raise(), managers)
 
 
 def wait_locked(cluster: Cluster, machines: Sequence[Machine]) -> Message:

@@ -37,7 +37,7 @@ def inspected(through: Machine) -> tuple[str, ...]:
 
 def _inspected(node: Mapping[str, Any]) -> str:
     reachability = (node.get("ManagerStatus") or {}).get("Reachability", "")
-    words = (node["Description"]["Hostname"], node["Status"]["State"], reachability)
+    words = (node["Description"].get("Hostname", ""), node["Status"]["State"], reachability)
     return " ".join(word for word in words if word)
 
 

@@ -189,7 +189,7 @@ def wait_successor(cluster: Cluster, through: Machine, former: Machine) -> Messa
 
 
 def wait_lost(cluster: Cluster, through: Machine, member: Machine) -> Message:
-    """Wait until a manager says that a member whose engine runs is down; return what it says.
+    """Wait until a manager says that a member is down; return what it says.
 
     Raises ConditionNotMet with what it last said after 90 s (scaled).
     """

@@ -114,7 +114,9 @@ def _joins(leader: Machine, machine: Machine, token: str, old: list[str]) -> Ans
     state = swarm_state(machine.engine).state
     if state == "error":
         membership.leave(machine)
-        old += [node.id for node in view_of(leader.engine).nodes if node.id not in old and node.hostname != leader.name]
+        # An entry has no name until its node has registered.
+        left = [node.id for node in view_of(leader.engine).nodes if node.hostname in (machine.name, "")]
+        old += [entry for entry in left if entry not in old]
     if state in ("inactive", "error"):
         joined = membership.join_with(machine, token, leader)
         if not joined.refused(NOT_JOINED, UNANSWERED):

@@ -8,7 +8,7 @@ from swarmdrill.machines.lab import Lab
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.logs import LogMark
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import EngineError
+from swarmdrill.swarm.replies import DockerCallFailed
 
 SECONDS = 20
 # Names, sizes and hashes only: the raft files and keys never leave the machine.
@@ -51,7 +51,7 @@ def _answer(machine: Machine, line: str) -> str:
     """What the machine's engine prints, or why it does not answer: the machine may know more all the same."""
     try:
         reply = machine.engine.typed(line, timeout=SECONDS, why=said("look after the failure"))
-    except EngineError as problem:
+    except DockerCallFailed as problem:
         return problem.stderr
     return reply.stdout + reply.stderr
 

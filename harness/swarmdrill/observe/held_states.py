@@ -14,13 +14,15 @@ from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, as_message, of_error, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.observe.verdicts import require_no_doubts
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineError, EngineRefused
 from swarmdrill.workload.objects import (
     configs,
     create_config,
-    remove_config,
+    create_config_once_led,
+    remove_config_once_led,
     wait_everywhere,
     wait_nowhere,
     without_leader,
@@ -48,15 +50,23 @@ NOBODY_LEADS = said("no leader")
 
 @dataclass(frozen=True)
 class NextLeader:
-    """The leader after a change of leader ("" if there is none), and which state all managers show then."""
+    """The leader after a change of leader ("" if there is none), and which state all managers show then.
+
+    Where not all managers got `ready` in time, `shown` is the answer of one manager that has the leader.
+    """
 
     name: str
     shown: Message
+    ready: bool = True
 
     def outcome(self, before: Message) -> Message:
         """In a few words, what all managers showed `before` and show now."""
         if not self.name:
             return said("{first}, and nobody leads after the change of leader", first=before)
+        if not self.ready:
+            return said(
+                "{first}, and {second} under the next leader, but not all are ready", first=before, second=self.shown
+            )
         if self.shown == before:
             return before
         return said("{first}, and {second} under the next leader", first=before, second=self.shown)
@@ -89,8 +99,8 @@ def make_old_state(cluster: Cluster) -> None:
 def make_newest_state(cluster: Cluster) -> None:
     """Remove what the backup has and make what it does not have: the newest state, on every manager."""
     with trace.phase("change the state: what follows is in no backup"):
-        remove_config(cluster.client, BACKED_UP)
-        create_config(cluster.client, NEWEST, "made after the backup")
+        remove_config_once_led(cluster, cluster.managers[0], BACKED_UP)
+        create_config_once_led(cluster, cluster.managers[0], NEWEST, "made after the backup")
         wait_everywhere(cluster, f"config/{NEWEST}")
         wait_nowhere(cluster, f"config/{BACKED_UP}")
 
@@ -136,18 +146,29 @@ def common_state(found: Mapping[str, Holds]) -> Message:
 def let_another_lead(cluster: Cluster) -> NextLeader:
     """Stop the leader until another manager leads; return the new leader, if any, and the state that all then show.
 
-    The former leader's engine is started again in any case. Raises ConditionNotMet where another one leads, and not all
-    managers get ready.
+    The former leader's engine is started again in any case. That nobody leads, or not all get ready in time, is an
+    outcome. Raises LabBroken where the lab may be the reason.
     """
     try:
         cluster.change_leader()
     except ConditionNotMet as problem:
-        if any(view.leader for view in cluster.views().values()):
-            raise
-        trace.observe(said("nobody leads after the change of leader"), of_error(problem))
+        require_no_doubts(of_error(problem))
+        found = leader_of_unready(cluster)
+        if found.name:
+            trace.observe(said("another manager leads, but not all are ready"), of_error(problem))
+        else:
+            trace.observe(said("nobody leads after the change of leader"), of_error(problem))
         cluster.start_docker()
-        return NextLeader("", NOBODY_LEADS)
+        return found
     return NextLeader(cluster.leader().name, common_state(states_shown(cluster)))
+
+
+def leader_of_unready(cluster: Cluster) -> NextLeader:
+    """Who leads a cluster that did not get ready, and which state it shows, by the first manager that has a leader."""
+    for name, view in cluster.views().items():
+        if view.leader:
+            return NextLeader(view.leader, as_message(_shown_by(cluster, cluster.machine(name))), ready=False)
+    return NextLeader("", NOBODY_LEADS)
 
 
 def describe(found: Mapping[str, Holds]) -> Message:

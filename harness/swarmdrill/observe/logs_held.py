@@ -162,12 +162,17 @@ def expect_newest(cluster: Cluster, newest: HeldLog) -> LogsHeld:
     negative, and LabBroken when a machine does not vouch for itself.
     """
     found = settled(cluster)
-    seen = found.describe()
-    has_newest, well = found.all_continue(newest), found.fate in (Fate.ALIKE, Fate.FROZEN)
+    seen, has_newest = found.describe(), found.all_continue(newest)
     expect(("D6",), said("every manager's own log has all of the newest state"), holds=has_newest, observed=seen)
+    expect_alike(found)
+    return found
+
+
+def expect_alike(found: LogsHeld) -> None:
+    """Give the verdict on R2. Raises ClaimRefuted, without a claim, when a manager is worse off than left behind."""
+    seen, well = found.describe(), found.fate in (Fate.ALIKE, Fate.FROZEN)
     expect((), said("who does not hold the leader's log was left behind, and nothing worse"), holds=well, observed=seen)
     expect(("R2",), said("all managers hold the same log"), holds=found.alike, observed=seen)
-    return found
 
 
 def _writes(cluster: Cluster) -> bool:

@@ -1,8 +1,8 @@
 """A restart of all managers: where their logs stood, who stood for election first, and what the model allows."""
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 
 from swarmdrill.backup.log_entries import HeldLog
@@ -11,7 +11,15 @@ from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.observe.held_states import Holds
-from swarmdrill.raft.elections import StartPosition, events, first_candidate, starts
+from swarmdrill.raft.elections import (
+    ElectionEvent,
+    ElectionTimeline,
+    StartPosition,
+    election_moments,
+    events,
+    first_candidate,
+    starts,
+)
 from swarmdrill.raft.model import Prediction, predict
 from swarmdrill.raft.running import predict_running
 from swarmdrill.swarm.cluster import Cluster
@@ -28,6 +36,12 @@ class Restart:
 
     positions: Mapping[str, StartPosition]
     first: str | None
+    elections: Mapping[str, Sequence[ElectionEvent]] = field(default_factory=dict)
+
+    def timeline(self, newest: HeldLog, *leaders: str) -> str:
+        """The details of a trial: who started, stood and voted when. `ElectionTimeline` explains and parses them."""
+        states = {name: holds.name.lower() for name, holds in self.histories(newest).items()}
+        return ElectionTimeline(states, election_moments(self.elections), leaders).text()
 
     def histories(self, newest: HeldLog) -> Mapping[str, Holds]:
         """Which state each log held: the newest one where it went as far as `newest`, which every manager had once."""
@@ -122,7 +136,8 @@ def read(mark: LogMark) -> Restart:
     """
     texts = mark.since()
     positions = {name: last_start(name, text) for name, text in texts.items()}
-    first = first_candidate({name: events(text) for name, text in texts.items()})
+    elections = {name: events(text) for name, text in texts.items()}
+    first = first_candidate(elections)
     lines = [
         said(
             "{machine}: term {term}, {entries} entries to term {last_term}, {committed} committed",
@@ -138,4 +153,4 @@ def read(mark: LogMark) -> Restart:
         said("where the logs stood"),
         said("{lines:lines}", lines=[*lines, said("first candidate: {manager}", manager=first or said("none"))]),
     )
-    return Restart(positions, first)
+    return Restart(positions, first, elections)

@@ -184,7 +184,7 @@ def _read_state(engine: Engine) -> ClusterState:
     why = said("read the cluster's state")
     found = [_object("cluster", "", _cluster(engine, why))]
     for node in engine.listed(NODES.whole, why=why).documents():
-        found.append(_object("node", node["Description"]["Hostname"], node))
+        found.append(_object("node", node["Description"].get("Hostname", ""), node))
     tasks = _tasks(engine, why)
     for service in listing.details(engine, "service", why=why):
         found.append(_object("service", service["Spec"]["Name"], {**service, "Tasks": tasks.get(service["ID"])}))

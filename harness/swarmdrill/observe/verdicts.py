@@ -79,7 +79,7 @@ def judged(judgement: Judgement) -> Iterator[None]:
     """
     token = _judgement.set(judgement)
     try:
-        with _crash_is_an_answer():
+        with crash_is_an_answer():
             yield
     except (ClaimRefuted, ClaimHeld):  # every machine has vouched for itself by then
         raise
@@ -96,7 +96,7 @@ def judged(judgement: Judgement) -> Iterator[None]:
 
 
 @contextmanager
-def _crash_is_an_answer() -> Iterator[None]:
+def crash_is_an_answer() -> Iterator[None]:
     """Raise ConditionNotMet instead of LabBroken where an engine is silent because it crashed by itself."""
     try:
         yield
@@ -234,7 +234,7 @@ def expecting(claims: tuple[str, ...], expected: Message) -> Iterator[list[Messa
     """
     seen: list[Message] = []
     try:
-        with _crash_is_an_answer():
+        with crash_is_an_answer():
             yield seen
     except (ClaimRefuted, ClaimHeld):
         raise
@@ -255,7 +255,7 @@ def relying_on(claims: tuple[str, ...], expected: Message) -> Iterator[None]:
     condition of several, and the scenario has its own.
     """
     try:
-        with _crash_is_an_answer():
+        with crash_is_an_answer():
             yield
     except (ClaimRefuted, ClaimHeld):
         raise

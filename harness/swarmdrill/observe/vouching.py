@@ -2,12 +2,14 @@
 
 import json
 import time
+from dataclasses import replace
 from functools import partial
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, MachineErrors
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, in_turn, quoted, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.observe.verdicts import Judgement
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, WORKLOAD, Cluster
 from swarmdrill.swarm.engine import SOCKET
 from swarmdrill.swarm.machine import BOTH_LOGS, ENDED, Machine, Taken
@@ -32,11 +34,13 @@ LAST_WORDS = (
     "failed to start daemon",
     "failed to start cluster",
 )
-# Whose fault such an end is where the same line says it: a host without memory, or a containerd that has gone.
-NO_MEMORY = ("out of memory", "cannot allocate memory")
-OF_THE_LAB = (*NO_MEMORY, "containerd")
+# Whose fault such an end is where the same line says it: a host without memory or threads, or a lost containerd.
+EXHAUSTED = ("out of memory", "cannot allocate memory", "newosproc", "resource temporarily unavailable")
+OF_THE_LAB = (*EXHAUSTED, "containerd")
 # One that was told to end says so: SIGTERM, SIGINT.
 TOLD_TO_END = "Processing signal"
+# Its unit adds this where the signal was not systemd's (docker.service.d/lab.conf).
+FOREIGN_SIGNAL = "ended without a stop of its unit"
 
 
 def _contains(*words: str) -> str:
@@ -44,12 +48,13 @@ def _contains(*words: str) -> str:
     return " || ".join(f"index($0, {json.dumps(each)})" for each in words)
 
 
-# How often an engine ended without a word, or for lack of memory, and was started again by its socket or its unit,
-# since the scenario last ended it that way itself.
+# How often an engine ended without a word, by a foreign signal or on an exhausted host, and was started again, since
+# the scenario last ended it that way itself.
 REVIVED = f"""
-{_contains(FIRST_WORDS)} {{ if (began && !told) revived++; began = 1; told = 0 }}
-({_contains(TOLD_TO_END, *LAST_WORDS)}) && !({_contains(*NO_MEMORY)}) {{ told = 1 }}
-{_contains(ENDED)} {{ revived = 0; told = 1 }}
+{_contains(FIRST_WORDS)} {{ if (began && !told && !meant) revived++; began = 1; told = meant = 0 }}
+({_contains(TOLD_TO_END, *LAST_WORDS)}) && !({_contains(*EXHAUSTED)}) {{ told = 1 }}
+{_contains(FOREIGN_SIGNAL)} {{ told = 0 }}
+{_contains(ENDED)} {{ revived = 0; meant = 1 }}
 END {{ print revived + 0 }}
 """
 
@@ -77,6 +82,13 @@ echo
 """
 
 
+def vouched_by(cluster: Cluster, judgement: Judgement) -> Judgement:
+    """A copy of `judgement` that asks the machines of `cluster` before each verdict."""
+    return replace(
+        judgement, doubts=partial(doubts, cluster), leads=partial(leads, cluster), crashes=partial(crashes, cluster)
+    )
+
+
 def doubts(cluster: Cluster) -> Message:
     """Why the lab cannot be judged now, machine by machine; UNSAID where every machine vouches for itself.
 
@@ -101,7 +113,9 @@ def crashes(cluster: Cluster, problem: LabBroken) -> Message:
         if not isinstance(cause, EngineSilent) or cause.machine not in untouched:
             return UNSAID
         machine = untouched[cause.machine]
-        words = _last_words(machine)
+        *_, earlier, latest = "", *_lives(machine)
+        # Its socket starts an engine again for whoever asks next, so the end may be of the life before.
+        words = _last_words(latest) or (_last_words(earlier) if cause.is_gone and ENDED not in earlier else "")
         if not words or _is_of_the_lab(words):
             return UNSAID
         found.append(said("{machine}'s engine crashed: {words}", machine=machine, words=words))
@@ -137,7 +151,7 @@ def _doubt(cluster: Cluster, machine: Machine) -> Message:
             return reason
         if int(revived):
             return said(
-                "{machine}'s engine ended without a word and was started again, and the scenario did not end it",
+                "{machine}'s engine ended and was started again, and the scenario did not end it",
                 machine=machine,
             )
     except LabBroken as problem:
@@ -164,7 +178,7 @@ def _engine(machine: Machine, state: str, answer: str) -> Message:
             if answer == "OK"
             else said("{machine}'s engine does not answer: {answer}", machine=machine, answer=answer)
         )
-    if words := _last_words(machine):
+    if words := _last_words(_lives(machine)[-1]):
         if _is_of_the_lab(words):
             return said("{machine}'s engine could not go on: {words}", machine=machine, words=words)
         return UNSAID
@@ -175,10 +189,14 @@ def _engine(machine: Machine, state: str, answer: str) -> Message:
     )
 
 
-def _last_words(machine: Machine) -> str:
-    """The line with which the engine ended by itself since its last start; empty where there is none."""
-    lines = machine.engine_log(0).rpartition(FIRST_WORDS)[2].splitlines()
-    return next((line for line in lines if any(words in line for words in LAST_WORDS)), "")
+def _lives(machine: Machine) -> list[str]:
+    """The engine's log, cut at each start; at least one part."""
+    return machine.engine_log(0).split(FIRST_WORDS)
+
+
+def _last_words(life: str) -> str:
+    """The line with which the engine ended by itself; empty where there is none."""
+    return next((line for line in life.splitlines() if any(words in line for words in LAST_WORDS)), "")
 
 
 def _is_of_the_lab(last_words: str) -> bool:

@@ -77,7 +77,7 @@ def held_by(manager: Machine) -> Held:
 def listed(document: Document, shown: Shown) -> HeldObject:
     """An object as a manager lists it."""
     specified = document.get("Spec", document)
-    name = document["Description"]["Hostname"] if "Description" in document else specified["Name"]
+    name = document["Description"].get("Hostname", "") if "Description" in document else specified["Name"]
     named = {} if "Description" in document else {"name": name}
     labels = sorted(specified.get("Labels") or ())
     return HeldObject(name, {**named, "labels": labels, **{what: read(document) for what, read in shown.items()}})

@@ -6,7 +6,6 @@ Loaded only where there is a scenario: it brings the lab and every report with i
 import signal
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager
-from functools import partial
 from typing import Any
 
 import pytest
@@ -174,9 +173,7 @@ class Around:
         if about := about_of(item):
             judgement = Judgement(engine_of(item, self._settings), named=about.claims, owed=claims_of(item))
         if cluster is not None:
-            judgement.doubts = partial(vouching.doubts, cluster)
-            judgement.leads = partial(vouching.leads, cluster)
-            judgement.crashes = partial(vouching.crashes, cluster)
+            judgement = vouching.vouched_by(cluster, judgement)
         try:
             with judged(judgement), _missed():
                 result = yield

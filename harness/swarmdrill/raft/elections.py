@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
+from itertools import dropwhile
 
 from swarmdrill.raft.model import Log
 
@@ -178,3 +179,72 @@ def first_candidate(events_by_machine: Mapping[str, Sequence[ElectionEvent]]) ->
         if (times := [event.time for event in since_last_start(seen) if event.kind is ElectionKind.CANDIDATE])
     }
     return min(stood, key=lambda machine: stood[machine]) if stood else None
+
+
+_TIMED = ("START", "CANDIDATE", "VOTED", "REFUSED", "IGNORED", "LEADER", "PANIC")
+_NOBODY = "-"
+
+
+@dataclass(frozen=True)
+class ElectionMoment:
+    """One event, `ms` after the first start of Raft on any manager; `other` names the candidate of a vote."""
+
+    ms: int
+    kind: ElectionKind
+    term: int
+    other: str = ""
+
+
+@dataclass(frozen=True)
+class ElectionTimeline:
+    """The elections after a restart, as a trial stores them.
+
+    Args:
+        states: "old" or "newest", by machine name.
+        moments: each manager's events, by machine name.
+        leaders: who led before the restart, after it, and after the change of leader, as far as the trial came.
+            An empty name means nobody.
+    """
+
+    states: Mapping[str, str]
+    moments: Mapping[str, tuple[ElectionMoment, ...]]
+    leaders: tuple[str, ...]
+
+    def text(self) -> str:
+        """A line of leaders, then one for each manager: `manager1 old, 0 START 2, 11250 VOTED 3 manager2`."""
+        lines = [" ".join(["leaders", *(name or _NOBODY for name in self.leaders)])]
+        for name, moments in self.moments.items():
+            told = (f"{each.ms} {each.kind.name} {each.term} {each.other}".rstrip() for each in moments)
+            lines.append(", ".join([f"{name} {self.states[name]}", *told]))
+        return "\n".join(lines)
+
+    @classmethod
+    def parse(cls, text: str) -> "ElectionTimeline":
+        """Read what `text` wrote."""
+        leaders, *lines = text.splitlines()
+        states, moments = {}, {}
+        for line in lines:
+            (name, state), *told = (part.split() for part in line.split(", "))
+            states[name] = state
+            moments[name] = tuple(
+                ElectionMoment(int(ms), ElectionKind[kind], int(term), *other) for ms, kind, term, *other in told
+            )
+        return cls(states, moments, tuple("" if name == _NOBODY else name for name in leaders.split()[1:]))
+
+
+def election_moments(events_by_machine: Mapping[str, Sequence[ElectionEvent]]) -> dict[str, tuple[ElectionMoment, ...]]:
+    """Each machine's starts, candidacies, votes, victories and panics, from its first start on."""
+    since = {
+        machine: list(dropwhile(lambda event: event.kind is not ElectionKind.START, seen))
+        for machine, seen in events_by_machine.items()
+    }
+    zero = min((seen[0].time for seen in since.values() if seen), default=0.0)
+    names = {seen[0].node: machine for machine, seen in since.items() if seen}
+    return {
+        machine: tuple(
+            ElectionMoment(round(1000 * (each.time - zero)), each.kind, each.term, names.get(each.other, each.other))
+            for each in seen
+            if each.kind.name in _TIMED
+        )
+        for machine, seen in since.items()
+    }

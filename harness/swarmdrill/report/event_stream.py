@@ -95,7 +95,7 @@ def _verdict(record: Record, common: dict[str, Any]) -> Event:
 
 def _trial(record: Record, common: dict[str, Any]) -> Event:
     factors = {_key(name): quoted(str(value)) for name, value in record["factors"].items()}
-    return TrialObserved(**common, outcome=from_record(record), factors=factors)
+    return TrialObserved(**common, outcome=from_record(record), factors=factors, details=record.get("details", ""))
 
 
 def _timed(record: Record, common: dict[str, Any]) -> Event:

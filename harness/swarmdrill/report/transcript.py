@@ -20,7 +20,7 @@ and the fields of its type, under their own names:
     Observation      machine (or ""), title, text
     Waiting          what, why, elapsed (s), pause (s until the next question)
     VerdictGiven     claims (list), expected, observed, outcome (held, refuted, varied, unknown), engine
-    TrialObserved    outcome (free text), factors (object: text by name)
+    TrialObserved    outcome (free text), factors (object: text by name), details (text)
     Timed            title, spans (list of objects: what, began and ended in seconds since the epoch, machine or "")
 
 A sentence among these (title, error, why, what, expected, observed, outcome) is there in English. Key and args are

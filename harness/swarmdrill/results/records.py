@@ -16,6 +16,7 @@ from typing import Annotated, Literal
 from pydantic import Field, TypeAdapter, ValidationError
 from pydantic.dataclasses import dataclass
 
+from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.messages import Message, said
@@ -230,9 +231,11 @@ def write(stored: StoredRun, directory: Path) -> Path:
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / f"{stored.run.id}.json"
     document = writable({"schema": SCHEMA, **STORED.dump_python(stored)})
+    # Runs are committed and passed on: where this computer keeps its labs does not belong in them.
+    text = json.dumps(document, indent=1, ensure_ascii=False).replace(f"{places.state()}/", f"{places.STATE_NAME}/")
     # A concurrent reader of the directory sees the whole file or no file.
     unfinished = path.with_suffix(".tmp")
-    unfinished.write_text(json.dumps(document, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
+    unfinished.write_text(text + "\n", encoding="utf-8")
     return unfinished.replace(path)
 
 

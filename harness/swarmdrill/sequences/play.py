@@ -59,12 +59,12 @@ class _Ends(Told):
     """The cluster is in a state that the model allows, and from which nothing more can be played."""
 
 
-def play(steps: Sequence[Action], subject: Subject, model: Model) -> Action | None:
+def play(steps: Sequence[Action], subject: Subject, model: Model) -> int | None:
     """Carry out the steps, one after another; after each that lets managers start, what they show must be allowed.
 
-    A sequence that the cluster does not survive, as the model allows, ends there: returns that step, None where all
-    were carried out. Raises Contradiction with the steps that led to it; LabBroken as the subject does, and where the
-    lab may be the reason.
+    A sequence that the cluster does not survive, as the model allows, ends there: returns that step's number, from 1;
+    None where all were carried out. Raises Contradiction with the steps that led to it; LabBroken as the subject does,
+    and where the lab may be the reason.
     """
     player = _Player(subject, model)
     for number, step in enumerate(steps, 1):
@@ -72,8 +72,9 @@ def play(steps: Sequence[Action], subject: Subject, model: Model) -> Action | No
             with trace.step_of(step.tell(), phase=True):
                 player.carry_out(step)
         except _Ends as end:
+            require_no_doubts(end.message)
             trace.observe(said("the sequence ends here"), end.message)
-            return step
+            return number
         except (ClaimRefuted, ConditionNotMet) as problem:
             # The next sequence gets another cluster: later nobody can tell.
             require_no_doubts(of_error(problem), problem)

@@ -42,11 +42,22 @@ class Found:
         contradiction: the shortest sequence that contradicts the model, what was seen, and what is allowed; empty if
             there is none.
         ended: how many of them ended early, as the model allows, by the step after which nothing more could be played.
+        ends: a line for each early end: the step's number and kind, and the sequence.
     """
 
     played: int
     contradiction: Message = UNSAID
     ended: Mapping[ActionKind, int] = field(default_factory=dict)
+    ends: tuple[str, ...] = ()
+
+    def record_trial(self) -> None:
+        """Record the search as a trial, so that the stored run has its early ends."""
+        outcome = said("ended early") if self.ended else said("played to the end")
+        factors = {
+            said("sequences played"): self.played,
+            said("sequences that ended early"): sum(self.ended.values()),
+        }
+        trace.trial(said("contradiction") if self.contradiction else outcome, factors, "\n".join(self.ends))
 
     def describe(self) -> Message:
         """One line for a verdict: the contradiction, or that there is none, and how many ended early after what."""
@@ -129,7 +140,7 @@ def search(
     if judge.broken is not None and not found:
         raise judge.broken
     if not found:
-        return Found(judge.examples, ended=judge.ended)
+        return Found(judge.examples, ended=judge.ended, ends=tuple(judge.ends))
     contradiction = judge.contradiction_of(found)
     if judge.broken:
         contradiction = said(
@@ -137,7 +148,7 @@ def search(
             contradiction=contradiction,
             problem=judge.broken,
         )
-    return Found(judge.examples, contradiction, judge.ended)
+    return Found(judge.examples, contradiction, judge.ended, tuple(judge.ends))
 
 
 class _Enough(BaseException):
@@ -158,6 +169,7 @@ class _Judge:
         self._thorough = False
         self.played = self.examples = 0
         self.ended: Counter[ActionKind] = Counter()
+        self.ends: list[str] = []
         self.broken: Exception | None = None
 
     def __call__(self, drawn: Sequence[Action]) -> bool:
@@ -229,7 +241,9 @@ class _Judge:
             self.broken = problem
         else:
             if end and not self._contradictions:
-                self.ended[end.kind] += 1
+                kind = steps[end - 1].kind
+                self.ended[kind] += 1
+                self.ends.append(f"step {end} of {len(steps)}, {kind.name}: {told}")
             self._allowed.update(steps[:number] for number in range(1, len(steps) + 1))
 
 

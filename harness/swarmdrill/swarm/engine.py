@@ -21,7 +21,7 @@ from swarmdrill.host.recorded_calls import RecordedCall
 from swarmdrill.machines.ssh import TIMED_OUT, CommandTimeout, MachineUnreachable
 from swarmdrill.swarm.api import questions
 from swarmdrill.swarm.api.lists import Filters, Listed
-from swarmdrill.swarm.replies import FROM_DAEMON, OUT_OF_SEQUENCE, EngineSilent, Reply, late, reply
+from swarmdrill.swarm.replies import FROM_DAEMON, NO_ANSWER, OUT_OF_SEQUENCE, EngineSilent, Reply, late, reply
 from swarmdrill.swarm.shell import Shell
 
 if TYPE_CHECKING:
@@ -94,7 +94,7 @@ class Engine:
         except questions.Late:
             error = late(limit)
         except questions.NoAnswer as problem:
-            error = f"no answer: {problem}"
+            error = f"{NO_ANSWER} {problem}"
         seconds = time.monotonic() - started
         trace.command_finished(
             self.name, f"GET {question}", exit_status=status, stdout=shown, stderr=error, duration=seconds, why=why

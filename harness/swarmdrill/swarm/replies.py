@@ -42,34 +42,33 @@ RETOLD = (
     "swarm is not locked",
     "no unlock key is set",
 )
+# What the client does not find on its own side.
+NOT_RETOLD = ("context not found", "executable file not found", "command not found")
 # The client ends with 1 where the daemon says no. Go's runtime ends it with 2, and an unknown option with 125.
-CLIENT_FAILED = (2, 125)
+CRASHED, BAD_USAGE = 2, 125
 # The client reads an object and sends its version with the change. If a manager wrote the object in between, nothing is
 # changed (swarmkit, store.ErrSequenceConflict). That says nothing of whether the change is allowed.
 OUT_OF_SEQUENCE = "update out of sequence"
+NO_DAEMON, BROKE, ENDED_MEANWHILE = "no daemon listens", "the connection broke", "the daemon ended during the call"
+# Before the error of a request to the API whose connection failed.
+NO_ANSWER = "no answer:"
 # In this order: the first that is found is what is said. The clients' words, and what gets lost between them.
 SILENT = (
-    SilenceSign(
-        "Cannot connect to the Docker daemon", "no daemon listens", "moby client/errors.go; 20.10.24, 26.1.5, 28.5.2"
-    ),
-    SilenceSign("failed to connect to the docker API", "no daemon listens", "public reports of 29.6; not seen here"),
-    SilenceSign(
-        "error during connect", "the connection broke", "moby client/request.go; 28.2.2 through the tunnel: EOF"
-    ),
-    SilenceSign(
-        "unexpected EOF", "the daemon ended during the call", "Go net/http; 26.1.5: dockerd killed during a call"
-    ),
+    SilenceSign("Cannot connect to the Docker daemon", NO_DAEMON, "moby client/errors.go; 20.10.24, 26.1.5, 28.5.2"),
+    SilenceSign("failed to connect to the docker API", NO_DAEMON, "public reports of 29.6; not seen here"),
+    SilenceSign("error during connect", BROKE, "moby client/request.go; 28.2.2 through the tunnel: EOF"),
+    SilenceSign("unexpected EOF", ENDED_MEANWHILE, "Go net/http; 26.1.5: dockerd killed during a call"),
     SilenceSign("permission denied while trying to connect", "the socket is closed to it", "moby client/request.go"),
-    SilenceSign("connection reset by peer", "the connection broke", "Go syscall, ECONNRESET"),
-    SilenceSign("broken pipe", "the connection broke", "Go syscall, EPIPE"),
-    SilenceSign("i/o timeout", "the connection broke", "Go net, os.ErrDeadlineExceeded"),
-    SilenceSign("use of closed network connection", "the connection broke", "Go net, net.ErrClosed"),
+    SilenceSign("connection reset by peer", BROKE, "Go syscall, ECONNRESET"),
+    SilenceSign("broken pipe", BROKE, "Go syscall, EPIPE"),
+    SilenceSign("i/o timeout", BROKE, "Go net, os.ErrDeadlineExceeded"),
+    SilenceSign("use of closed network connection", BROKE, "Go net, net.ErrClosed"),
     # Of the client's own: the daemon's has its own words before it.
     SilenceSign(
         "context deadline exceeded", "no answer in the client's time", "moby client/request.go returns it bare"
     ),
     # `docker info --format` of 20.10 forgets the error, and fills its template with nothing.
-    SilenceSign("nil pointer to embedded struct field Info", "no daemon listens", "20.10.24: `docker info --format`"),
+    SilenceSign("nil pointer to embedded struct field Info", NO_DAEMON, "20.10.24: `docker info --format`"),
     SilenceSign("docker: command not found", "there is no client", "bash(1), exit status 127"),
     SilenceSign("failed to run command", "there is no client", "timeout(1), exit status 126 or 127"),
 )
@@ -79,9 +78,11 @@ SILENT = (
 SIGNALLED = 128
 # They end as what runs in the container does.
 OF_A_CONTAINER = ("exec", "run")
+# The daemon streams their progress, and the client prints an error of that stream bare (moby pkg/jsonmessage).
+STREAMED = ("build", "import", "load", "pull", "push")
 
 
-class EngineError(Told):
+class DockerCallFailed(Told):
     """A call to the engine of `machine` that did not do what was asked; `stderr` is what the docker client said."""
 
     def __init__(self, machine: str, command: str, stderr: str) -> None:
@@ -96,6 +97,10 @@ class EngineError(Told):
         )
 
 
+class EngineError(DockerCallFailed):
+    """The daemon said no, or nothing. Code that watches an engine come and go catches this."""
+
+
 class EngineRefused(EngineError, ConditionNotMet):
     """The daemon said no. That is an answer: it says something of Docker, and nothing of the lab."""
 
@@ -108,8 +113,14 @@ class EngineRefused(EngineError, ConditionNotMet):
 class EngineSilent(EngineError, LabBroken):
     """The daemon did not answer; its machine did."""
 
+    @property
+    def is_gone(self) -> bool:
+        """Whether the daemon was not there or hung up, as opposed to a time limit or a client that was ended."""
+        signs = (sign.words for sign in SILENT if sign.says in (NO_DAEMON, BROKE, ENDED_MEANWHILE))
+        return any(words in self.stderr for words in (NO_ANSWER, *signs))
 
-class DockerClientFailed(EngineError, LabBroken):
+
+class DockerClientFailed(DockerCallFailed, LabBroken):
     """The docker client failed without a word of the daemon's. That says nothing of the swarm."""
 
 
@@ -151,13 +162,10 @@ class Reply:
         return not self.done and any(each.lower() in message for each in (word, *others))
 
     def or_raise(self) -> str:
-        """What was printed. Raises EngineRefused where the engine said no, and else DockerClientFailed."""
+        """What was printed. Raises EngineRefused where the engine said no."""
         if self.done:
             return self.stdout
-        command, words = self.command.removeprefix("docker "), (self.stderr or self.stdout).strip()
-        if _is_the_clients_own(command, words) and not self.refused(*RETOLD, *LEADERLESS):
-            raise DockerClientFailed(self.machine, command, words)
-        raise EngineRefused(self.machine, command, words)
+        raise EngineRefused(self.machine, self.command.removeprefix("docker "), (self.stderr or self.stdout).strip())
 
     def rows(self) -> tuple[Row, ...]:
         """What was listed, a row of named columns each. Raises EngineRefused where the engine said no."""
@@ -182,23 +190,34 @@ def reply(
     """What the daemon replied to `docker COMMAND`, by what its client printed and how it ended.
 
     `limit` is the time in seconds after which timeout(1) ended the client. Raises EngineSilent where the daemon did not
-    answer, and DockerClientFailed where the client crashed or did not understand the command.
+    answer, and DockerClientFailed where the client failed without a word of the daemon's.
     """
     if exit_status in TIMED_OUT and seconds >= limit:
         raise EngineSilent(machine, command, late(limit))
-    own = _is_the_clients_own(command, stderr)
-    if own and (signal := _signal(exit_status)):
+    if _is_the_clients_own(command, stderr) and (signal := _signal(exit_status)):
         raise EngineSilent(machine, command, f"signal {signal} ended the client")
     if exit_status != 0 and is_silent(stderr or stdout):
         raise EngineSilent(machine, command, (stderr or stdout).strip())
-    if own and exit_status in CLIENT_FAILED:
-        raise DockerClientFailed(machine, command, stderr.strip())
+    if exit_status != 0 and _client_failed(command, exit_status, stderr or stdout):
+        raise DockerClientFailed(machine, command, (stderr or stdout).strip())
     return Reply(machine, f"docker {redact(command)}", exit_status, stdout, stderr, seconds)
 
 
 def is_silent(words: str) -> bool:
     """Whether a client that failed with these words had no answer from the daemon."""
     return not _is_of_the_daemon(words) and any(sign.words in words for sign in SILENT)
+
+
+def _client_failed(command: str, exit_status: int, words: str) -> bool:
+    """Whether a command that failed with these words has no answer of the daemon's, quoted or retold."""
+    if _is_of_the_daemon(words):
+        return False
+    if exit_status == BAD_USAGE:
+        return True
+    if not _is_the_clients_own(command, words):
+        return False
+    retold = any(each in words.lower() for each in RETOLD) and not any(each in words for each in NOT_RETOLD)
+    return exit_status == CRASHED or not (retold or leaderless(words) or command.startswith(STREAMED))
 
 
 def _is_the_clients_own(command: str, words: str) -> bool:

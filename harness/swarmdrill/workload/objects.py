@@ -66,6 +66,32 @@ def remove_config(engine: Engine, name: str) -> None:
     engine.ask(lambda client: client.config.remove(name), why=said("remove config {name}", name=name))
 
 
+def remove_config_once_led(cluster: Cluster, machine: Machine, name: str) -> None:
+    """`docker config rm` through one manager; it waits and raises as `create_config_once_led` does."""
+    removed = _ConfigIsRemoved(machine, name)
+    cluster.wait(said("{machine} removes config {name}", machine=machine, name=name), removed, seconds=ELECTION_SECONDS)
+
+
+@dataclass
+class _ConfigIsRemoved:
+    """The manager removes the config, or has lost it in an attempt that a missing leader `interrupted`."""
+
+    machine: Machine
+    name: str
+    interrupted: bool = False
+
+    def __call__(self) -> Answer[None]:
+        try:
+            remove_config(self.machine.engine, self.name)
+        except EngineRefused as problem:
+            words = problem.stderr.lower()
+            if not (self.interrupted and ("not found" in words or "no such config" in words)):
+                refusal = without_leader(self.machine, problem)
+                self.interrupted = True
+                return NotYet(refusal)
+        return Done(None)
+
+
 def configs(engine: Engine) -> tuple[str, ...]:
     """The names of all configs that a manager lists."""
     return names_of(engine, "config")

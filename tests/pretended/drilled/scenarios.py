@@ -33,7 +33,7 @@ def test_some(restored, trial):
         work(0.2)
     time.sleep(0.1)
     outcome = "newest state" if trial != 2 else "old state"
-    trace.trial(quoted(outcome), {said("restored"): restored, said("secret"): SECRET})
+    trace.trial(quoted(outcome), {said("restored"): restored, said("secret"): SECRET}, f"a\n{SECRET}")
     trace.timed(said("recovery"), [Span(said("stop"), 1, 3.5), Span(said("stop"), 1, 2, "manager1")])
     expect(("D6",), said("the newest state wins"), holds=True, observed=quoted(f"{outcome} {SECRET}"))
 

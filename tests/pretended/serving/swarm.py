@@ -1,6 +1,7 @@
 """A swarm whose machines each run a task of the service `web`, and see each other's as a test says."""
 
 import json
+import random
 import time
 from collections.abc import Callable, Sequence
 from types import SimpleNamespace
@@ -13,7 +14,7 @@ from pretended.engine import PretendedEngine
 from swarmdrill.base import trace
 from swarmdrill.base.waiting import Clock
 from swarmdrill.machines.ssh import Completed
-from swarmdrill.observe.recovery import timing
+from swarmdrill.observe.recovery import gossip, timing
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload import probes
 from swarmdrill.workload.stuck_networks import FORGET
@@ -136,4 +137,5 @@ def pretend_time(monkeypatch: pytest.MonkeyPatch) -> PretendedTime:
     pretended = clock.pretend(monkeypatch)
     for module in (trace, probes, timing):
         monkeypatch.setattr(module, "time", SimpleNamespace(time=lambda: pretended.now))
+    monkeypatch.setattr(gossip, "CHANCE", random.Random(1))
     return pretended

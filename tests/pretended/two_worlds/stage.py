@@ -1,5 +1,6 @@
 """What stands in for Vagrant, providers and clocks while a scenario is drilled in a pretended world."""
 
+import random
 import time as real
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -8,6 +9,7 @@ import pytest
 
 from pretended.clock import PretendedTime
 from swarmdrill.machines import registry, vagrant
+from swarmdrill.observe.recovery import gossip
 
 
 @contextmanager
@@ -22,4 +24,5 @@ def set_up(time: PretendedTime) -> Iterator[None]:
         patch.setattr(real, "monotonic", lambda: time.now)
         patch.setattr(registry, "of_lab", lambda lab: lab)
         patch.setattr(vagrant, "exchange", lambda lab, names, clock: lab.exchange(names))
+        patch.setattr(gossip, "CHANCE", random.Random(1))
         yield

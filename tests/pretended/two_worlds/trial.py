@@ -5,7 +5,7 @@ import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 from types import ModuleType, SimpleNamespace
 from typing import Any
@@ -118,14 +118,8 @@ class Drill:
     def _judgement(self, scenario: Callable[..., None], cluster: Cluster) -> Judgement:
         """As `pytestplugin.drill` makes it."""
         about = about_of_function(scenario)
-        return Judgement(
-            self.engine,
-            doubts=partial(vouching.doubts, cluster),
-            leads=partial(vouching.leads, cluster),
-            crashes=partial(vouching.crashes, cluster),
-            named=about.claims if about else None,
-            owed=about.claims if about else (),
-        )
+        judgement = Judgement(self.engine, named=about.claims, owed=about.claims) if about else Judgement(self.engine)
+        return vouching.vouched_by(cluster, judgement)
 
     def _given(self, scenario: Callable[..., None], cluster: Cluster, scratch: Path) -> dict[str, Any]:
         """The scenario's arguments: its parameters, and the fixtures that it asks for."""

@@ -13,6 +13,19 @@ UNPAIRED: Mapping[str, Drill] = {
     "served": Drill("services/test_discovery", "test_served_after_the_restore", workers=2),
     "served by size": Drill("services/test_discovery", "test_served_after_the_restore_by_size", {"managers": 3}),
     "all restarted": Drill("services/test_discovery", "test_served_after_a_restart_of_all_machines", workers=2),
+    "workers restarted": Drill(
+        "services/test_discovery",
+        "test_served_after_the_restore_by_order",
+        {"restore": module_of("services/test_discovery").restore_and_restart_workers},
+        workers=2,
+    ),
+    "managers in turn": Drill(
+        "services/test_discovery",
+        "test_served_after_the_restore_by_order",
+        {"restore": module_of("services/test_discovery").restore_and_start_in_turn},
+        workers=2,
+    ),
+    "empty tasks": Drill("members/test_lost_parts", "test_empty_list_of_tasks"),
     "same paths": Drill("restore/test_archives", "test_archive_by_the_same_paths", managers=1),
     "damaged restore": Drill(
         "restore/test_damaged_restore",

@@ -109,7 +109,9 @@ class Round:
     def _network_error(self, engine: Daemon) -> str:
         if Lie.INTERFACES_STAY in self.lies and engine.starts > RESTARTED_TWICE and not engine.freed:
             return LEFT_OVER
-        return DETACHED if Lie.UNLOCK_DETACHES in self.lies and engine.part and engine.part.unlocked else ""
+        # It is a race, which an engine loses at every second start.
+        lost = engine.part and engine.part.unlocked and engine.starts % 2 == 0
+        return DETACHED if Lie.UNLOCK_DETACHES in self.lies and lost else ""
 
     def _begin(self, task: Object, engine: Daemon) -> None:
         if error := self._network_error(engine):

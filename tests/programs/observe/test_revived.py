@@ -5,7 +5,7 @@ import subprocess
 import pytest
 
 from pretended.world.shell.service import revived
-from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, REVIVED, TOLD_TO_END
+from swarmdrill.observe.vouching import FIRST_WORDS, FOREIGN_SIGNAL, LAST_WORDS, REVIVED, TOLD_TO_END
 from swarmdrill.swarm.machine import ENDED
 
 START, TOLD = f'time="x" level=info {FIRST_WORDS}', f"level=info msg=\"{TOLD_TO_END} 'terminated'\""
@@ -20,6 +20,9 @@ START, TOLD = f'time="x" level=info {FIRST_WORDS}', f"level=info msg=\"{TOLD_TO_
         ([START, "level=info msg=done", START, TOLD, START, START], 2),
         *(([START, f"... {words} ...", START], 0) for words in LAST_WORDS),
         ([START, "fatal error: runtime: out of memory", START], 1),
+        ([START, "fatal error: newosproc", START], 1),
+        ([START, TOLD, FOREIGN_SIGNAL, START], 1),
+        ([START, ENDED, TOLD, FOREIGN_SIGNAL, START], 0),
         ([START, ENDED, START], 0),
         ([START, ENDED, START, START], 1),
         ([START, START, ENDED], 0),

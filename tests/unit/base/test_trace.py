@@ -200,7 +200,7 @@ EMITTERS: dict[type[Event], Callable[[], None]] = {
     Observation: lambda: trace.observe(quoted(DIRTY), DIRTY, machine="m"),
     Waiting: lambda: trace.waiting(quoted(DIRTY), quoted(DIRTY), 1),
     Timed: lambda: trace.timed(quoted(DIRTY), [Span(quoted(DIRTY), 0, 1)]),
-    TrialObserved: lambda: trace.trial(quoted(DIRTY), {quoted(DIRTY): DIRTY}),
+    TrialObserved: lambda: trace.trial(quoted(DIRTY), {quoted(DIRTY): DIRTY}, DIRTY),
     VerdictGiven: lambda: trace.verdict(("D1",), expected=quoted(DIRTY), observed=quoted(DIRTY), outcome=Outcome.HELD),
 }
 # Identifiers, never free text: machine names come from the plan, claims from claims.toml, names from the test files,

@@ -60,6 +60,19 @@ class TestRejoining:
         leader, _ = self.rejoin(self.late, old, old, old, new)
         assert leader.lines[-2:] == ["node demote 2", "node rm --force 2"]
 
+    def test_a_failed_attempt_does_not_remove_a_manager_that_has_rejoined(self) -> None:
+        nodes = [("1", "manager1", "Leader"), ("2", "manager2", "Reachable"), ("3", "", "Unreachable")]
+        whole = listing(*nodes, ("4", "manager3", "Reachable"))
+        told = chain((listing(*nodes[:count]) for count in (1, 2, 3)), repeat(whole))
+        leader, others = PretendedEngine("manager1"), []
+        leader.knows("node ls", lambda _: next(told))
+        for name, state in (("manager2", "inactive"), ("manager3", "error")):
+            engine = PretendedEngine(name)
+            engine.knows("info", json.dumps({"LocalNodeState": state, "Error": ""}))
+            others.append(machine(name, engine, lambda _: Completed(1, "", "", 0.0)))
+        rejoin(machine("manager1", leader), others)
+        assert [line for line in leader.lines if line.startswith("node rm")] == ["node rm --force 3"]
+
     def test_what_never_joins_is_none(self) -> None:
         old = listing(("1", "manager1", "Leader"), ("2", "manager2", "Unreachable"))
         with pytest.raises(ConditionNotMet, match="manager2 is a member again"):

@@ -79,14 +79,15 @@ def test_that_nobody_leads_after_a_change_of_leader_is_an_outcome(monkeypatch: p
     assert done == ["start"]
 
 
-def test_that_another_leads_and_not_all_get_ready_is_none(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_that_another_leads_and_not_all_get_ready_is_an_outcome(monkeypatch: pytest.MonkeyPatch) -> None:
     engine = showing(NEWEST)
     member = {"ID": "1", "Hostname": "manager2", "Status": "Ready", "Availability": "Active"}
     engine.lists("node ls", member | {"ManagerStatus": "Leader"})
     cluster = pretended.managers({"manager1": engine})
     changing(cluster, monkeypatch, fails=True)
-    with pytest.raises(ConditionNotMet):
-        held_states.let_another_lead(cluster)
+    found = held_states.let_another_lead(cluster)
+    assert (found.name, found.shown) == ("manager2", str(Holds.NEWEST))
+    assert found.outcome(found.shown).endswith("not all are ready")
 
 
 def test_the_next_leader_shows_its_own_state(monkeypatch: pytest.MonkeyPatch) -> None:

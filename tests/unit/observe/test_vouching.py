@@ -12,10 +12,11 @@ from pretended.world.lab import lab
 from pretended.world.world import World
 from swarmdrill.faults import disks, engines
 from swarmdrill.machines.ssh import Completed
-from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, doubts
+from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, crashes, doubts
 from swarmdrill.swarm import clock
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.machine import Machine, Taken
+from swarmdrill.swarm.machine import ENDED, Machine, Taken
+from swarmdrill.swarm.replies import NO_ANSWER, EngineSilent, late
 
 
 @pytest.fixture
@@ -55,7 +56,7 @@ def test_an_engine_that_was_started_again_behind_the_scenarios_back_is_a_doubt(t
         assert doubts(cluster) == ""
     world.daemons["manager2"].kill(world.now)
     world.daemons["manager2"].start(world.now)
-    assert str(doubts(cluster)).startswith("manager2's engine ended without a word and was started again")
+    assert str(doubts(cluster)).startswith("manager2's engine ended and was started again")
 
 
 def test_a_clock_that_is_wrong_is_a_doubt(there: tuple[World, Cluster]) -> None:
@@ -151,6 +152,7 @@ class TestAnEngineThatEnded:
         "words",
         [
             "fatal error: runtime: out of memory",
+            "fatal error: newosproc",
             "failed to start daemon: failed to dial /run/containerd/containerd.sock: context deadline exceeded",
         ],
     )
@@ -171,3 +173,20 @@ class TestAnEngineThatEnded:
         late = "curl: (28) Operation timed out"
         assert self.asked("loaded active", "", "OK") == ""
         assert self.asked("loaded active", "", late) == f"manager1's engine does not answer: {late}"
+
+
+@pytest.mark.parametrize(
+    ("silence", "earlier", "crashed"),
+    [
+        ("unexpected EOF", "panic: tocommit", True),
+        (f"{NO_ANSWER} connection reset", "panic: tocommit", True),
+        (late(30), "panic: tocommit", False),
+        ("unexpected EOF", f"panic: tocommit\n{ENDED}", False),
+        ("unexpected EOF", "fatal error: runtime: out of memory", False),
+        ("unexpected EOF", "all is well", False),
+    ],
+)
+def test_a_crash_is_found_after_the_socket_started_the_engine_again(silence: str, earlier: str, crashed: bool) -> None:
+    log = f"{FIRST_WORDS}\n{earlier}\n{FIRST_WORDS}\n"
+    cluster = cluster_of(machine_of("manager1", run=lambda _: Completed(0, log, "", 0.0)))
+    assert bool(crashes(cluster, EngineSilent("manager1", "node ls", silence))) is crashed

@@ -96,6 +96,12 @@ def test_a_helped_restore_has_a_time_and_an_unserved_one_is_only_counted() -> No
     assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in times.table(times.timed([a_run(trials[2])]))
 
 
+def test_what_an_operator_tries_has_a_row_of_its_own() -> None:
+    times = load("recovery_times")
+    trials = [record(name=name) for name in (times.SCENARIO, f"{times.ORDERS}[workers restarted]")]
+    assert [kind[1] for kind in times.timed([a_run(*trials)])] == ["3 and 2", "3 and 2, workers restarted"]
+
+
 def test_restarts_of_all_machines_are_counted_with_their_runs() -> None:
     times = load("recovery_times")
     whole = record(name=times.WORKERS_TOO, trial_outcome=Trial("whole at once", {}))

@@ -94,6 +94,7 @@ def test_what_a_serial_session_stores(once: Session) -> None:
     assert leader["trial_outcome"] == {
         "outcome": "newest state",
         "factors": {"restored": "leader", "secret": "SWMTKN-[redacted]"},
+        "details": "a\nSWMTKN-[redacted]",
     }
     skipped, broken = scenarios["left-out", None], scenarios["broken", None]
     assert (skipped["status"], skipped["reason"]) == ("skipped", "no snapshots here")

@@ -8,7 +8,9 @@ from pretended.engine_log import NOON, A, B, line
 from swarmdrill.raft.elections import (
     ElectionEvent,
     ElectionKind,
+    ElectionTimeline,
     StartPosition,
+    election_moments,
     events,
     first_candidate,
     since_last_start,
@@ -160,3 +162,12 @@ class TestFirstCandidate:
 
     def test_without_a_start_everything_counts(self) -> None:
         assert since_last_start([stood(1), stood(2)]) == (stood(1), stood(2))
+
+
+def test_a_timeline_counts_from_the_first_start_and_is_read_back() -> None:
+    start = ElectionEvent(10.0, A, ElectionKind.START, 2, "", "")
+    vote = ElectionEvent(21.5, A, ElectionKind.VOTED, 3, B, "")
+    seen = {"a": [replace(vote, time=1.0), start, vote], "b": [replace(start, time=10.25, node=B)]}
+    timeline = ElectionTimeline({"a": "old", "b": "newest"}, election_moments(seen), ("a", "b", ""))
+    assert timeline.text() == "leaders a b -\na old, 0 START 2, 11500 VOTED 3 b\nb newest, 250 START 2"
+    assert ElectionTimeline.parse(timeline.text()) == timeline

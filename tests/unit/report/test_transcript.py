@@ -77,7 +77,7 @@ def test_every_event_is_a_line_with_the_documented_fields(transcript: Transcript
         "Observation": {"machine", "title", "text"},
         "Waiting": {"what", "why", "elapsed", "pause"},
         "VerdictGiven": {"claims", "expected", "observed", "outcome", "engine"},
-        "TrialObserved": {"outcome", "factors"},
+        "TrialObserved": {"outcome", "factors", "details"},
         "Timed": {"title", "spans"},
     }
     assert by_type["StepStarted"]["step"] == 0

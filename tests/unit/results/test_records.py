@@ -10,6 +10,7 @@ from typing import Any
 import jsonschema
 import pytest
 
+from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.statistics import Trial
@@ -105,6 +106,8 @@ def test_every_run_that_is_kept_fits_the_schema_and_is_read_and_written_as_it_wa
         scenario["name"] = current_name(scenario["name"])
         for added in ADDED_TO_SCENARIOS - scenario.keys():
             del written[added]
+        if scenario["trial_outcome"] and "details" not in scenario["trial_outcome"]:
+            del written["trial_outcome"]["details"]
         for verdict, said in zip(scenario["verdicts"], written["verdicts"], strict=True):
             if "text" not in verdict:
                 del said["text"]
@@ -288,3 +291,9 @@ def test_the_overhead_is_what_is_not_docker_s() -> None:
     share, seconds = overhead([SPEAKING, replace(SPEAKING, seconds=40, waited=33), SILENT])
     assert (share, seconds) == (pytest.approx(0.1), 100)
     assert overhead([SILENT]) == (0, 0)
+
+
+def test_a_stored_run_does_not_say_where_labs_are_kept(tmp_path: Path) -> None:
+    broken = ScenarioRecord("a", "A", None, "broken", f"see {places.state()}/labs/x/vagrant.log", 1, 0, (), None)
+    (found,) = read(write(StoredRun(RUN, (broken,)), tmp_path)).scenarios
+    assert found.reason == "see .swarmdrill/labs/x/vagrant.log"

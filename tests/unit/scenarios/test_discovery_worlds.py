@@ -231,3 +231,11 @@ def test_workers_that_are_restarted_too_and_are_still_cut_off_refute_the_way_out
 
     world.restart_all(cut)
     assert world.verdicts == {"R11": Outcome.REFUTED, "libnetwork#1765": Outcome.REFUTED, "": Outcome.HELD}
+
+
+def test_each_restart_has_its_own_delay_which_the_trial_stores(world: World) -> None:
+    world.drill(lambda: None)
+    (factors,) = [event.factors for event in world.heard if isinstance(event, TrialObserved)]
+    delays = {str(name): str(value) for name, value in factors.items() if "delay" in name}
+    assert delays == {"delay before the backup": "0 to 10 s", "delay before the restore": "50 to 60 s"}
+    assert sum(world.time.slept) == pytest.approx(8.1 + 50.8, abs=0.1)

@@ -4,6 +4,7 @@ import importlib.util
 from collections.abc import Callable, Mapping
 from types import ModuleType
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -12,7 +13,7 @@ from pretended.logs.written_log import WrittenLog
 from swarmdrill.backup.log_comparison import stands
 from swarmdrill.backup.log_entries import HeldLog
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ClaimRefuted, ConditionNotMet
+from swarmdrill.base.errors import ClaimRefuted, ConditionNotMet, LabBroken
 from swarmdrill.base.events import Event, Outcome, TrialObserved, VerdictGiven
 from swarmdrill.base.messages import as_message, said
 from swarmdrill.observe import held_states, logs_held, starts
@@ -89,6 +90,8 @@ def play(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trials: list[str
             monkeypatch.setattr(scenario, name, lambda _: None)
         monkeypatch.setattr(scenario, "chosen", lambda cluster, _: cluster.managers[:2])
         monkeypatch.setattr(Cluster, "wait_ready", lambda _: None)
+        monkeypatch.setattr(Cluster, "leader", lambda cluster: cluster.managers[0])
+        monkeypatch.setattr(Cluster, "views", lambda _: {})
         monkeypatch.setattr(Cluster, "mark", lambda *_: None)
         monkeypatch.setattr(starts, "read", lambda _: Restart(positions, "manager1"))
         monkeypatch.setattr(logs_held, "shared", lambda _: next(states))
@@ -118,12 +121,20 @@ def test_another_log_behind_the_same_answer_refutes_although_the_next_leader_sho
 def test_that_nobody_leads_later_is_an_outcome(play: Play, trials: list[str]) -> None:
     found = play(DIVERGED, Holds.OLD, NextLeader("", NOBODY_LEADS))
     assert found["R2"] == [Outcome.REFUTED]
-    assert trials == ["the old state, and nobody leads after the change of leader"]
+    assert trials[-2:] == ["the old state", "the old state, and nobody leads after the change of leader"]
 
 
-def test_that_nobody_leads_after_the_restore_refutes_the_claim(play: Play) -> None:
+def test_that_nobody_leads_after_the_restore_refutes_the_claim(play: Play, trials: list[str]) -> None:
     with pytest.raises(ClaimRefuted, match="R1 refuted"):
         play(DIVERGED, Holds.OLD, NextLeader("", NOBODY_LEADS), leads=False)
+    assert trials[-1] == "nobody leads after the restore"
+
+
+def test_a_broken_lab_is_no_trial(play: Play, trials: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Restores, "restore", Mock(side_effect=LabBroken(said("no answer"))))
+    with pytest.raises(LabBroken):
+        play(DIVERGED, Holds.OLD, NextLeader("", NOBODY_LEADS))
+    assert trials == []
 
 
 def test_a_leader_that_shows_what_is_not_in_its_log_contradicts_the_reading(play: Play) -> None:

@@ -10,14 +10,16 @@ import pytest
 from pretended.clock import PretendedTime
 from pretended.two_worlds.claims import both, told
 from pretended.two_worlds.drills import DRILLS
-from pretended.two_worlds.further import Turn, refused
+from pretended.two_worlds.further import Turn, containers_end, refused
 from pretended.two_worlds.trial import Drilled, Happens
 from pretended.two_worlds.unpaired import UNPAIRED
 from pretended.two_worlds.watching import Watch
 from pretended.world.lies import Lie
 from pretended.world.world import World
+from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.events import Outcome
-from swarmdrill.members import quorum
+from swarmdrill.base.messages import said
+from swarmdrill.members import quorum, upgrade
 from swarmdrill.procedures import archives
 from swarmdrill.procedures.document import DocumentProcedure
 from swarmdrill.procedures.live import HotBackup
@@ -118,3 +120,40 @@ def test_a_swarm_that_serves_nobody_is_not_back(drill: str, at: str, refuted: st
 
 def test_a_swarm_from_an_archive_must_serve_users(run: Run, after: After) -> None:
     assert "not served" in run("same paths", after(archives, "unpack", SILENT)).record.reason
+
+
+def test_a_manager_left_behind_by_the_restore_of_all_refutes_only_r2(run: Run) -> None:
+    drilled = run("restore one", Turn("restoring every manager", told(Lie.FOLLOWERS_CATCH_UP_ONCE)))
+    found = (drilled.says("D6"), drilled.says("R2"), drilled.record.status)
+    assert found == (Outcome.HELD, Outcome.REFUTED, "passed"), str(drilled)
+
+
+def test_a_locked_swarm_must_serve_users_after_the_backup(run: Run, after: After) -> None:
+    drilled = run("locked restore", after(DocumentProcedure, "backup", SILENT))
+    assert "after the backup: not served" in drilled.record.reason
+    assert drilled.says("A10") is Outcome.UNKNOWN
+
+
+def test_a_locked_swarm_is_helped_after_both_unlocks(run: Run) -> None:
+    record = run("locked restore", told(Lie.UNLOCK_DETACHES)).record
+    assert record.status == "passed", record.reason
+    assert [each.outcome for each in record.verdicts if each.claim == "moby#34864"] == [Outcome.HELD] * 2
+
+
+@pytest.mark.parametrize("drill", ["workers restarted", "managers in turn"])
+def test_another_order_of_restarts_must_serve_users(drill: str, run: Run, after: After) -> None:
+    assert "after the restore: not served" in run(drill, after(DocumentProcedure, "put_back", SILENT)).record.reason
+
+
+def test_an_empty_list_of_tasks_must_do_no_harm(run: Run) -> None:
+    record = run("empty tasks", Turn("with an empty list", both(containers_end, told(Lie.TASKS_NEVER_START)))).record
+    assert (record.status, record.verdicts[-1].outcome) == ("failed", Outcome.REFUTED)
+
+
+def test_a_stack_that_was_never_removed_says_nothing_of_another_version(run: Run, after: After) -> None:
+    def fails(_: World, __: Cluster) -> None:
+        raise ConditionNotMet(said("no leader"))
+
+    record = run("other version", after(upgrade, "change_engine", fails)).record
+    assert [each.outcome for each in record.verdicts if each.claim == "E4"] == [Outcome.UNKNOWN]
+    assert record.status == "failed"

@@ -12,6 +12,7 @@ from swarmdrill.swarm.replies import (
     FROM_DAEMON,
     SILENT,
     DockerClientFailed,
+    EngineError,
     EngineRefused,
     EngineSilent,
     Reply,
@@ -99,19 +100,30 @@ def test_a_daemon_that_does_not_answer_is_the_labs(said: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "said", ["", '"docker service ps" requires at least 1 argument.', "open x.yml: no such file or directory"]
+    "said",
+    [
+        "",
+        '"docker service ps" requires at least 1 argument.',
+        "open x.yml: no such file or directory",
+        'context "x": context not found',
+    ],
 )
 def test_a_failure_without_words_of_the_daemon_is_no_refusal(said: str) -> None:
     with pytest.raises(DockerClientFailed) as raised:
-        came_to(said).or_raise()
-    assert not isinstance(raised.value, AssertionError)
+        came_to(said)
+    assert not isinstance(raised.value, AssertionError | EngineError)
 
 
 @pytest.mark.parametrize(("status", "said"), [(125, "unknown flag: --x"), (2, "runtime/cgo: pthread_create failed")])
 def test_a_client_that_fails_by_itself_gives_no_reply(status: int, said: str) -> None:
     with pytest.raises(DockerClientFailed, match=said):
         came_to(said, status=status)
-    assert reply("manager1", "exec web ls /x", status, "", said, 2, limit=30).exit_status == status
+
+
+def test_a_program_in_a_container_ends_as_it_likes_but_for_the_clients_own_status() -> None:
+    assert reply("manager1", "exec web ls /x", 2, "", "ls: cannot access", 2, limit=30).exit_status == 2
+    with pytest.raises(DockerClientFailed):
+        reply("manager1", "run --bad web", 125, "", "unknown flag: --bad", 2, limit=30)
 
 
 def test_every_sign_is_seen_by_itself() -> None:
@@ -130,7 +142,7 @@ def test_a_client_that_was_ended_after_its_time_had_no_answer(status: int) -> No
 
 
 def test_such_a_status_before_the_time_is_the_commands_own() -> None:
-    assert came_to("", status=124, seconds=2).exit_status == 124
+    assert reply("manager1", "exec web timeout 1 cat", 124, "", "", 2, limit=30).exit_status == 124
     in_a_container = reply("manager1", "exec web sh -c 'kill -9 $$'", 137, "", "", 2, limit=30)
     assert in_a_container.exit_status == 137
 
@@ -158,7 +170,6 @@ def test_what_a_command_prints_is_no_sign_where_it_is_done() -> None:
 def test_an_answer_in_one_line() -> None:
     assert str(came_to("", status=0).describe()) == "manager1, docker node ls: done"
     assert str(came_to(NO_LEADER).describe()).startswith("manager1, docker node ls: refused: The swarm does not have")
-    assert str(came_to(" ").describe()) == "manager1, docker node ls: refused: nothing"
 
 
 def test_a_refusal_is_looked_for_in_any_case() -> None:
@@ -220,3 +231,7 @@ def test_the_engines_own_words(stderr: str, expected: str) -> None:
 )
 def test_a_manager_without_a_leader_for_now(said: str, expected: bool) -> None:
     assert leaderless(f"Error response from daemon: {said}") is expected
+
+
+def test_an_error_in_the_daemons_stream_is_its_answer() -> None:
+    assert reply("manager1", "load --input x", 1, "", "archive/tar: invalid tar header", 2, limit=30).refused("tar")

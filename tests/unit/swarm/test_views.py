@@ -3,6 +3,7 @@
 import pytest
 
 from pretended.engine import PretendedEngine
+from swarmdrill.swarm.replies import DockerClientFailed
 from swarmdrill.swarm.views import NodeView, View, view_of
 
 
@@ -86,8 +87,7 @@ def test_an_engine_that_cannot_answer_gives_a_view_with_its_error(pretended_engi
     assert not view.healthy()
 
 
-def test_an_engine_that_says_nothing_at_all_has_an_error_too(pretended_engine: PretendedEngine) -> None:
+def test_a_client_that_fails_without_a_word_gives_no_view(pretended_engine: PretendedEngine) -> None:
     pretended_engine.fails(" ")
-    view = view_of(pretended_engine)
-    assert view.error == "nothing"
-    assert not view.healthy()
+    with pytest.raises(DockerClientFailed):
+        view_of(pretended_engine)

@@ -1,5 +1,7 @@
 """Waiting until every manager, or none, lists an object: who is asked what, and what is not the lab's fault."""
 
+from unittest.mock import Mock
+
 import pytest
 
 from pretended.cluster import managers
@@ -85,3 +87,13 @@ def test_any_other_refusal_of_a_change_is_an_answer(
     monkeypatch.setattr(objects, "create_config", create)
     with pytest.raises(EngineRefused):
         create_config_once_led(cluster, cluster.managers[0], "page", "x")
+
+
+def test_a_missing_config_is_removed_only_after_a_lost_leader(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    lost, gone = (EngineRefused("manager1", "config rm page", words) for words in (LOST, "config page not found"))
+    monkeypatch.setattr(objects, "remove_config", Mock(side_effect=[lost, gone, gone]))
+    objects.remove_config_once_led(cluster, cluster.managers[0], "page")
+    with pytest.raises(EngineRefused):
+        objects.remove_config_once_led(cluster, cluster.managers[0], "page")

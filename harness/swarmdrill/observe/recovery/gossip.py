@@ -6,13 +6,21 @@ once a minute: libnetwork/networkdb, `rejoinClusterBootStrap` every `rejoinClust
 (`bulkSyncTables`, by memberlist's `PushPullInterval`).
 """
 
+import random
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
 
 from swarmdrill.base.messages import Message, said
+from swarmdrill.base.waiting import Done, stays
 from swarmdrill.swarm.cluster import Cluster
+
+# libnetwork's `rejoinClusterInterval`. It is the same on a slow machine, so it is not scaled.
+REJOIN_SECONDS = 60
+# Trials are counted by their factors, so a delay is stored as a range of this width.
+RANGE_SECONDS = 10
+CHANCE = random.SystemRandom()
 
 _JOINED = re.compile(
     r'time="(?P<time>[^"]+)" .*msg="Node (?P<node>[0-9a-f]+)/(?P<address>[0-9a-fA-F.:]+), joined gossip cluster"'
@@ -46,3 +54,17 @@ def meetings(cluster: Cluster, logs: Mapping[str, str]) -> tuple[Meeting, ...]:
         for line in _JOINED.finditer(text)
     ]
     return tuple(sorted((each for each in found if each.machine != each.other), key=lambda each: each.time))
+
+
+def delay_at_random(cluster: Cluster) -> Message:
+    """Wait 0 to 60 s (uniform, not scaled) where there are workers; return the delay as a factor, such as "20 to 30 s".
+
+    Without it, a scenario restarts the managers at the same point of the workers' rejoin interval in every trial.
+    """
+    if not cluster.workers:
+        return said("{seconds:.0f} s", seconds=0)
+    seconds = CHANCE.random() * REJOIN_SECONDS
+    low = int(seconds) // RANGE_SECONDS * RANGE_SECONDS
+    delay = said("{low} to {high} s", low=low, high=low + RANGE_SECONDS)
+    stays(said("a random delay against the workers' rejoin timer"), lambda: Done(delay), seconds=seconds)
+    return delay

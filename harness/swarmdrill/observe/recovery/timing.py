@@ -1,21 +1,21 @@
 """How long a swarm takes to recover from a restart of its managers, phase by phase, until its users are served."""
 
 import time
-from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
 from functools import partial
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
-from swarmdrill.base.events import CommandFinished, Event, Span
+from swarmdrill.base.events import Event, Span
 from swarmdrill.base.messages import UNSAID, Message, as_message, of_error, said
 from swarmdrill.observe.recovery.gossip import meetings
 from swarmdrill.observe.recovery.phases import RecoveryPhase, Unended
+from swarmdrill.observe.recovery.rejections import listed_errors, stuck_with
+from swarmdrill.observe.recovery.restarts import Restarts
 from swarmdrill.observe.verdicts import expect
-from swarmdrill.raft.elections import starts
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.machine import STARTS, STOPS, Machine, Taken
-from swarmdrill.swarm.replies import EngineRefused, short
+from swarmdrill.swarm.machine import Machine, Taken
 from swarmdrill.workload import stuck_networks
 from swarmdrill.workload.probes import Probed, Whole
 
@@ -24,6 +24,13 @@ from swarmdrill.workload.probes import Probed, Whole
 AT_ONCE_SECONDS = 10
 # An engine that rejects tasks for as long as this, since its networks are left over, has never stopped doing so.
 STUCK_SECONDS = 60
+# Help restarts an engine. A locked one is unlocked again, and can lose the race of moby#34864 again.
+UNLOCKS = 4
+Reopen = Callable[[Sequence[Machine]], object]
+
+
+def _each_once(*machines: Machine) -> tuple[Machine, ...]:
+    return tuple(dict.fromkeys(machines))
 
 
 class Recovery:
@@ -31,11 +38,12 @@ class Recovery:
 
     Started is a manager whose Raft has begun, by its engine's log: systemctl returns later, once there is a leader.
     `freed` are the machines that needed help for libnetwork#1765, and `detached` those that did for moby#34864. The
-    latter is looked for only where managers were `unlocked`.
+    latter is looked for only where managers were `unlocked`. With auto-lock on, `reopen` unlocks the helped machines.
     """
 
     def __init__(self, cluster: Cluster, service: Probed, after: Message, *, unlocked: bool = False) -> None:
         self.after, self.unlocked = after, unlocked
+        self.reopen: Reopen | None = None
         self.unended: Unended | None = None
         self.at_first = UNSAID
         self.freed: tuple[Machine, ...] = ()
@@ -43,14 +51,12 @@ class Recovery:
         self.spans: list[Span] = []
         self._met = said("an unknown time")
         self._cluster, self._service = cluster, service
-        self._mark = cluster.mark()
+        self._restarts = Restarts(cluster)
         self._began = time.time()
-        self._commands: dict[Message, dict[str, tuple[float, float]]] = {STOPS: {}, STARTS: {}}
 
     def __call__(self, event: Event) -> None:
         """Hear when the docker service of a machine was stopped, and when it was started."""
-        if isinstance(event, CommandFinished) and event.why in self._commands:
-            self._commands[event.why][event.machine] = (event.at - event.duration, event.at)
+        self._restarts.hear(event)
 
     @property
     def seconds(self) -> float:
@@ -97,7 +103,7 @@ class Recovery:
 
     @property
     def _helped(self) -> tuple[Machine, ...]:
-        return tuple(dict.fromkeys((*self.freed, *self.detached)))
+        return _each_once(*self.freed, *self.detached)
 
     def _is_over(self, phase: RecoveryPhase) -> bool:
         return any(span.what == as_message(phase) for span in self.spans)
@@ -161,7 +167,7 @@ class Recovery:
         except ConditionNotMet as problem:
             # A round number that is less than it was: what is known is a bound, and no measurement.
             seconds = int(time.time() - self._ended) // 10 * 10
-            errors = self._task_errors() if phase is RecoveryPhase.RUN else {}
+            errors = listed_errors(self._cluster, self._service) if phase is RecoveryPhase.RUN else {}
             self.unended = Unended(phase, seconds, of_error(problem), errors)
             trace.observe(said("a phase of the recovery that did not end"), self.unended.describe())
             return False
@@ -173,33 +179,20 @@ class Recovery:
 
     def _wait_running(self) -> Whole:
         """Wait until every machine runs a task. Where engines cannot make its network, do what an operator has to."""
-        cluster = self._cluster
-        try:
-            return self._service.wait_running(cluster, seconds=STUCK_SECONDS)
-        except ConditionNotMet:
-            self.freed = self._stuck(stuck_networks.LEFT_OVER)
-            self.detached = self._stuck(stuck_networks.DETACHED) if self.unlocked else ()
-        if self._helped:
-            stuck_networks.free(cluster, self._helped)
+        cluster, service = self._cluster, self._service
+        for _ in range(UNLOCKS if self.reopen else 1):
+            with suppress(ConditionNotMet):
+                return service.wait_running(cluster, seconds=STUCK_SECONDS)
+            freed = stuck_with(cluster, service, stuck_networks.LEFT_OVER)
+            detached = stuck_with(cluster, service, stuck_networks.DETACHED) if self.unlocked else ()
+            if not (stuck := _each_once(*freed, *detached)):
+                break
+            self.freed, self.detached = _each_once(*self.freed, *freed), _each_once(*self.detached, *detached)
+            stuck_networks.free(cluster, stuck)
+            if self.reopen:
+                self.reopen(stuck)
             cluster.wait_ready()
-        return self._service.wait_running(cluster)
-
-    def _stuck(self, error: str) -> tuple[Machine, ...]:
-        """The machines that run no task since their engines reject it with that error, as a manager lists them."""
-        manager, service = self._cluster.managers[0], self._service
-        try:
-            rejecting = stuck_networks.rejecting(self._cluster, manager, [service.name], error)
-        except ConditionNotMet:
-            return ()
-        return tuple(machine for machine in rejecting if not service.tasks_on(machine))
-
-    def _task_errors(self) -> Mapping[str, str]:
-        """Why machines run no task, as the first manager lists it; or why it does not."""
-        manager = self._cluster.managers[0]
-        try:
-            return stuck_networks.task_errors(manager, self._service.name)
-        except EngineRefused as problem:
-            return {manager.name: short(problem.stderr)}
+        return service.wait_running(cluster)
 
     def _look_at_gossip(self) -> None:
         """See how the machines met, which is why it takes that long until they find each other.
@@ -208,7 +201,7 @@ class Recovery:
         """
         if any(Taken.CLOCK in machine.taken for machine in self._cluster.machines):
             return
-        met = meetings(self._cluster, self._mark.since())
+        met = meetings(self._cluster, self._restarts.mark.since())
         lines = [meeting.after(self._began) for meeting in met]
         trace.observe(said("how the machines met in the gossip cluster"), said("{lines:lines}", lines=lines))
         if met:
@@ -216,36 +209,23 @@ class Recovery:
 
     @property
     def _ended(self) -> float:
-        return max((span.ended for span in self.spans), default=self._began)
+        return max((span.ended for span in self.spans if not span.machine), default=self._began)
 
     def _reached(self, phase: RecoveryPhase, whole: Whole | None = None) -> None:
-        """The phase ends now, and began when the one before ended; `whole` says when it ended on each machine."""
+        """The phase began when the one before ended; `whole` says when it ended on each machine.
+
+        It ends now. Only the election ends when the logs say: the timed block may have gone on after it.
+        """
         began, what = self._ended, as_message(phase)
         for name, since in (whole.since if whole else {}).items():
             self.spans.append(Span(what, began, max(since, began), name))
-        self.spans.append(Span(what, began, max(time.time(), began)))
+        ended = self._restarts.elected(time.time()) if phase is RecoveryPhase.ELECT else time.time()
+        self.spans.append(Span(what, began, max(ended, began)))
 
     def _restarted(self) -> None:
-        """Add the phases until Raft has begun on every manager that was stopped and started, and those of the swarm."""
-        stops, begins = self._commands[STOPS], self._commands[STARTS]
-        parts = [span for name in stops.keys() & begins.keys() for span in self._restart_of(name)]
-        if not parts:
-            return
-        self.spans += parts
-        began = self._began = min(span.began for span in parts)
-        for phase in (RecoveryPhase.STOP, RecoveryPhase.COPY, RecoveryPhase.START):
-            what = as_message(phase)
-            ended = max(began, *(span.ended for span in parts if span.what == what))
-            self.spans.append(Span(what, began, ended))
-            began = ended
-
-    def _restart_of(self, name: str) -> Iterator[Span]:
-        """The phases of one manager: stopped, stopped no more, its Raft begun."""
-        (stopping, stopped), (starting, started) = self._commands[STOPS][name], self._commands[STARTS][name]
-        found = starts(self._mark.on(self._cluster.machine(name)))
-        yield Span(as_message(RecoveryPhase.STOP), stopping, stopped, name)
-        yield Span(as_message(RecoveryPhase.COPY), stopped, starting, name)
-        yield Span(as_message(RecoveryPhase.START), starting, max(found[-1].time if found else started, starting), name)
+        """Add the phases until Raft has begun on every manager that was started."""
+        self.spans += self._restarts.spans(self._began, time.time())
+        self._began = min((span.began for span in self.spans), default=self._began)
 
 
 @contextmanager
@@ -274,7 +254,7 @@ def expect_networks(recovery: Recovery) -> None:
     expect(
         ("libnetwork#1765",),
         said("an engine cannot make the service's network again, since the interface is there already"),
-        holds=bool(recovery.freed),
+        holds=bool(recovery.freed) if recovery.is_ready else None,
         observed=recovery.describe(),
     )
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from swarmdrill.base import trace
 from swarmdrill.base.messages import Message, said
-from swarmdrill.observe.recovery.timing import expect_served, recovering
+from swarmdrill.observe.recovery.timing import Reopen, expect_served, recovering
 from swarmdrill.observe.verdicts import expect
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.workload.probes import Probed
@@ -52,17 +52,19 @@ class Users:
         expect_served(claims, recovery)
 
     @contextmanager
-    def served_after_unlock(self) -> Iterator[None]:
+    def served_after_unlock(self, what: Message, reopen: Reopen | None = None) -> Iterator[None]:
         """`served_after` for a block that unlocks every manager. It gives the verdict on moby#34864 as well.
 
-        The block must switch auto-lock off in the end, since an engine that needs help is restarted.
+        An engine that needs help is restarted, and `reopen` unlocks it. Without `reopen`, the block must switch
+        auto-lock off in the end.
         """
-        with recovering(self.cluster, self.service, said("every manager was opened"), unlocked=True) as recovery:
+        with recovering(self.cluster, self.service, what, unlocked=True) as recovery:
+            recovery.reopen = reopen
             yield
         expect(
             ("moby#34864",),
             said("an unlocked engine rejects every task on the overlay network, as if it were in no swarm"),
-            holds=bool(recovery.detached),
+            holds=bool(recovery.detached) if recovery.is_ready else None,
             observed=recovery.describe(),
         )
         expect_served((), recovery)

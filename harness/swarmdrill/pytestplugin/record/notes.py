@@ -62,7 +62,8 @@ class Notes:
                     for claim, text in texts.items()
                 ]
             case TrialObserved():
-                self._trial = Trial(event.outcome, {str(name): str(value) for name, value in event.factors.items()})
+                factors = {str(name): str(value) for name, value in event.factors.items()}
+                self._trial = Trial(event.outcome, factors, event.details)
             case Timed():
                 parts = {str(span.what): round(span.seconds, 3) for span in event.whole}
                 self._times.append(Timing(event.title, parts))

@@ -11,7 +11,7 @@ from pretended.world.lies import Lie
 from pretended.world.orchestrator import SERVICE
 from pretended.world.shell.line import line
 from swarmdrill.backup.layout import DATA_ROOT, WAL
-from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, NO_MEMORY, TOLD_TO_END
+from swarmdrill.observe.vouching import EXHAUSTED, FIRST_WORDS, FOREIGN_SIGNAL, LAST_WORDS, TOLD_TO_END
 from swarmdrill.swarm.machine import ENDED
 from swarmdrill.workload.stuck_networks import FORGET
 
@@ -132,16 +132,18 @@ def vouched(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) ->
 
 def revived(log: str) -> int:
     """How often the engine ended without a word and was started again: what `observe.vouching.REVIVED` tells awk."""
-    began = told = False
+    began = told = meant = False
     found = 0
     for each in log.splitlines():
         if FIRST_WORDS in each:
-            found += began and not told
-            began, told = True, False
+            found += began and not told and not meant
+            began, told, meant = True, False, False
         elif ENDED in each:
-            found, told = 0, True
+            found, meant = 0, True
+        elif FOREIGN_SIGNAL in each:
+            told = False
         elif any(words in each for words in (TOLD_TO_END, *LAST_WORDS)):
-            told |= not any(words in each for words in NO_MEMORY)
+            told |= not any(words in each for words in EXHAUSTED)
     return found
 
 

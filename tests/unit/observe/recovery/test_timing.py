@@ -12,7 +12,7 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.events import Event, Timed
 from swarmdrill.base.messages import Message, said
 from swarmdrill.observe.recovery.timing import Recovery, recovering
-from swarmdrill.swarm.machine import STARTS, STOPS
+from swarmdrill.swarm.machine import STARTS, STOPS, Taken
 from swarmdrill.workload.probes import Probed
 
 MANAGERS = ("manager1", "manager2")
@@ -234,3 +234,31 @@ def test_how_the_machines_met_is_kept(swarm: ServedSwarm, time: PretendedTime) -
     swarm.logs["worker1"] = f'time="{at}" level=info msg="Node 5a/10.213.0.11, joined gossip cluster"\n'
     recover(swarm, time)
     assert any("40.0 s worker1 meets manager1" in str(getattr(event, "text", "")) for event in heard)
+
+
+@pytest.mark.parametrize(("clock", "seconds"), [("right", [2, 3, 27]), ("changed", [12, 20, 0])])
+def test_the_election_ends_by_the_managers_logs_whatever_follows_in_the_block(
+    swarm: ServedSwarm, time: PretendedTime, timed: list[Timed], clock: str, seconds: list[int]
+) -> None:
+    time.now = 1795508400 - 4 + 0.5
+    raft = line(f"newRaft {A} [peers: [], term: 2, commit: 9, applied: 0, lastindex: 9, lastterm: 2]", second=2.5)
+    elected = line(f"raft.node: {A} elected leader {A} at term 3", second=5.5)
+    swarm.logs |= dict.fromkeys(MANAGERS, f"{raft}\n{elected}\n")
+    if clock == "changed":
+        swarm.cluster.managers[0].taken.add(Taken.CLOCK)
+    with recovering(swarm.cluster, Probed("web", "mesh"), said("the restore")):
+        restart(time)
+        for why in (STOPS, STARTS):
+            time.now += 10
+            ran("worker1", why, 10)
+    assert list(parts(timed[0]).values())[:5] == [3, 1, *seconds]
+
+
+def test_a_machine_that_was_only_started_has_a_start(
+    swarm: ServedSwarm, time: PretendedTime, timed: list[Timed]
+) -> None:
+    with recovering(swarm.cluster, Probed("web", "mesh"), said("the restore")) as recovery:
+        time.now += 7
+        ran("manager1", STARTS, 5)
+    assert parts(timed[0], "manager1")["start"] == parts(timed[0])["start"] == 5
+    assert round(recovery.seconds) == 7

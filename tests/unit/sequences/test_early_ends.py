@@ -1,0 +1,33 @@
+"""A sequence that ends early is stored, unless the lab may be the reason."""
+
+from unittest.mock import Mock
+
+import pytest
+
+from swarmdrill.base import trace
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import said
+from swarmdrill.sequences import play
+from swarmdrill.sequences.search import search
+
+NAMES = ("manager1", "manager2", "manager3")
+
+
+@pytest.fixture(autouse=True)
+def second_step_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+    player = Mock(carry_out=Mock(side_effect=[None, play._Ends(said("no leader"))]))
+    monkeypatch.setattr(play, "_Player", lambda *_: player)
+
+
+def test_an_early_end_is_a_trial_with_its_step(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(trace, "trial", trial := Mock())
+    search(Mock(), NAMES, examples=1).record_trial()
+    outcome, factors, details = trial.call_args.args
+    assert (outcome, list(factors.values())) == ("ended early", [1, 1])
+    assert details.startswith("step 2 of ")
+
+
+def test_an_early_end_needs_a_lab_without_doubts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(play, "require_no_doubts", Mock(side_effect=LabBroken(said("no answer"))))
+    with pytest.raises(LabBroken):
+        search(Mock(), NAMES, examples=1)
