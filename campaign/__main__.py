@@ -47,7 +47,7 @@ MORE_TRIES = 2
 def main(arguments: Sequence[str] | None = None) -> int:
     """Carry the campaign out; one of `base.errors.ExitStatus`."""
     parser = argparse.ArgumentParser(prog="campaign", description=__doc__.partition("\n")[0])
-    parser.add_argument("--minutes", type=float, metavar="N", help="begin no session after N minutes")
+    parser.add_argument("--minutes", type=float, metavar="N", help="drill for about N minutes")
     parser.add_argument("--plan", action="store_true", help="only say what is lacking")
     options = parser.parse_args(arguments)
     until = None if options.minutes is None else time.monotonic() + 60 * options.minutes
@@ -87,6 +87,8 @@ def drill_columns(columns: Sequence[Column], until: float | None) -> int:
     """Drill one column after the other; say what is lacking before and after."""
     status = ExitStatus.GOOD
     for column in columns:
+        if is_over(until):
+            break
         scenarios = catalogue(column)
         parallel = clusters(column)
         say(column, told(lacks(column, scenarios), parallel))
@@ -117,7 +119,7 @@ def drilled(column: Column, scenarios: Mapping[str, float], parallel: int, until
         others = [each for each in left if each.name not in silent]
         if not others:
             return f"a session said nothing, see {REPORTS / 'session.log'}"
-        chosen = session(others, SESSION_SECONDS * parallel)
+        chosen = session(others, session_seconds(until) * parallel)
         tried.update(dict.fromkeys(chosen.names, chosen.times))
         drill(column, chosen, parallel)
         if any(record.status != "broken" for path in keep(column) for record in records.read(path).scenarios):
@@ -125,6 +127,11 @@ def drilled(column: Column, scenarios: Mapping[str, float], parallel: int, until
         else:
             silent.update(chosen.names)
     return "the time is over"
+
+
+def session_seconds(until: float | None) -> float:
+    """How long the next session may take, by estimate."""
+    return SESSION_SECONDS if until is None else min(SESSION_SECONDS, until - time.monotonic())
 
 
 def tries(trials: int) -> int:

@@ -1,5 +1,6 @@
 """What the stored runs lack: trials of scenarios that today's sources gave, against those that are wanted."""
 
+import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
@@ -9,6 +10,7 @@ from swarmdrill.base.events import Outcome
 from swarmdrill.base.settings import PROCEDURES
 from swarmdrill.results.claims import Claim
 from swarmdrill.results.ledger import LedgerEntry, Standing
+from swarmdrill.results.precedence import verdict_on
 from swarmdrill.results.records import ScenarioRecord
 
 
@@ -32,22 +34,23 @@ def lacking(
         claims: the registry, which says whose outcome is expected to vary.
     """
     entries = list(stored)
-    done = Counter(record.name for entry in entries for record in _of_today(entry, column))
+    today = [record for entry in entries for record in _of_today(entry, column)]
+    done = Counter(record.name for record in today)
+    lacks = {name: column.trials - done[name] for name in scenarios if column.has(name)}
     # Also of runs of other sources: which claims a scenario judges hardly ever changes.
     named = {record.name: record.claims for entry in entries for record in entry.found.scenarios if record.claims}
-
-    def wanted(name: str) -> int:
-        varies = any(
-            claims[id_].expected_outcome(column.engine) is Outcome.VARIED
-            for id_ in named.get(name, ())
-            if id_ in claims
-        )
-        return max(column.trials, column.varying or 0) if varies else column.trials
-
-    found = (
-        Lacking(name, wanted(name) - done[name], seconds) for name, seconds in scenarios.items() if column.has(name)
-    )
+    for id_, claim in claims.items():
+        if column.varying and claim.expected_outcome(column.engine) is Outcome.VARIED:
+            judges = [name for name in lacks if id_ in named.get(name, ())]
+            short = column.varying - sum(_decides(record, id_, column.engine) for record in today)
+            lacks |= {name: max(lacks[name], math.ceil(short / len(judges))) for name in judges}
+    found = (Lacking(name, trials, scenarios[name]) for name, trials in lacks.items())
     return tuple(sorted((each for each in found if each.trials > 0), key=lambda each: (-each.trials, each.name)))
+
+
+def _decides(record: ScenarioRecord, claim: str, engine: str) -> bool:
+    """Whether a trial counts in the cell of that claim and engine, either way."""
+    return record.engine in ("", engine) and verdict_on(claim, record, engine) not in (None, Outcome.UNKNOWN)
 
 
 def _of_today(entry: LedgerEntry, column: Column) -> Sequence[ScenarioRecord]:

@@ -18,9 +18,9 @@ Positive = Annotated[int, Field(ge=1)]
 class Column:
     """What is wanted of one engine on one provider's machines.
 
-    `trials` of each scenario, or `varying` of those whose claims are expected to vary. `only` has ids of scenarios, or
-    cases of them as results name them; where it is empty, all count. With `alone` one cluster is drilled at a time, and
-    only such trials count.
+    `trials` of each scenario, and `varying` of each claim that is expected to vary, shared evenly among its scenarios.
+    `only` has ids of scenarios, or cases of them as results name them; where it is empty, all count. With `alone` one
+    cluster is drilled at a time, and only such trials count.
     """
 
     provider: Text

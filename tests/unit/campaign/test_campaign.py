@@ -61,6 +61,12 @@ def test_what_varies_is_wanted_more_often() -> None:
     assert counts(entries) == {"drill-a": 19, "drill-b[leader]": 3}
 
 
+def test_the_scenarios_of_a_claim_share_its_trials_and_one_without_a_verdict_on_it_is_none() -> None:
+    said = {"drill-a": says(VARIES, HELD), "drill-b[leader]": says("D1", HELD)}
+    entries = stored(a_run(*(record(each, name=name, source="new", claims=(VARIES,)) for name, each in said.items())))
+    assert counts(entries) == {"drill-a": 10, "drill-b[leader]": 10}
+
+
 def test_what_varies_is_known_of_other_sources_too() -> None:
     entries = stored(a_run(record(says(VARIES, HELD), name="drill-a", source="old", claims=(VARIES,))))
     assert counts(entries)["drill-a"] == 20
