@@ -144,6 +144,8 @@ def drill(column: Column, chosen: Session, parallel: int) -> None:
     command = [str(PROGRAMS / "pytest"), "scenarios", "-n", str(parallel if parallel > 1 else 0)]
     command += [f"--engine={column.engine}", f"--provider={column.provider}", f"--repeat={chosen.times}"]
     command += [f"--reports-dir={REPORTS}", *(f"--scenario={name}" for name in chosen.names)]
+    # The next session replaces the logs and the report, and a rare failure may not come again.
+    command.append("--export=failed")
     night.run(command, ROOT, REPORTS / "session.log", TOO_LONG * max(chosen.seconds / parallel, SESSION_SECONDS))
 
 

@@ -12,8 +12,8 @@ ROOT = Path(__file__).resolve().parents[1]
 COMMANDS = (
     ".venv/bin/swarmdrill claims --docs",
     ".venv/bin/python docs/site/catalogue_runs.py",
-    ".venv/bin/python docs/site/recovery_times.py",
-    ".venv/bin/python docs/site/restore_odds.py",
+    ".venv/bin/python -m docs.site.recovery_times",
+    ".venv/bin/python -m docs.site.restore_odds",
     ".venv/bin/python -m swarmdrill.raft.plot --measured docs/images/restore-odds.json"
     " --out docs/images/restore-odds.svg",
 )

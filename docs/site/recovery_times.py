@@ -1,18 +1,20 @@
-"""Say how long users were not served after a restore: `python docs/site/recovery_times.py` writes docs/recovery.md.
+"""Say how long users were not served after a restore: `python -m docs.site.recovery_times` writes docs/recovery.md.
 
-Every trial that was ever stored counts, also those of sources that changed since: times are no verdicts.
+Trials of today's sources and older ones have separate tables: the ledger tells them apart.
 """
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from statistics import median
 
+from campaign import profile, tables
 from swarmdrill.base.text import between
 from swarmdrill.report.claims.words import machines
 from swarmdrill.results import store
 from swarmdrill.results.cells import Column
+from swarmdrill.results.ledger import LedgerEntry
 from swarmdrill.results.names import id_of
-from swarmdrill.results.records import ScenarioRecord, StoredRun, Timing, read
+from swarmdrill.results.records import ScenarioRecord, StoredRun, Timing
 
 PAGE = store.DOCS / "recovery.md"
 BEGIN, END = "<!-- times: what follows is written by docs/site/recovery_times.py -->", "<!-- times: end -->"
@@ -25,13 +27,15 @@ SCENARIO, SIZES = "served-after-the-restore", "served-after-the-restore-by-size"
 # Three managers and two workers too; its cases are named for what the operator tries.
 ORDERS = "served-after-the-restore-by-order"
 WORKERS_TOO = "served-after-a-restart-of-all-machines"
+# The factors of `observe.recovery.gossip.delay_at_random` begin so.
+DELAY = "delay before"
 PHASES = ("stop", "copy", "start", "elect", "nodes ready", "tasks run", "discovery whole", "served")
 HEAD = [
     "| engine | managers and workers | | trials | helped | not served | not timed | until users were served "
     f"| {' | '.join(PHASES)} |",
     f"|---|---|---|---:|---:|---:|---:|---{'|---:' * len(PHASES)}|",
 ]
-# Engine with its machines, members, and whether other clusters were drilled at the same time.
+# Engine with its machines, members, and whether other clusters were drilled at the same time (and the delay).
 Kind = tuple[Column, str, str]
 # Each trial's restore; None where the trial ended before that was timed.
 Restores = Sequence[Timing | None]
@@ -42,11 +46,18 @@ def timed(stored: Iterable[StoredRun]) -> Mapping[Kind, Restores]:
     found: dict[Kind, list[Timing | None]] = defaultdict(list)
     for each in stored:
         beside = "alone" if each.run.parallel <= 1 else "beside others"
+        beside += ", random delay" if _has_delays(each) else ""
         for record in each.scenarios:
             if id_of(record.name) in (SCENARIO, SIZES, ORDERS) and record.status != "skipped":
                 kind = (Column(record.engine or each.run.engine, each.run.provider), _members(record.name), beside)
                 found[kind].append(next((t for t in record.times if t.title in (TITLE, HELPED, UNSERVED)), None))
     return found
+
+
+def _has_delays(stored: StoredRun) -> bool:
+    """Whether the run waited before restarts. Outdated runs with and without that must not share a row either."""
+    trials = (record.trial_outcome for record in stored.scenarios if record.trial_outcome)
+    return any(factor.startswith(DELAY) for trial in trials for factor in trial.factors)
 
 
 def _members(name: str) -> str:
@@ -83,7 +94,7 @@ def restarts(stored: Iterable[StoredRun]) -> str:
     found: dict[tuple[str, str], Counter[str]] = defaultdict(Counter)
     for each in stored:
         for record in each.scenarios:
-            if record.name == WORKERS_TOO and record.status != "skipped":
+            if _restarts_all(record):
                 found[each.run.engine, _outcome(record)][each.run.id] += 1
     rows = ["| engine | outcome | trials | runs |", "|---|---|---:|---|"]
     for (engine, outcome), runs in sorted(found.items()):
@@ -92,15 +103,26 @@ def restarts(stored: Iterable[StoredRun]) -> str:
     return "\n".join(rows)
 
 
+def _restarts_all(record: ScenarioRecord) -> bool:
+    return record.name == WORKERS_TOO and record.status != "skipped"
+
+
 def _outcome(record: ScenarioRecord) -> str:
     return record.trial_outcome.outcome if record.trial_outcome else f"without an outcome: {record.status}"
 
 
-def page(text: str) -> str:
+def page(text: str, entries: Sequence[LedgerEntry]) -> str:
     """The page with the tables between their marks."""
-    stored = [read(path) for path in sorted(store.KEPT.glob("*.json"))]
-    return between(between(text, BEGIN, END, table(timed(stored))), *RESTARTS, restarts(stored))
+    times, outcomes = [], []
+    for title, stored in tables.by_standing(entries).items():
+        found = timed(stored)
+        times.append(tables.titled(title, sum(map(len, found.values())), table(found)))
+        restarted = sum(_restarts_all(record) for each in stored for record in each.scenarios)
+        outcomes.append(tables.titled(title, restarted, restarts(stored)))
+    times.insert(1, tables.shortfall(entries, (SCENARIO, SIZES, ORDERS), profile.columns()))
+    outcomes.insert(1, tables.shortfall(entries, (WORKERS_TOO,), profile.columns()))
+    return between(between(text, BEGIN, END, "\n\n".join(times)), *RESTARTS, "\n\n".join(outcomes))
 
 
 if __name__ == "__main__":
-    PAGE.write_text(page(PAGE.read_text(encoding="utf-8")), encoding="utf-8")
+    PAGE.write_text(page(PAGE.read_text(encoding="utf-8"), store.collect([store.KEPT]).ledger), encoding="utf-8")

@@ -1,7 +1,7 @@
-"""Count all stored restores of some managers, and compare them with the simulation: `python docs/site/restore_odds.py`.
+"""Count all stored restores of some managers, and compare them with the simulation: `python -m docs.site.restore_odds`.
 
-Every trial that was ever stored counts, also those of sources that changed since. It writes the numbers for the picture
-(`swarmdrill.raft.plot`) and the table in docs/scenarios.md.
+Trials of today's sources and older ones are never counted together. It writes the numbers for the picture
+(`swarmdrill.raft.plot`) and the tables in docs/scenarios.md.
 """
 
 import json
@@ -11,17 +11,20 @@ from dataclasses import dataclass
 from functools import cache
 from typing import TypeVar
 
+from campaign import profile, tables
 from swarmdrill.base.statistics import exact_p, wilson
 from swarmdrill.base.text import between
 from swarmdrill.raft.plot import chance
 from swarmdrill.results import store
+from swarmdrill.results.ledger import LedgerEntry
 from swarmdrill.results.names import id_of
-from swarmdrill.results.records import StoredRun, read
+from swarmdrill.results.records import StoredRun
 
 PAGE = store.DOCS / "scenarios.md"
 NUMBERS = store.DOCS / "images" / "restore-odds.json"
-BEGIN, END = "<!-- odds: what follows is written by `python docs/site/restore_odds.py` -->", "<!-- odds: end -->"
+BEGIN, END = "<!-- odds: what follows is written by `python -m docs.site.restore_odds` -->", "<!-- odds: end -->"
 SCENARIO, NEWEST = "restore-some", "the newest state"
+ALONE, BESIDE = "alone", "beside other clusters"
 # The factor that says who began before whom; the first trials do not have it.
 BEGAN = "Raft began on the newest log"
 # How many restarts are simulated for each share, and for each head start, of which there are many.
@@ -39,7 +42,7 @@ class Tried:
         case: which ones, such as "2 of 3, not the leader".
         newest: whether the newest state won; it did not where nobody led after the restore.
         engine: the version of the Docker Engine.
-        company: "alone" on the host, or "beside others": other clusters were drilled in the same run.
+        company: `ALONE` on the host, or `BESIDE` others that were drilled in the same run.
         ahead: how many seconds before the restored managers the others began, to half a second; None where no log was
             asked.
     """
@@ -64,7 +67,7 @@ def tried(stored: Iterable[StoredRun]) -> list[Tried]:
             record.name.partition("[")[2].removesuffix("]"),
             record.trial_outcome.outcome.startswith(NEWEST),
             record.engine or found.run.engine,
-            "alone" if found.run.parallel <= 1 else "beside others",
+            ALONE if found.run.parallel <= 1 else BESIDE,
             _ahead(record.trial_outcome.factors.get(BEGAN)),
         )
         for found in stored
@@ -105,7 +108,8 @@ def table(trials: Sequence[Tried]) -> str:
         cases = _grouped(found, lambda each: each.case)
         if len(cases) > 1:
             rows += [_row(case, own) for case, own in sorted(cases.items())]
-        for groups in (_grouped(found, lambda each: each.company), _grouped(found, lambda each: f"on {each.engine}")):
+        companies = {company: [each for each in found if each.company == company] for company in (ALONE, BESIDE)}
+        for groups in (companies, _grouped(found, lambda each: f"on {each.engine}")):
             rows += [_row(f"{name}, {condition}", own) for condition, own in sorted(groups.items())]
     return "\n".join(rows)
 
@@ -127,6 +131,8 @@ def _share(shape: tuple[int, int], ahead: float = 0.0) -> float:
 
 
 def _row(name: str, trials: Sequence[Tried]) -> str:
+    if not trials:
+        return f"| {name} | no trial | | | | | | |"
     low, high = wilson(_won(trials), len(trials))
     share = _share(trials[0].shape)
     timed = [each for each in trials if each.ahead is not None]
@@ -147,18 +153,24 @@ def _likely(trials: Sequence[Tried], shares: Sequence[float]) -> str:
     return f"{likely:.3f}" if likely >= 0.001 else "below 0.001"
 
 
-def page(text: str, trials: Sequence[Tried]) -> str:
-    """The page with the table between its marks."""
-    return between(text, BEGIN, END, table(trials))
+def pictured(entries: Sequence[LedgerEntry]) -> tuple[str, list[Tried]]:
+    """Title and trials of the picture: today's, or the older ones while today's sources have none."""
+    stored = tables.by_standing(entries)
+    title = tables.TODAY if tried(stored[tables.TODAY]) else tables.OLDER
+    return title, tried(stored[title])
 
 
-def kept() -> list[StoredRun]:
-    """Every run that is stored."""
-    return [read(path) for path in sorted(store.KEPT.glob("*.json"))]
+def page(text: str, entries: Sequence[LedgerEntry]) -> str:
+    """The page with the tables between its marks."""
+    found = {title: tried(stored) for title, stored in tables.by_standing(entries).items()}
+    today, older = (tables.titled(title, len(trials), table(trials)) for title, trials in found.items())
+    rings = f"The picture's rings show the {pictured(entries)[0].lower()}."
+    lacking = tables.shortfall(entries, (SCENARIO,), profile.columns())
+    return between(text, BEGIN, END, "\n\n".join((rings, today, lacking, older)))
 
 
 if __name__ == "__main__":
-    today = tried(kept())
-    lines = ",\n  ".join(json.dumps(point) for point in numbers(today))
+    kept = store.collect([store.KEPT]).ledger
+    lines = ",\n  ".join(json.dumps(point) for point in numbers(pictured(kept)[1]))
     NUMBERS.write_text(f"[\n  {lines}\n]\n", encoding="utf-8")
-    PAGE.write_text(page(PAGE.read_text(encoding="utf-8"), today), encoding="utf-8")
+    PAGE.write_text(page(PAGE.read_text(encoding="utf-8"), kept), encoding="utf-8")

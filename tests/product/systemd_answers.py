@@ -26,7 +26,9 @@ UNITS = "docker.service docker.socket containerd.service"
 ACTIVE = f"systemctl is-active {UNITS}"
 ENABLED = f"systemctl is-enabled {UNITS}"
 # Has systemd give up on a stop after 2 s, and the engine deaf until it is thawed.
-FROZEN = "/sys/fs/cgroup/system.slice/docker.service/cgroup.freeze"
+# In a cgroup of its own: systemd itself hangs where it has to start the unit's ExecStopPost in a frozen one.
+APART = "/sys/fs/cgroup/system.slice/docker.service/apart"
+FROZEN = f"{APART}/cgroup.freeze"
 HASTY = "/run/systemd/system/docker.service.d/zz-hasty.conf"
 
 # In this order on a node that has just booted: each finds what those before it left. Those that a script is most likely
@@ -108,6 +110,7 @@ COMMANDS = (
     ACTIVE,
     # An engine that does not stop.
     f"mkdir -p $(dirname {HASTY}) && printf '[Service]\\nTimeoutStopSec=2\\n' > {HASTY} && systemctl daemon-reload",
+    f"mkdir {APART} && cat /run/docker.pid > {APART}/cgroup.procs",
     f"echo 1 > {FROZEN}; service docker stop",
     # Whether one runs, not how many: what an engine has just forked bears its name too.
     "pgrep -x dockerd > /dev/null",

@@ -166,9 +166,13 @@ class ClaimRow:
         return any(cell.unexpected for cell in self.cells)
 
     @property
+    def faces(self) -> Counts:
+        """All stored trials, of today or not, in the columns where it is expected to vary."""
+        return sum((cell.counts + cell.outdated for cell in self.cells if cell.expected is Outcome.VARIED), Counts())
+
+    @property
     def never_varied(self) -> bool:
         """Whether it is expected to vary somewhere, and no run that is stored, of today or not, shows both faces."""
-        varying = [cell for cell in self.cells if cell.expected is Outcome.VARIED]
-        seen = sum((cell.counts + cell.outdated for cell in varying), Counts())
+        seen = self.faces
         expected = Outcome.VARIED in (self.claim.expected, *self.claim.expected_on.values())
         return expected and not seen.varied and not (seen.held and seen.refuted)

@@ -102,6 +102,8 @@ CASES: Mapping[str, Case] = {
     "R7": Case("running tasks", told(Lie.WORKERS_KEEP_ALL)),
     "R8": Case("lost log", told(Lie.LEADERS_FORGET)),
     "R9": Case("log mended", both(first("manager3"), told(Lie.LOGS_ARE_MENDED)), told(Lie.LOGS_ARE_MENDED)),
+    "R10": Case("served", told(Lie.NAMES_COME_LATE)),
+    "R11": Case("all restarted", told(Lie.NAMES_COME_LATE)),
     "R13": Case("archive", told(Lie.NESTED_COPIES_COUNT)),
     "R14": Case("two addresses", told(Lie.ADDRESSES_ARE_CHOSEN)),
     "R15": Case("all but the state", told(Lie.STATE_IS_NOT_ALL)),

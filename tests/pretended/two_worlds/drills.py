@@ -3,9 +3,15 @@
 from collections.abc import Mapping
 
 from pretended.two_worlds.trial import Drill
+from swarmdrill.base import trace
 from swarmdrill.members import upgrade
+from swarmdrill.observe.recovery import timing
+from swarmdrill.workload import probes
 
 # What is drilled, by a name of its own.
+# These modules time a recovery.
+TIMERS = (trace, probes, timing)
+
 DRILLS: Mapping[str, Drill] = {
     "full flow": Drill("restore/test_full_flow", "test_full_flow"),
     "restore one": Drill("restore/test_restore_one", "test_restore_only_one", {"restored": "follower"}),
@@ -77,6 +83,10 @@ DRILLS: Mapping[str, Drill] = {
     "locked since": Drill("security/test_autolock", "test_autolock_switched_after_the_backup", {"later": "on"}),
     "returning": Drill("quorum/test_force_quirks", "test_managers_return_after_a_forced_new_cluster"),
     "lifetime": Drill("security/test_certificates", "test_certificate_lifetime"),
+    "served": Drill("services/test_discovery", "test_served_after_the_restore", workers=2, clocked=TIMERS),
+    "all restarted": Drill(
+        "services/test_discovery", "test_served_after_a_restart_of_all_machines", workers=2, clocked=TIMERS
+    ),
     "new root": Drill("security/test_certificates", "test_root_rotation_invalidates_tokens"),
     "snapshots": Drill("security/test_certificates", "test_snapshots_kept", {"kept": 3}),
     "snapshots of all": Drill("restore/test_snapshots", "test_snapshots_of_every_manager"),

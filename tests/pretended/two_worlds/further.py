@@ -142,6 +142,11 @@ FURTHER: Mapping[str, Sequence[Happens | Turn]] = {
         Turn("restoring every manager", told(Lie.TASKS_ARE_SILENT)),
     ],
     "rolling": [Turn("a manager leads after the restore", told(Lie.NOBODY_FOLLOWS))],
+    "served": [
+        Turn("all nodes are ready, all tasks run", told(Lie.NOBODY_FOLLOWS)),
+        Turn("all nodes are ready, all tasks run", told(Lie.TASKS_ARE_SILENT)),
+        told(Lie.INTERFACES_STAY),
+    ],
     "snapshots of all": [
         Turn("rolling every manager back", answered("swarm join-token .*", "SWMTKN-1-another")),
         Turn("rolling every manager back", told(Lie.TASKS_ARE_SILENT)),

@@ -3,7 +3,7 @@
 import importlib.util
 import inspect
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field, replace
 from functools import cache
 from pathlib import Path
@@ -16,6 +16,7 @@ from pretended.clock import PretendedTime
 from pretended.two_worlds import looks
 from pretended.two_worlds.stage import set_up
 from pretended.two_worlds.watching import Watch, watched
+from pretended.world.daemon import time_at
 from pretended.world.lab import lab
 from pretended.world.world import World
 from swarmdrill.base import trace
@@ -64,6 +65,7 @@ class Drill:
         file: below `scenarios/`, without its suffix.
         name: the function's.
         parameters: what a case of the scenario gives it.
+        clocked: modules that read the world's clock instead of this host's, where a verdict depends on a duration.
     """
 
     file: str
@@ -72,6 +74,7 @@ class Drill:
     managers: int = 3
     workers: int = 0
     engine: str = "26.1.5"
+    clocked: Sequence[ModuleType] = ()
 
     @property
     def scenario(self) -> Callable[..., None]:
@@ -103,7 +106,7 @@ class Drill:
                     watch.phase()
 
         read = patch.object(procedure_looks, "looked_into", looks.into(world))
-        with _heard(hear), watched(scenario, watch), read:
+        with _heard(hear), watched(scenario, watch), read, _clocked(self.clocked, world):
             try:
                 with judged(self._judgement(scenario, cluster)):
                     scenario(**self._given(scenario, cluster, scratch))
@@ -163,6 +166,15 @@ def _record(
         claims=about.claims if about else (),
         through=through,
     )
+
+
+@contextmanager
+def _clocked(modules: Sequence[ModuleType], world: World) -> Iterator[None]:
+    clock = SimpleNamespace(time=lambda: time_at(world.now).timestamp())
+    with ExitStack() as patches:
+        for module in modules:
+            patches.enter_context(patch.object(module, "time", clock))
+        yield
 
 
 @contextmanager

@@ -10,9 +10,7 @@ UNPAIRED: Mapping[str, Drill] = {
     "for a while": Drill("quorum/test_quorum_loss", "test_quorum_lost_for_a_while"),
     "with a backup": Drill("quorum/test_quorum_loss", "test_loss_of_the_quorum_with_a_backup", {"size": 3}),
     "changed services": Drill("services/test_changed_services", "test_services_changed_after_the_backup"),
-    "served": Drill("services/test_discovery", "test_served_after_the_restore", workers=2),
     "served by size": Drill("services/test_discovery", "test_served_after_the_restore_by_size", {"managers": 3}),
-    "all restarted": Drill("services/test_discovery", "test_served_after_a_restart_of_all_machines", workers=2),
     "workers restarted": Drill(
         "services/test_discovery",
         "test_served_after_the_restore_by_order",
@@ -41,9 +39,6 @@ UNPAIRED: Mapping[str, Drill] = {
         "security/test_certificates", "test_rotated_after_the_backup", {"rotated": "root CA"}, workers=1
     ),
 }
-
-# The drill of each claim that has no two worlds yet (claims_without_two_worlds.txt). Its lab can still die.
-UNPAIRED_CLAIMS: Mapping[str, str] = {"R10": "served", "R11": "all restarted"}
 
 # Scenarios whose verdicts are never negated, by the name of their function, and why.
 LEFT_OUT: Mapping[str, str] = {

@@ -91,7 +91,7 @@ def test_a_page_that_fails_fails_the_campaign_and_no_other_page(lab: Lab, monkey
 
 
 def test_no_page_of_stored_runs_is_left_out() -> None:
-    scripts = {path.name: path.read_text(encoding="utf-8") for path in (ROOT / "docs" / "site").glob("*.py")}
+    scripts = {path.stem: path.read_text(encoding="utf-8") for path in (ROOT / "docs" / "site").glob("*.py")}
     names = [name for name, text in scripts.items() if "store.KEPT" in text and "PAGE" in text]
     assert names
     assert [name for name in names if name not in " ".join(pages.COMMANDS)] == []

@@ -7,9 +7,12 @@ import re
 from pathlib import Path
 from types import ModuleType
 
+from campaign.tables import OLDER, TODAY
 from pretended import ROOT
 from pretended.stored_runs import a_run, record
 from swarmdrill.base.statistics import Trial
+from swarmdrill.results import store
+from swarmdrill.results.ledger import LedgerEntry, Standing
 from swarmdrill.results.records import Timing, read
 
 SITE = ROOT / "docs" / "site"
@@ -46,8 +49,8 @@ def test_every_module_says_what_it_is_for() -> None:
 
 def test_the_odds_are_of_all_trials_that_are_stored() -> None:
     odds = load("restore_odds")
-    found = odds.tried(odds.kept())
-    assert json.loads(odds.NUMBERS.read_text(encoding="utf-8")) == odds.numbers(found), "run: docs/site/restore_odds.py"
+    found = odds.pictured(store.collect([store.KEPT]).ledger)[1]
+    assert json.loads(odds.NUMBERS.read_text(encoding="utf-8")) == odds.numbers(found), "run: make pages"
     shown = odds.PAGE.read_text(encoding="utf-8")
     for point in odds.numbers(found):
         assert "| **{restored} of {managers}** | {newest} of {trials} |".format(**point) in shown
@@ -68,7 +71,7 @@ def test_a_trial_counts_whatever_it_was() -> None:
 def test_how_long_users_wait_is_of_all_stored_runs() -> None:
     times = load("recovery_times")
     shown = times.PAGE.read_text(encoding="utf-8")
-    assert shown == times.page(shown), "run: python docs/site/recovery_times.py"
+    assert shown == times.page(shown, store.collect([store.KEPT]).ledger), "run: python -m docs.site.recovery_times"
 
 
 def test_how_long_drills_took_is_of_all_stored_runs() -> None:
@@ -83,8 +86,36 @@ def test_the_odds_are_told_by_company_and_by_engine() -> None:
     won, lost = (record(name="restore-some[2 of 3]", trial_outcome=Trial(o, {})) for o in (odds.NEWEST, "the old"))
     runs = [a_run(won, parallel=0), a_run(lost, parallel=4), a_run(lost, parallel=4, engine="28.5.2")]
     shown = odds.table(odds.tried(runs))
-    for row in ("alone | 1 of 1", "beside others | 0 of 2", "on 26.1.5 | 1 of 2", "on 28.5.2 | 0 of 1"):
+    for row in ("alone | 1 of 1", "beside other clusters | 0 of 2", "on 26.1.5 | 1 of 2", "on 28.5.2 | 0 of 1"):
         assert f"| 2 of 3, {row} |" in shown
+
+
+def test_older_odds_are_not_pooled_with_today_s() -> None:
+    odds = load("restore_odds")
+    vars(odds)["SIMULATED"] = 10
+    won, lost = (record(name="restore-some[2 of 3]", trial_outcome=Trial(o, {})) for o in (odds.NEWEST, "the old"))
+    entries = [LedgerEntry(a_run(won, lost, lost, parallel=4), tuple(Standing))]
+    today, older = odds.page(f"{odds.BEGIN}\n{odds.END}", entries).split(f"{OLDER}: 2.")
+    for part in ("| **2 of 3** | 1 of 1 |", "| 2 of 3, alone | no trial |", "Fewer trials"):
+        assert part in today
+    assert "| **2 of 3** | 0 of 2 |" in older
+    assert [each.newest for each in odds.pictured(entries)[1]] == [True]
+
+
+def test_older_times_are_not_pooled_with_today_s() -> None:
+    times = load("recovery_times")
+    trials = [record(name=times.SCENARIO, times=(Timing(times.TITLE, {"served": s}),)) for s in (10.0, 50.0, 70.0)]
+    marks = "\n".join((times.BEGIN, times.END, *times.RESTARTS))
+    today, older = times.page(marks, [LedgerEntry(a_run(*trials), tuple(Standing))]).split(f"{OLDER}: 2.")
+    for part in (f"{TODAY}: 1.", "10 s (10 to 10)", "Fewer trials"):
+        assert part in today
+    assert "60 s (50 to 70)" in older
+
+
+def test_runs_with_a_random_delay_have_their_own_rows() -> None:
+    times = load("recovery_times")
+    seen = (Trial("whole at once", factors) for factors in ({}, {"delay before the restore": "0 to 10 s"}))
+    assert len(times.timed([a_run(record(name=times.SCENARIO, trial_outcome=each)) for each in seen])) == 2
 
 
 def test_a_helped_restore_has_a_time_and_an_unserved_one_is_only_counted() -> None:

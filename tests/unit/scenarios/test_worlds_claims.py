@@ -11,13 +11,6 @@ from pretended.two_worlds.trial import Drilled
 from swarmdrill.base.events import Outcome
 from swarmdrill.results.claims import all_claims
 
-LIST = Path(__file__).with_name("claims_without_two_worlds.txt")
-LACKING = dict(
-    line.split(": ", 1) for line in LIST.read_text(encoding="utf-8").splitlines() if not line.startswith("#")
-)
-# How many there are. Who makes the list shorter makes this smaller; nobody makes it larger.
-MOST_LACKING = 2
-
 
 def in_both(claim: str, time: PretendedTime, scratch: Path) -> tuple[Drilled, Drilled]:
     """The claim's scenario in the usual world, and in the other one."""
@@ -41,23 +34,13 @@ def problem(claim: str, usual: Drilled, other: Drilled) -> str:
     return ""
 
 
-@pytest.mark.parametrize("claim", [claim for claim in CASES if claim not in LACKING])
+@pytest.mark.parametrize("claim", CASES)
 def test_the_scenario_tells_two_worlds_apart(claim: str, pretended_time: PretendedTime, tmp_path: Path) -> None:
     assert problem(claim, *in_both(claim, pretended_time, tmp_path)) == ""
-
-
-def test_who_tells_them_apart_leaves_the_list(pretended_time: PretendedTime, tmp_path: Path) -> None:
-    """A scenario that can give both verdicts now: take its claim from the list, and the number down by one."""
-    for claim in CASES.keys() & LACKING.keys():
-        assert problem(claim, *in_both(claim, pretended_time, tmp_path)) != ""
 
 
 def test_no_claim_is_forgotten(capsys: pytest.CaptureFixture[str]) -> None:
     drilled = {id_ for id_, claim in all_claims().items() if not claim.out_of_reach}
     with capsys.disabled():
-        print(
-            f"\n{len(drilled - LACKING.keys())} of {len(drilled)} claims have two worlds, {len(LACKING)} have not yet"
-        )
-    assert drilled - CASES.keys() - LACKING.keys() == set(), "give it two worlds, in two_worlds/claims.py"
-    assert LACKING.keys() | CASES.keys() <= drilled
-    assert len(LACKING) == MOST_LACKING, "the list may only get shorter, and this number with it"
+        print(f"\n{len(drilled & CASES.keys())} of {len(drilled)} claims have two worlds")
+    assert drilled == CASES.keys(), "give it two worlds, in two_worlds/claims.py"

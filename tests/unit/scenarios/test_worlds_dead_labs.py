@@ -10,7 +10,6 @@ from pretended.clock import PretendedTime
 from pretended.two_worlds.claims import CASES
 from pretended.two_worlds.drills import DRILLS
 from pretended.two_worlds.trial import Drill, Drilled, Happens, nothing
-from pretended.two_worlds.unpaired import UNPAIRED, UNPAIRED_CLAIMS
 from pretended.two_worlds.watching import Watch
 from pretended.world.deaths import Death
 from pretended.world.world import World
@@ -19,12 +18,8 @@ from swarmdrill.results.claims import all_claims
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Taken
 
-DRILLED: Mapping[str, Drill] = {**DRILLS, **{name: UNPAIRED[name] for name in UNPAIRED_CLAIMS.values()}}
 # Each claim's drill, and its usual world.
-CLAIMS: Mapping[str, tuple[Drill, Happens]] = {
-    **{claim: (DRILLS[case.drill], case.usual) for claim, case in CASES.items()},
-    **{claim: (UNPAIRED[name], nothing) for claim, name in UNPAIRED_CLAIMS.items()},
-}
+CLAIMS: Mapping[str, tuple[Drill, Happens]] = {claim: (DRILLS[case.drill], case.usual) for claim, case in CASES.items()}
 
 
 class Dying:
@@ -104,13 +99,13 @@ def at_a_phase(drill: Drill, way: Death, number: int, time: PretendedTime, scrat
 
 
 # Every way comes at every third of some scenario.
-@pytest.mark.parametrize(("drill", "way"), list(zip(DRILLED, cycle(Death), strict=False)))
+@pytest.mark.parametrize(("drill", "way"), list(zip(DRILLS, cycle(Death), strict=False)))
 def test_it_refutes_nothing_whenever_it_dies(
     drill: str, way: Death, pretended_time: PretendedTime, tmp_path: Path
 ) -> None:
     """Where it dies after the last verdict, or where the scenario has ended that engine itself, the scenario passes."""
     watch = Watch()
-    DRILLED[drill].run(pretended_time, tmp_path, watch=watch)
+    DRILLS[drill].run(pretended_time, tmp_path, watch=watch)
     for number in {1, watch.phases // 3, 2 * watch.phases // 3, watch.phases}:
-        drilled = at_a_phase(DRILLED[drill], way, number, pretended_time, tmp_path)
+        drilled = at_a_phase(DRILLS[drill], way, number, pretended_time, tmp_path)
         assert drilled.record.status in ("broken", "passed"), f"{way}, phase {number}: {drilled}"

@@ -2,7 +2,7 @@
 
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.settings import PROCEDURES
-from swarmdrill.report.claims import runs, words
+from swarmdrill.report.claims import changes, runs, words
 from swarmdrill.report.claims.escaping import GENERATED, code, link, plain, prose, table
 from swarmdrill.report.claims.words import slug
 from swarmdrill.results.cells import Cell, ClaimRow, Column
@@ -23,14 +23,8 @@ _LEGEND = (
 )
 
 
-_CHANGED = (
-    "What today's scenarios found otherwise than those of before. A scenario that was made stricter can be the reason, "
-    "or that there are fewer trials."
-)
-
-
-def as_markdown(matrix: Matrix) -> str:
-    """The page: the same runs give the same bytes."""
+def as_markdown(matrix: Matrix, before: changes.FrozenPage | None = None) -> str:
+    """The page, with what changed against an earlier one: the same runs give the same bytes."""
     lines = ["# Which advice holds", "", GENERATED, "", *_summary(matrix), "", _LEGEND, ""]
     lines += [
         "What reproduces which known trouble is in [track-record.md](track-record.md). `make claims` makes the same "
@@ -42,29 +36,13 @@ def as_markdown(matrix: Matrix) -> str:
             lines += [f"## {heading}", "", *_matrix(matrix, rows), ""]
     if exchanged := [column for column in matrix.columns if column.exchanged]:
         lines += ["## Where engines are exchanged", "", *_exchanges(matrix, exchanged), ""]
-    if changed := _changes(matrix):
-        lines += ["## What changed", "", _CHANGED, "", *changed, ""]
+    if before:
+        lines += ["## What changed", "", *changes.as_lines(matrix, before), ""]
     lines += ["## Evidence", ""]
     for row in matrix.rows:
         lines += [*_section(matrix, row), ""]
     lines += ["## Runs", "", *runs.as_lines(matrix), ""]
     return "\n".join(lines[:-1]) + "\n"
-
-
-def _changes(matrix: Matrix) -> list[str]:
-    """A row for each claim and column of which today's trials say something else than those of earlier sources."""
-    rows = [
-        [
-            f"[{plain(row.claim.id)}](#{slug(row.claim.id)})",
-            plain(words.column_name(cell.column)),
-            plain(words.found(row.claim.kind, cell.outdated)),
-            plain(words.found(row.claim.kind, cell.counts)) + (" **unexpected**" if cell.unexpected else ""),
-        ]
-        for row in matrix.rows
-        for cell in row.cells
-        if cell.counts.seen and cell.has_changed
-    ]
-    return table(["claim", "on", "before", "today"], rows) if rows else []
 
 
 def _summary(matrix: Matrix) -> list[str]:

@@ -149,6 +149,9 @@ def written(row: ClaimRow) -> str:
         parts.append("No stored run has that observation.")
     if row.never_varied:
         parts.append("Never seen to vary: no stored run has the other face.")
+        if row.faces.seen:
+            parts.append(f"All stored trials, outdated ones too: {found(row.claim.kind, row.faces)}.")
+        parts.append("That it varies is an assumption, not a finding.")
     return " ".join(parts)
 
 

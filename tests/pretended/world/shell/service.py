@@ -80,6 +80,8 @@ def inside(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> 
         if Lie.TASKS_ARE_SILENT in world.lies:
             return ""
         return "".join(f"{each.address}\n" for each in everywhere if each.address in asked[1].split())
+    if Lie.NAMES_COME_LATE in world.lies and daemon.part and world.now < daemon.part.since + 60:
+        everywhere = list(daemon.containers.values())
     name = match[2].split()[-1]
     tasks = [each for each in everywhere if f"tasks.{each.labels.get(SERVICE)}" == name]
     return "".join(f"{each.address}  STREAM {name}\n" for each in tasks)

@@ -1,6 +1,7 @@
 """`swarmdrill claims`: it reads stored runs, runs nothing, and writes what it says."""
 
 import json
+import shutil
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -9,7 +10,7 @@ import pytest
 
 from pretended.stored_runs import run_id
 from swarmdrill.cli import main
-from swarmdrill.report.claims import markdown, track_record
+from swarmdrill.report.claims import changes, markdown, track_record
 from swarmdrill.results import seconds, store as results_store
 from swarmdrill.results.matrix import Matrix
 from swarmdrill.results.sources import todays
@@ -53,10 +54,11 @@ def store(directory: Path, id_: str, claim: str = "D1", outcome: str = "held", *
 @pytest.fixture
 def docs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """The documentation, with no results in it."""
+    (tmp_path / "docs").mkdir()
+    shutil.copy(results_store.DOCS / changes.FILE, tmp_path / "docs")
     monkeypatch.setattr(results_store, "DOCS", tmp_path / "docs")
     monkeypatch.setattr(results_store, "KEPT", tmp_path / "docs" / "results")
     monkeypatch.setattr(seconds, "KNOWN", tmp_path / "docs" / "seconds.json")
-    (tmp_path / "docs").mkdir()
     return tmp_path / "docs"
 
 
@@ -137,7 +139,10 @@ def test_a_directory_that_is_not_there_is_named(tmp_path: Path, capsys: pytest.C
 
 @pytest.mark.parametrize(
     ("page", "made"),
-    [("claims.md", markdown.as_markdown), ("track-record.md", track_record.as_markdown)],
+    [
+        ("claims.md", lambda matrix: markdown.as_markdown(matrix, changes.frozen_page(results_store.DOCS))),
+        ("track-record.md", track_record.as_markdown),
+    ],
 )
 def test_the_documentation_is_what_the_stored_runs_say(page: str, made: Callable[[Matrix], str]) -> None:
     """After a change of the registry, of docs/results, or of what a scenario imports: make claims ARGS=--docs."""

@@ -137,7 +137,6 @@ class TestClaims:
         old = a_run(record(says("D1", REFUTED, "gone"), status="failed"), id=run_id(2))
         for today, told in ((HELD, "; outdated: refuted, 1 of 1"), (REFUTED, "")):
             page = markdown.as_markdown(build([a_claim()], [a_run(record(says("D1", today)))], outdated=[old]))
-            assert ("## What changed" in page) is bool(told)
             assert row(page, "[D1]")[2].partition(")(")[0].endswith(f"%){told}" if told else "**unexpected**")
 
     def test_what_did_not_hold_by_itself_is_told(self) -> None:

@@ -1,0 +1,49 @@
+"""What the tables of measurements share: today's trials apart from older ones, and the trials that are lacking."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Sequence
+
+from campaign.lacking import lacking
+from campaign.profile import Column
+from swarmdrill.report.claims.escaping import code, table
+from swarmdrill.results.ledger import LedgerEntry, Standing
+from swarmdrill.results.names import id_of
+from swarmdrill.results.records import StoredRun
+
+TODAY, OLDER = "Trials of today's sources", "Trials of older or unknown sources"
+_PROFILE = "[the campaign's profile](../campaign/profile.toml)"
+
+
+def by_standing(entries: Sequence[LedgerEntry]) -> dict[str, list[StoredRun]]:
+    """The runs' records under `TODAY` and `OLDER`. The ledger decides, and it looks at no outcome."""
+    return {
+        TODAY: [entry.only(Standing.TODAY) for entry in entries],
+        OLDER: [entry.only(Standing.OUTDATED, Standing.UNKNOWN) for entry in entries],
+    }
+
+
+def titled(title: str, trials: int, rows: str) -> str:
+    """A table below its title and its number of trials; without trials, the title alone."""
+    return f"**{title}: {trials}.**" + (f" `make pages` counts them.\n\n{rows}" if trials else "")
+
+
+def shortfall(entries: Sequence[LedgerEntry], scenarios: Collection[str], columns: Iterable[Column]) -> str:
+    """Say where the scenarios of these ids have fewer trials of today than a column's `trials`.
+
+    A scenario's cases are those that a stored run or the profile names.
+    """
+    # Where several columns want the same scenario, the largest number comes last and counts.
+    wanted = sorted(columns, key=lambda column: column.trials)
+    known = {record.name for entry in entries for record in entry.found.scenarios}
+    known |= {name for column in wanted for name in column.only if name != id_of(name)}
+    names = [name for id_ in scenarios for name in [each for each in known if id_of(each) == id_] or [id_]]
+    short: dict[str, dict[str, str]] = defaultdict(dict)
+    for column in wanted:
+        for each in lacking(column, dict.fromkeys(names, 0.0), entries, {}):
+            short[each.name][str(column)] = f"{column.trials - each.trials} of {column.trials}"
+    if not short:
+        return f"Each scenario has the `trials` that {_PROFILE} wants."
+    heads = sorted({head for cells in short.values() for head in cells})
+    rows = [[code(name), *(cells.get(head, "") for head in heads)] for name, cells in sorted(short.items())]
+    title = f"**Fewer trials of today's sources are stored than {_PROFILE} wants** (stored of wanted):"
+    return "\n".join([title, "", *table(["scenario", *heads], rows)])

@@ -1,0 +1,81 @@
+"""What changed against an earlier page of claims, whose findings are frozen in a file."""
+
+from collections.abc import Mapping
+from pathlib import Path
+
+from pydantic import TypeAdapter
+from pydantic.dataclasses import dataclass
+
+from swarmdrill.base.stored import CLOSED, read_toml
+from swarmdrill.report.claims import words
+from swarmdrill.report.claims.escaping import code, plain, prose, table
+from swarmdrill.results.cells import CellFinding, ClaimRow
+from swarmdrill.results.evidence import Counts
+from swarmdrill.results.matrix import Matrix
+
+# Beside docs/claims.md.
+FILE = "claims-before.toml"
+_NOTHING = "\N{EN DASH}"
+
+
+@dataclass(frozen=True, config=CLOSED)
+class FrozenClaim:
+    """A claim on the earlier page: its finding over all columns, and in how many of its trials it held."""
+
+    kind: str
+    finding: CellFinding
+    held: int
+    trials: int
+    text: str
+
+
+@dataclass(frozen=True, config=CLOSED)
+class FrozenPage:
+    """The earlier page: the commit that wrote it, and its claims by id."""
+
+    commit: str
+    date: str
+    claims: Mapping[str, FrozenClaim]
+
+
+def frozen_page(docs: Path) -> FrozenPage:
+    """Read the earlier page from that directory. Raises UsageProblem for a file that is not valid."""
+    return read_toml(docs / FILE, TypeAdapter(FrozenPage))
+
+
+def as_lines(matrix: Matrix, before: FrozenPage) -> list[str]:
+    """The section: a row for each claim of either page, the dropped ones last."""
+    now = {row.claim.id: row for row in matrix.rows}
+    rows = [_row(row, before.claims.get(id_)) for id_, row in now.items()]
+    dropped = [
+        [plain(id_), _was(was), _NOTHING, f"dropped: {prose(was.text)}"]
+        for id_, was in before.claims.items()
+        if id_ not in now
+    ]
+    about = (
+        f"Against this page at commit {code(before.commit)} of {plain(before.date)}, before the verdicts were mended "
+        f"([{FILE}]({FILE})): {len(now.keys() - before.claims.keys())} added, {len(dropped)} dropped. Both sides count "
+        "all engines and machines together. Only evidence of today counts as now. A finding can change because its "
+        "scenario is stricter, its claim was reworded, or other trials were drilled."
+    )
+    return [about, "", *table(["claim", "was", "is now", "change"], [*rows, *dropped])]
+
+
+def _row(row: ClaimRow, was: FrozenClaim | None) -> list[str]:
+    name = f"[{plain(row.claim.id)}](#{words.slug(row.claim.id)})"
+    now = _found(row.claim.kind, row.finding, sum((cell.counts for cell in row.cells), Counts()))
+    return [name, _was(was), now, _change(row, was)] if was else [name, _NOTHING, now, "added"]
+
+
+def _change(row: ClaimRow, was: FrozenClaim) -> str:
+    other = "**another finding**" if row.judged else "not checked again"
+    reworded = "" if row.claim.text == was.text else f"; reworded from: {prose(was.text)}"
+    return ("same finding" if row.finding is was.finding else other) + reworded
+
+
+def _was(was: FrozenClaim) -> str:
+    return _found(was.kind, was.finding, Counts(held=was.held, refuted=was.trials - was.held))
+
+
+def _found(kind: str, finding: CellFinding, counts: Counts) -> str:
+    return words.sign(kind, finding).word + (f", {words.tally(kind, counts)}" if counts.seen else "")

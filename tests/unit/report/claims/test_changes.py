@@ -1,0 +1,43 @@
+"""The page of claims against the frozen earlier one."""
+
+import pytest
+
+from pretended.stored_runs import a_claim, a_run, build, record, says
+from swarmdrill.base.events import Outcome
+from swarmdrill.report.claims import markdown
+from swarmdrill.report.claims.changes import FrozenClaim, FrozenPage, as_lines, frozen_page
+from swarmdrill.results import store
+from swarmdrill.results.cells import CellFinding
+
+
+def before(text: str = a_claim().text) -> FrozenPage:
+    return FrozenPage("abc1234", "2026-11-25", {"D1": FrozenClaim("claim", CellFinding.HELD, 3, 3, text)})
+
+
+@pytest.mark.parametrize(
+    ("outcome", "told"),
+    [(Outcome.HELD, "held, 1 of 1 | same finding"), (Outcome.REFUTED, "refuted, 1 of 1 | **another finding**")],
+)
+def test_it_says_what_was_and_what_is_now(outcome: Outcome, told: str) -> None:
+    page = markdown.as_markdown(build([a_claim()], [a_run(record(says("D1", outcome)))]), before())
+    assert f"| [D1](#D1) | held, 3 of 3 | {told} |" in page
+    assert "commit `abc1234`" in page
+
+
+def test_outdated_runs_move_neither_side() -> None:
+    matrix = build([a_claim()], [], outdated=[a_run(record(says("D1", Outcome.REFUTED)))])
+    assert as_lines(matrix, before())[-1] == "| [D1](#D1) | held, 3 of 3 | not checked | not checked again |"
+
+
+def test_added_dropped_and_reworded_claims_are_named() -> None:
+    *_, added, dropped = as_lines(build([a_claim("D2")], []), before("Old."))
+    assert added == "| [D2](#D2) | \N{EN DASH} | not checked | added |"
+    assert dropped == "| D1 | held, 3 of 3 | \N{EN DASH} | dropped: Old. |"
+    assert as_lines(build([a_claim()], []), before("Old."))[-1].endswith("; reworded from: Old. |")
+
+
+@pytest.mark.parametrize(("kind", "summary"), [("claim", [42, 4, 3, 0]), ("trouble", [12, 10, 1, 1])])
+def test_the_frozen_findings_add_up_to_that_page_s_summary(kind: str, summary: list[int]) -> None:
+    """The summary is at the top of `git show 6d6b588:docs/claims.md`."""
+    found = [each.finding for each in frozen_page(store.DOCS).claims.values() if each.kind == kind]
+    assert [found.count(finding) for finding in CellFinding] == summary
