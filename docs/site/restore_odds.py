@@ -9,12 +9,17 @@ import re
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cache
+from statistics import mean, median
 from typing import TypeVar
 
 from campaign import profile, tables
 from swarmdrill.base.statistics import exact_p, wilson
 from swarmdrill.base.text import between
+from swarmdrill.raft import election_measures as measures
+from swarmdrill.raft.elections import ElectionKind, ElectionTimeline
 from swarmdrill.raft.plot import chance
+from swarmdrill.raft.simulated_cluster import Conditions
+from swarmdrill.raft.simulation import Restore, newest_share
 from swarmdrill.results import store
 from swarmdrill.results.ledger import LedgerEntry
 from swarmdrill.results.names import id_of
@@ -23,6 +28,10 @@ from swarmdrill.results.records import StoredRun
 PAGE = store.DOCS / "scenarios.md"
 NUMBERS = store.DOCS / "images" / "restore-odds.json"
 BEGIN, END = "<!-- odds: what follows is written by `python -m docs.site.restore_odds` -->", "<!-- odds: end -->"
+ELECTIONS = (
+    "<!-- elections: what follows is written by `python -m docs.site.restore_odds` -->",
+    "<!-- elections: end -->",
+)
 SCENARIO, NEWEST = "restore-some", "the newest state"
 ALONE, BESIDE = "alone", "beside other clusters"
 # The factor that says who began before whom; the first trials do not have it.
@@ -45,6 +54,7 @@ class Tried:
         company: `ALONE` on the host, or `BESIDE` others that were drilled in the same run.
         ahead: how many seconds before the restored managers the others began, to half a second; None where no log was
             asked.
+        timeline: who started, stood and voted when; None where the trial did not store it.
     """
 
     case: str
@@ -52,6 +62,7 @@ class Tried:
     engine: str
     company: str
     ahead: float | None = None
+    timeline: ElectionTimeline | None = None
 
     @property
     def shape(self) -> tuple[int, int]:
@@ -69,6 +80,7 @@ def tried(stored: Iterable[StoredRun]) -> list[Tried]:
             record.engine or found.run.engine,
             ALONE if found.run.parallel <= 1 else BESIDE,
             _ahead(record.trial_outcome.factors.get(BEGAN)),
+            ElectionTimeline.parse(record.trial_outcome.details) if record.trial_outcome.details else None,
         )
         for found in stored
         for record in found.scenarios
@@ -96,7 +108,7 @@ def numbers(trials: Iterable[Tried]) -> list[dict[str, int]]:
 def table(trials: Sequence[Tried]) -> str:
     """Measured against simulated: a row for each shape, then its trials by case, by company and by engine.
 
-    The last columns are of the trials that say who began when, and are simulated with these head starts.
+    The last columns are of the trials that say who began when, and are simulated with these starts.
     """
     rows = [
         "| restored | the newest state won | 95 % | simulated | p | begun at known times | simulated so | p |",
@@ -130,13 +142,30 @@ def _share(shape: tuple[int, int], ahead: float = 0.0) -> float:
     return chance(*shape, 1, SIMULATED_AHEAD if ahead else SIMULATED, ahead)
 
 
+def share_as_begun(trial: Tried) -> float:
+    """The newest state's simulated share with each manager's own start; without a timeline, with the head start."""
+    if trial.timeline is None:
+        return _share(trial.shape, trial.ahead or 0.0)
+    states, began = trial.timeline.states, measures.first_times(trial.timeline, ElectionKind.START)
+    restored_first = sorted(began, key=lambda name: states[name] != "old")
+    return _share_of_starts(trial.shape, tuple(began[name] for name in restored_first))
+
+
+@cache
+def _share_of_starts(shape: tuple[int, int], starts: tuple[float, ...]) -> float:
+    case = Restore(*shape)
+    conditions = Conditions(skew=0.0, late=dict(zip(case.logs(), starts, strict=True)))
+    # With one seed for all trials, their sampling errors would add up instead of cancelling.
+    return newest_share(case, SIMULATED_AHEAD, round(1000 * sum(starts)), conditions)
+
+
 def _row(name: str, trials: Sequence[Tried]) -> str:
     if not trials:
         return f"| {name} | no trial | | | | | | |"
     low, high = wilson(_won(trials), len(trials))
     share = _share(trials[0].shape)
     timed = [each for each in trials if each.ahead is not None]
-    shares = [_share(each.shape, each.ahead or 0.0) for each in timed]
+    shares = [share_as_begun(each) for each in timed]
     cells = [name, f"{_won(trials)} of {len(trials)}", f"{100 * low:.0f} to {100 * high:.0f} %", f"{100 * share:.0f} %"]
     cells += [_likely(trials, [share] * len(trials))]
     cells += [f"{_won(timed)} of {len(timed)}", f"{sum(shares):.0f}", _likely(timed, shares)]
@@ -151,6 +180,50 @@ def _likely(trials: Sequence[Tried], shares: Sequence[float]) -> str:
         return "certain"
     likely = exact_p(_won(trials), shares)
     return f"{likely:.3f}" if likely >= 0.001 else "below 0.001"
+
+
+def elections_table(trials: Sequence[Tried]) -> str:
+    """Starts, first candidacies and vote requests of the trials with a timeline, by managers and by company."""
+    rows = [
+        f"| managers | trials | skew | trials with a skew above {measures.HARMLESS_SKEW:.1f} s"
+        " | vote requests without an answer | first candidate's wait | mean wait | simulated mean |",
+        "|---|---|---|---|---|---|---|---|",
+    ]
+    for managers, found in sorted(_grouped(trials, lambda each: each.shape[0]).items()):
+        for company in (ALONE, BESIDE):
+            timelines = [each.timeline for each in found if each.timeline and each.company == company]
+            cells = _election_cells(timelines) if timelines else ["no trial", *[""] * 6]
+            rows.append(f"| {managers}, {company} | {' | '.join(cells)} |")
+    return "\n".join(rows)
+
+
+def _election_cells(timelines: Sequence[ElectionTimeline]) -> list[str]:
+    skews = [measures.start_skew(each) for each in timelines]
+    lost = [not request.answered for each in timelines for request in measures.vote_requests(each)]
+    above = sum(skew > measures.HARMLESS_SKEW for skew in skews)
+    return [str(len(timelines)), _spread(skews), str(above), f"{sum(lost)} of {len(lost)}", *_wait_cells(timelines)]
+
+
+def _wait_cells(timelines: Sequence[ElectionTimeline]) -> list[str]:
+    waits, expected = [], []
+    for each in timelines:
+        if (wait := measures.first_wait(each)) is not None:
+            waits.append(wait)
+            expected.append(measures.expected_wait(measures.first_times(each, ElectionKind.START).values()))
+    return [_spread(waits), f"{mean(waits):.1f} s", f"{mean(expected):.1f} s"] if waits else ["nobody stood", "", ""]
+
+
+def _spread(seconds: Sequence[float]) -> str:
+    return f"{median(seconds):.1f} s ({min(seconds):.1f} to {max(seconds):.1f})"
+
+
+def elections_page(text: str, entries: Sequence[LedgerEntry]) -> str:
+    """The page with the tables of elections between their marks."""
+    parts = []
+    for title, stored in tables.by_standing(entries).items():
+        trials = [each for each in tried(stored) if each.timeline]
+        parts.append(tables.titled(f"{title} with a timeline", len(trials), elections_table(trials)))
+    return between(text, *ELECTIONS, "\n\n".join(parts))
 
 
 def pictured(entries: Sequence[LedgerEntry]) -> tuple[str, list[Tried]]:
@@ -173,4 +246,4 @@ if __name__ == "__main__":
     kept = store.collect([store.KEPT]).ledger
     lines = ",\n  ".join(json.dumps(point) for point in numbers(pictured(kept)[1]))
     NUMBERS.write_text(f"[\n  {lines}\n]\n", encoding="utf-8")
-    PAGE.write_text(page(PAGE.read_text(encoding="utf-8"), kept), encoding="utf-8")
+    PAGE.write_text(elections_page(page(PAGE.read_text(encoding="utf-8"), kept), kept), encoding="utf-8")

@@ -21,7 +21,8 @@ from matplotlib.lines import Line2D
 
 from swarmdrill.base.statistics import wilson
 from swarmdrill.raft.model import predict
-from swarmdrill.raft.simulation import NEWEST, Restore, odds
+from swarmdrill.raft.simulated_cluster import Conditions
+from swarmdrill.raft.simulation import NEWEST, Restore, newest_share
 
 MANAGERS = (3, 4, 5, 6, 7)
 PANELS = {1: "A leader elected once since the backup", 2: "Elected twice"}
@@ -66,11 +67,11 @@ def chance(managers: int, restored: int, elections: int, trials: int, ahead: flo
 
     The arguments are those of `simulation.odds`.
     """
-    histories = predict(Restore(managers, restored, elections).logs()).histories
+    case = Restore(managers, restored, elections, ahead=ahead)
+    histories = predict(case.logs()).histories
     if len(histories) == 1:
         return float(NEWEST in histories)
-    counts = odds(managers, restored, trials, 1, elections=elections, ahead=ahead)
-    return sum(count for outcome, count in counts.items() if outcome.history == NEWEST) / trials
+    return newest_share(case, trials, 1, Conditions(late=case.late()))
 
 
 def draw(measured: Sequence[Measured], trials: int) -> Figure:

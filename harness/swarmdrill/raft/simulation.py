@@ -135,6 +135,21 @@ def odds(
     )
 
 
+def newest_share(case: Restore, trials: int, seed: int, conditions: Conditions) -> float:
+    """How often the newest state wins, 0 to 1; `conditions` alone says who starts when.
+
+    It draws as `odds` does, but stops when all follow one leader: that leader's writes do not change which state won.
+    """
+    entries, logs = case.newest(), case.logs()
+
+    def winner(trial: int) -> str:
+        cluster = SimulatedCluster.beginning(entries, logs, random.Random(f"{seed} {trial}"), conditions)
+        cluster.run(lambda: cluster.leader() != "")
+        return _outcome(cluster, entries, logs).history
+
+    return sum(winner(trial) == NEWEST for trial in range(trials)) / trials
+
+
 def restart(
     entries: Sequence[Entry], logs: Mapping[str, Log], rng: random.Random, conditions: Conditions = USUAL
 ) -> SimulatedRun:

@@ -147,3 +147,29 @@ def test_the_timeline_is_of_the_run_that_the_page_names() -> None:
     ((picture, run),) = re.findall(r"\((images/\S+\.svg)\).*?\((results/\S+\.json)\)", shown, re.DOTALL)
     (trial,) = (each for each in read(SITE.parent / run).scenarios if each.name == times.SCENARIO)
     assert f"{times.TITLE}: {trial.times[-1].seconds:.1f} s" in (SITE.parent / picture).read_text(encoding="utf-8")
+
+
+def test_the_elections_are_of_all_stored_runs() -> None:
+    odds = load("restore_odds")
+    shown = odds.PAGE.read_text(encoding="utf-8")
+    assert shown == odds.elections_page(shown, store.collect([store.KEPT]).ledger), "run: make pages"
+
+
+def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:
+    odds = load("restore_odds")
+    both = "leaders a\na old, 0 START 2, 11000 CANDIDATE 3\nb old, 0 START 2, 11010 VOTED 3 a\nc newest, "
+    whole, lost = (
+        record(name="restore-some[2 of 3]", trial_outcome=Trial("the old", {}, details=both + third))
+        for third in ("0 START 3, 11010 REFUSED 3 a", "9000 START 3")
+    )
+    shown = odds.elections_table(odds.tried([a_run(whole, parallel=0), a_run(lost, parallel=4)]))
+    assert "| 3, alone | 1 | 0.0 s (0.0 to 0.0) | 0 | 0 of 2 | 11.0 s (11.0 to 11.0) | 11.0 s | 12.0 s |" in shown
+    assert "| 3, beside other clusters | 1 | 9.0 s (9.0 to 9.0) | 1 | 1 of 2 |" in shown
+
+
+def test_a_trial_with_a_timeline_is_simulated_with_its_own_starts() -> None:
+    odds = load("restore_odds")
+    vars(odds)["SIMULATED_AHEAD"] = 20
+    details = "leaders a\na newest, 0 START 3\nb old, 9500 START 2\nc old, 9600 START 2"
+    run = a_run(record(name="restore-some[2 of 3]", trial_outcome=Trial(odds.NEWEST, {}, details=details)))
+    assert odds.share_as_begun(*odds.tried([run])) == 1

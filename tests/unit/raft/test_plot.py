@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from swarmdrill.raft.plot import MANAGERS, Measured, chance, describe, draw, main, read_measured, svg
+from swarmdrill.raft.simulation import NEWEST, odds
 
 SEVEN_OF_TWENTY = Measured(3, 2, 7, 20)
 
@@ -73,3 +74,10 @@ class TestPicture:
         measured.write_text('[{"managers": 3, "restored": 2, "newest": 7, "trials": 20}]')
         main(["--measured", str(measured), "--out", str(tmp_path / name), "--trials", "2"])
         assert (tmp_path / name).stat().st_size > 10_000
+
+
+@pytest.mark.parametrize(("managers", "restored", "elections"), [(3, 2, 1), (3, 2, 2), (5, 3, 1)])
+def test_stopping_at_the_leader_gives_the_share_of_whole_restarts(managers: int, restored: int, elections: int) -> None:
+    whole = odds(managers, restored, 30, 1, elections=elections, ahead=1.0)
+    won = sum(count for outcome, count in whole.items() if outcome.history == NEWEST)
+    assert chance(managers, restored, elections, 30, 1.0) == won / 30

@@ -1,0 +1,88 @@
+"""Measure a stored election: when the managers started, when the first one stood, which vote requests were lost."""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+from math import inf, prod
+
+from swarmdrill.raft.elections import ElectionKind, ElectionMoment, ElectionTimeline
+from swarmdrill.raft.replica import ELECTION_TICKS
+from swarmdrill.raft.simulated_cluster import TICK
+
+# Seconds until gRPC's fourth attempt to connect, at the earliest (gRPC 1.59 in Docker 26.1.5, backoff/backoff.go).
+# That attempt comes before any election, so the back-off loses no vote request of managers that start within this time.
+HARMLESS_SKEW = 1 + 0.8 * (1.6 + 1.6**2)
+
+
+@dataclass(frozen=True)
+class VoteRequest:
+    """A candidate's request to one running peer; `answered` if the peer logged a vote, a refusal, or ignoring it."""
+
+    candidate: str
+    peer: str
+    term: int
+    answered: bool
+
+
+def vote_requests(timeline: ElectionTimeline) -> Iterator[VoteRequest]:
+    """One request for each candidacy and each peer whose Raft ran at that time."""
+    for candidate, own in timeline.moments.items():
+        candidacies = [each for each in own if each.kind is ElectionKind.CANDIDATE]
+        for stood in candidacies:
+            until = min((each.ms for each in candidacies if each.ms > stood.ms), default=inf)
+            for peer, moments in timeline.moments.items():
+                if peer != candidate and _running(moments, stood.ms):
+                    answered = any(_answers(each, stood, until) for each in moments if each.other == candidate)
+                    yield VoteRequest(candidate, peer, stood.term, answered)
+
+
+def _running(moments: Sequence[ElectionMoment], ms: int) -> bool:
+    changes = [each.kind for each in moments if each.ms <= ms and each.kind in (ElectionKind.START, ElectionKind.PANIC)]
+    return changes[-1:] == [ElectionKind.START]
+
+
+def _answers(moment: ElectionMoment, stood: ElectionMoment, until: float) -> bool:
+    # A peer that ignores a request because it has a leader logs its own term, so only the time identifies the request.
+    if moment.kind is ElectionKind.IGNORED:
+        return stood.ms <= moment.ms < until
+    return moment.kind in (ElectionKind.VOTED, ElectionKind.REFUSED) and moment.term == stood.term
+
+
+def first_times(timeline: ElectionTimeline, kind: ElectionKind) -> dict[str, float]:
+    """Seconds from the earliest start to each manager's first event of this kind, by machine name, if it has one."""
+    return {
+        name: min(times) / 1000
+        for name, moments in timeline.moments.items()
+        if (times := [each.ms for each in moments if each.kind is kind])
+    }
+
+
+def start_skew(timeline: ElectionTimeline) -> float:
+    """Seconds between the first and the last manager's start of Raft."""
+    return max(first_times(timeline, ElectionKind.START).values())
+
+
+def first_wait(timeline: ElectionTimeline) -> float | None:
+    """Seconds from the first candidate's own start to its candidacy; None if nobody stood.
+
+    Later candidates are left out, because a vote request can reset their time-outs.
+    """
+    stood = first_times(timeline, ElectionKind.CANDIDATE)
+    if not stood:
+        return None
+    first = min(stood, key=lambda name: stood[name])
+    return stood[first] - first_times(timeline, ElectionKind.START)[first]
+
+
+def expected_wait(starts: Collection[float]) -> float:
+    """The exact mean of `first_wait` under the simulation's time-outs, for managers that start at these seconds."""
+    waits = [ticks * TICK for ticks in range(ELECTION_TICKS, 2 * ELECTION_TICKS)]
+    total = 0.0
+    for first, start in enumerate(starts):
+        for wait in waits:
+            # Count the draws in which every other manager stands later; the position in `starts` breaks a tie.
+            total += wait * prod(
+                sum((began + drawn, other) > (start + wait, first) for drawn in waits) / len(waits)
+                for other, began in enumerate(starts)
+                if other != first
+            )
+    return total / len(waits)
