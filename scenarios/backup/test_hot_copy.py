@@ -65,7 +65,8 @@ def test_hot_copies(cluster: Cluster) -> None:
     engine keeps ready.
 
     D4 and A11 say that a hot copy can work, and warn that it may not. They are refuted when no copy is usable. A single
-    bad copy fails the scenario, and refutes neither.
+    bad copy fails the scenario, and refutes neither. Copies that happen to leave nothing to the election do not show
+    that hot copies are predictable: A11 is unknown then.
     """
     users = Users.of(cluster)
     leader = cluster.leader()
@@ -115,7 +116,7 @@ def test_hot_copies(cluster: Cluster) -> None:
     expect(
         ("A11",),
         said("who is elected decides which changes are there: more than the one that was under way"),
-        holds=open_ > 0,
+        holds=True if open_ else None,
         observed=counts,
     )
     expect((), said("every hot copy is recognised as hot"), holds=hot == COPIES, observed=counts)

@@ -109,7 +109,7 @@ def test_manager_gone_after_the_backup(cluster: Cluster, procedure: Procedure, c
             membership.remove(member.name, through=through, force=True)
 
     with expecting(("R5",), said("{member} is a manager again, and every node is ready", member=member)) as seen:
-        with users.served_after(said("the restore"), ("R5",)):
+        with users.served_after(said("the restore")):
             procedure.restore(cluster, backup)
         wait_everywhere(cluster, f"config/{BACKED_UP}")
         seen.append(describe_members(membership.members(through)))

@@ -7,6 +7,7 @@ from swarmdrill.base.messages import in_turn, said
 from swarmdrill.base.trace import phase
 from swarmdrill.faults.networks import limited
 from swarmdrill.members import membership, quorum
+from swarmdrill.members.changes import has_failed
 from swarmdrill.observe import state_directory
 from swarmdrill.observe.verdicts import expect, require
 from swarmdrill.pytestplugin.markers import Shape, scenario
@@ -68,6 +69,6 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
     expect(
         ("swarmkit#3113",),
         said("it never is a manager that follows"),
-        holds=not well,
+        holds=has_failed(reply, manager, works=well),
         observed=in_turn([reply.describe(), seen, change]),
     )

@@ -7,7 +7,7 @@ the scenarios of the list of tasks and of the data root wait until the leader ha
 import pytest
 
 from swarmdrill.base.messages import in_turn, said
-from swarmdrill.base.trace import phase
+from swarmdrill.base.trace import phase, trial
 from swarmdrill.base.waiting import reached
 from swarmdrill.faults.directories import (
     damage_tasks,
@@ -23,7 +23,7 @@ from swarmdrill.observe.engine_state import settled_state, wait_said
 from swarmdrill.observe.held_states import BACKED_UP, make_old_state
 from swarmdrill.observe.logs_held import wait_alike
 from swarmdrill.observe.verdicts import expect, expecting, require
-from swarmdrill.pytestplugin.markers import Shape, scenario
+from swarmdrill.pytestplugin.markers import Shape, case, scenario
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.views import describe_members
 from swarmdrill.workload import services
@@ -136,9 +136,16 @@ def test_manager_loses_its_certificate(cluster: Cluster) -> None:
     severity="critical",
     restarts=3,
 )
-@pytest.mark.parametrize("damage", ["cut in half", "a page of zeroes"])
-def test_damaged_list_of_tasks(cluster: Cluster, damage: str) -> None:
-    """As a crash or a full disk leaves it. Its engine panics, or has no swarm; without the file it is well."""
+@pytest.mark.parametrize(
+    ("damage", "failing"),
+    [case("cut in half", 1, id="cut in half"), case("a page of zeroes", 2, id="a page of zeroes")],
+)
+def test_damaged_list_of_tasks(cluster: Cluster, damage: str, failing: int) -> None:
+    """As a crash or a full disk leaves it. Its engine panics, or has no swarm; without the file it is well.
+
+    The engine is started twice, and `failing` starts must fail. The first start changes a file that was cut in half,
+    so the second one may work.
+    """
     leader, victim = cluster.led()[:2]
     services.run_everywhere(cluster, leader, "everywhere")
     with phase("{victim}'s list of its tasks is damaged", victim=victim):
@@ -150,11 +157,19 @@ def test_damaged_list_of_tasks(cluster: Cluster, damage: str) -> None:
         victim.start_docker()
         ends.append(started(cluster, victim, mark))
         victim.stop_docker()
+    first, second = ends
+    observed = in_turn([first.describe(), second.describe()])
+    trial(said("the second start fails") if second.failed else said("the second start works"), {})
     expect(
         ("for-linux#984",),
-        said("at each start its engine panics, or its swarm does not start"),
-        holds=all(end.failed for end in ends),
-        observed=in_turn([end.describe() for end in ends]),
+        said("at its first start its engine panics, or its swarm does not start"),
+        holds=first.failed,
+        observed=observed,
+    )
+    require(
+        said("starts that fail in a row: at least {number}", number=failing),
+        holds=all(end.failed for end in ends[:failing]),
+        observed=observed,
     )
     with phase("delete the list"):
         lose_tasks(victim)

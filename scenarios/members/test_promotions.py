@@ -7,6 +7,7 @@ from swarmdrill.base.trace import phase
 from swarmdrill.base.waiting import reached
 from swarmdrill.faults import engines
 from swarmdrill.members import membership
+from swarmdrill.members.changes import has_failed
 from swarmdrill.observe.verdicts import expect, require
 from swarmdrill.pytestplugin.markers import Shape, scenario
 from swarmdrill.swarm.cluster import Cluster
@@ -36,7 +37,7 @@ def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
     expect(
         ("swarmkit#2196",),
         said("one of them is no reachable manager"),
-        holds=not well,
+        holds=has_failed(reply, manager, works=well),
         observed=in_turn([reply.describe(), seen]),
     )
 

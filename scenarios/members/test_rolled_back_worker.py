@@ -3,6 +3,7 @@
 from swarmdrill.base.messages import said
 from swarmdrill.base.trace import phase
 from swarmdrill.members import membership
+from swarmdrill.members.changes import has_failed
 from swarmdrill.observe.logs_held import wait_alike
 from swarmdrill.observe.verdicts import expect, expecting, require
 from swarmdrill.procedures.document import DocumentProcedure
@@ -42,7 +43,7 @@ def test_worker_is_rolled_back_and_promoted(cluster: Cluster, procedure: Documen
     expect(
         ("moby#34160",),
         said("it does not become a reachable manager"),
-        holds=not reachable,
+        holds=has_failed(reply, through, works=reachable),
         observed=said("{reply}; {answer}", reply=reply.describe(), answer=answer),
     )
     with expecting((), said("it has what happened meanwhile")) as seen:

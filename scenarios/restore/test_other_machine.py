@@ -4,6 +4,7 @@ from swarmdrill.base.messages import Message, quoted, said
 from swarmdrill.base.trace import phase
 from swarmdrill.base.waiting import reached
 from swarmdrill.members import membership
+from swarmdrill.members.changes import has_failed
 from swarmdrill.members.joining import swarm_works_with
 from swarmdrill.observe.held_states import BACKED_UP, make_newest_state, make_old_state
 from swarmdrill.observe.verdicts import expect, require
@@ -27,8 +28,9 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
 
     The log has the old machine's address, and forcing a new cluster does not change it. So the list of managers and the
     join command name a machine that has nothing to do with the swarm any more; a manager that joins sends its answers
-    there, and since there are two members now, the swarm has lost its quorum. What `docker swarm join` says of it is
-    evidence, and decides nothing: it can say that the manager joined.
+    there, and since there are two members now, the swarm has lost its quorum. `docker swarm join` can say that the
+    manager joined all the same. Where it is refused and the leader leads on, the join may never have begun: E3 is
+    unknown then.
     """
     procedure = FromOne()
     origin, target, joining = cluster.managers[:3]
@@ -78,6 +80,6 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
     expect(
         ("E3",),
         said("once {joining} was told to join, nobody leads, or it is no reachable manager", joining=joining),
-        holds=not works,
+        holds=has_failed(reply, target, works=works),
         observed=said("{reply}; {answer}", reply=reply.describe(), answer=answer),
     )

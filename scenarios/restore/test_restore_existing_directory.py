@@ -24,7 +24,8 @@ def test_restore_onto_existing_directory(cluster: Cluster, procedure: DocumentPr
     """Step 13 is left out: every manager gets the backup inside its old directory, all start, nothing comes back.
 
     The same backup with step 13 brings the stack back: so it was good, and the deletion is what was missing. That a
-    deletion is needed always is not shown, only that nothing is restored without it.
+    deletion is needed always is not shown, only that nothing is restored without it. If this control fails, the
+    scenario fails and D5 is unknown.
     """
     stack.bring_up(cluster)
     users = Users.of(cluster)
@@ -41,8 +42,8 @@ def test_restore_onto_existing_directory(cluster: Cluster, procedure: DocumentPr
         seen.append(stack.wait_gone(cluster))
         wait_everywhere(cluster, "config/newest")
 
-    with expecting(("D5",), said("with the directory deleted first, the same backup brings the stack back")) as seen:
-        with users.served_after(said("the restore"), ("D5",)):
+    with expecting((), said("with the directory deleted first, the same backup brings the stack back")) as seen:
+        with users.served_after(said("the restore")):
             procedure.restore(cluster, backup)
         seen.append(stack.wait_running(cluster))
         wait_nowhere(cluster, "config/newest")

@@ -59,7 +59,7 @@ def test_restore_only_one(cluster: Cluster, procedure: Procedure, stack: Stack, 
     logs_held.expect_newest(cluster, newest)
 
     with expecting(("D6",), said("restoring every manager from the same backup brings the stack back")) as seen:
-        with users.served_after(said("the restore"), ("D6",)):
+        with users.served_after(said("the restore")):
             procedure.restore(cluster, backup)
         seen.append(stack.wait_running(cluster))
         wait_nowhere(cluster, "config/newest")

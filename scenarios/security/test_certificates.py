@@ -120,7 +120,7 @@ def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotate
             require(said("both are the backup's"), holds=now == old and same_root, observed=in_turn(seen))
 
     if rotated == "tokens":
-        with users.served_after(said("the restore"), ("E5",)):
+        with users.served_after(said("the restore")):
             restore()
         with expecting(("E5",), said("every node is ready, and the old state is back")):
             cluster.wait_ready()

@@ -84,8 +84,14 @@ def test_served_after_a_restart_of_all_machines(cluster: Cluster) -> None:
 
 
 def restore_and_restart_workers(cluster: Cluster, procedure: DocumentProcedure, backup: Backup) -> None:
-    """Restore all managers. Once one leads, restart the workers' engines."""
-    procedure.restore(cluster, backup)
+    """Restore all managers. As soon as one leads, restart the workers' engines.
+
+    `procedure.restore` would first compare the state with the backup, which delays the workers by seconds.
+    """
+    procedure.put_back(cluster, backup)
+    with phase("start all managers"):
+        procedure.steps.start(cluster)
+        cluster.leader()
     with phase("restart the workers' engines"):
         cluster.stop_docker(cluster.workers)
         cluster.start_docker(cluster.workers)

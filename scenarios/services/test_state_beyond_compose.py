@@ -60,7 +60,7 @@ def test_state_beyond_compose(cluster: Cluster, procedure: Procedure, stack: Sta
     )
 
     with expecting(("D1", "D2"), said("the service made by command reads its secret and its config again")) as seen:
-        with users.served_after(said("the restore"), ("D1", "D2")):
+        with users.served_after(said("the restore"), ("D1",)):
             procedure.restore(cluster, backup)
         seen.append(stack.wait_running(cluster))
         seen.append(canaries.wait_intact(cluster))

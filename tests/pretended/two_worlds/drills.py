@@ -56,7 +56,9 @@ DRILLS: Mapping[str, Drill] = {
     "newcomer": Drill("services/test_newcomers", "test_newcomer_without_a_second_try"),
     "deployed again": Drill("restore/test_redeploy", "test_deployed_again_after_a_restore"),
     "two addresses": Drill("quorum/test_addresses", "test_force_with_two_addresses"),
-    "damaged tasks": Drill("members/test_lost_parts", "test_damaged_list_of_tasks", {"damage": "cut in half"}),
+    "damaged tasks": Drill(
+        "members/test_lost_parts", "test_damaged_list_of_tasks", {"damage": "a page of zeroes", "failing": 2}
+    ),
     "all but the state": Drill("members/test_lost_parts", "test_manager_loses_all_but_its_state"),
     "live-restore": Drill("members/test_engine_settings", "test_live_restore_in_a_swarm"),
     "rebalance": Drill("members/test_membership", "test_tasks_are_not_rebalanced"),

@@ -11,7 +11,7 @@ from pretended.clock import PretendedTime
 from pretended.two_worlds.claims import both, told
 from pretended.two_worlds.drills import DRILLS
 from pretended.two_worlds.further import Turn, containers_end, refused
-from pretended.two_worlds.trial import Drilled, Happens
+from pretended.two_worlds.trial import Drilled, Happens, nothing
 from pretended.two_worlds.unpaired import UNPAIRED
 from pretended.two_worlds.watching import Watch
 from pretended.world.lies import Lie
@@ -20,6 +20,7 @@ from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.messages import said
 from swarmdrill.members import quorum, upgrade
+from swarmdrill.observe import leadership
 from swarmdrill.procedures import archives
 from swarmdrill.procedures.document import DocumentProcedure
 from swarmdrill.procedures.live import HotBackup
@@ -106,7 +107,7 @@ def test_users_lost_in_the_backup_say_nothing_of_the_restore(drill: str, claim: 
 @pytest.mark.parametrize(
     ("drill", "at", "refuted"),
     [
-        ("new tokens", "with the backup come", "E5"),
+        ("new tokens", "with the backup come", ""),
         ("new root since", "it leaves and joins", ""),
         ("new addresses", "no manager finds", ""),
         ("minority", "when they are back", "A16"),
@@ -116,6 +117,44 @@ def test_a_swarm_that_serves_nobody_is_not_back(drill: str, at: str, refuted: st
     record = run(drill, Turn(at, SILENT)).record
     assert "not served" in record.reason
     assert (record.verdicts[-1].claim, record.verdicts[-1].outcome) == (refuted, Outcome.REFUTED)
+
+
+@pytest.mark.parametrize(
+    ("drill", "at", "claim"),
+    [
+        ("restore one", "restoring every manager", "D6"),
+        ("nested copy", "with the directory deleted first", "D5"),
+        ("new tokens", "with the backup come", "E5"),
+        ("demoted", "{member} is a manager again", "R5"),
+        ("beyond compose", "the service made by command", "D2"),
+    ],
+)
+def test_unserved_users_fail_the_scenario_and_refute_no_claim_about_something_else(
+    drill: str, at: str, claim: str, run: Run
+) -> None:
+    drilled = run(drill, Turn(at, SILENT))
+    assert "not served" in drilled.record.reason
+    assert (drilled.record.status, drilled.says(claim)) == ("failed", Outcome.UNKNOWN)
+
+
+@pytest.mark.parametrize(
+    ("drill", "command", "claim"),
+    [
+        ("large state", "node promote .*", "swarmkit#3113"),
+        ("two promoted", "node promote .*", "swarmkit#2196"),
+        ("promoted", "node promote .*", "moby#34160"),
+        ("other machine", "swarm join --.*", "E3"),
+    ],
+)
+def test_a_command_that_was_never_carried_out_says_nothing(drill: str, command: str, claim: str, run: Run) -> None:
+    drilled = run(drill, refused(command, "rpc error: code = DeadlineExceeded desc = context deadline exceeded"))
+    assert [each.outcome for each in drilled.record.verdicts if each.claim == claim] == [Outcome.UNKNOWN], str(drilled)
+
+
+def test_hot_copies_that_happen_to_agree_do_not_refute_the_warning(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(leadership, "undecided", lambda _: 1)
+    drilled = run("hot", nothing)
+    assert (drilled.says("D4"), drilled.says("A11"), drilled.record.status) == (Outcome.HELD, Outcome.UNKNOWN, "passed")
 
 
 def test_a_swarm_from_an_archive_must_serve_users(run: Run, after: After) -> None:

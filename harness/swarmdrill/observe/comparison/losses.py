@@ -67,6 +67,8 @@ OBJECTS = (
     f"{_CREATE} --name published --publish published=8090,target=80 --publish published=8091,target=81 nginx",
     f"{_CREATE} --name listed --endpoint-mode dnsrr --network mesh nginx",
     f"{_CREATE} --name addressed --network mesh nginx",
+    # Only its replicas change: a service that is scaled to 0 during an update can keep a task (docs/findings.md).
+    f"{_CREATE} --name scaled nginx",
 )
 
 
@@ -116,7 +118,7 @@ OF_SERVICES = (
         f"--publish-rm target=81,mode=host {_SECOND_PORT}",
     ),
     _update("listed", f"{_TASK}.Networks", "--network-rm mesh", "--network-add mesh"),
-    _update("listed", "Spec.Mode.Replicated.Replicas", "--replicas 1", "--replicas 0", "Tasks"),
+    _update("scaled", "Spec.Mode.Replicated.Replicas", "--replicas 1", "--replicas 0", "Tasks"),
     Loss(
         ("service/kept PreviousSpec.TaskTemplate.ContainerSpec.Hostname",),
         tuple(f"service update --detach --no-resolve-image --hostname {name} kept" for name in ("one", "kept")),
