@@ -1,7 +1,7 @@
 """`python -m campaign [--minutes N] [--plan]`: drill what the stored runs lack, and keep every run in docs/results.
 
 It can be interrupted and begun again: what is stored counts. A session of drills takes half an hour, by estimate, and
-is kept when it ends, whatever it says. The pages are written when the campaign ends or is interrupted.
+is kept whatever it says. The pages are written when the campaign ends or is interrupted.
 
 Exit status: 0 nothing is lacking any more, or the time is over; 2 the request was bad; 3 something is still lacking,
 or a page could not be written.
@@ -14,10 +14,11 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from functools import cache, lru_cache
 from pathlib import Path
 
 from campaign import pages, profile
-from campaign.lacking import Lacking, Session, lacking, session
+from campaign.lacking import Lacking, Session, lacking, session, speedup
 from campaign.profile import Column
 from nightly import night
 from swarmdrill.base.errors import ExitStatus, UsageProblem
@@ -29,6 +30,7 @@ from swarmdrill.pytestplugin.collecting import foresight
 from swarmdrill.pytestplugin.xdist import capacity
 from swarmdrill.results import records, seconds, sources, store
 from swarmdrill.results.claims import all_claims
+from swarmdrill.results.ledger import LedgerEntry
 from swarmdrill.results.names import id_of
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -67,7 +69,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
 def plan(columns: Sequence[Column]) -> int:
     """Say what is lacking."""
     for column in columns:
-        say(column, told(lacks(column, catalogue(column)), clusters(column)))
+        scenarios = catalogue(column)
+        say(column, told(lacks(column, scenarios), pace(column, scenarios, clusters(column))))
     return ExitStatus.GOOD
 
 
@@ -91,10 +94,10 @@ def drill_columns(columns: Sequence[Column], until: float | None) -> int:
             break
         scenarios = catalogue(column)
         parallel = clusters(column)
-        say(column, told(lacks(column, scenarios), parallel))
+        say(column, told(lacks(column, scenarios), pace(column, scenarios, parallel)))
         reason = drilled(column, scenarios, parallel, until)
         left = lacks(column, scenarios)
-        say(column, f"{reason}; {told(left, parallel)}")
+        say(column, f"{reason}; {told(left, pace(column, scenarios, parallel))}")
         if left and not is_over(until):
             status = ExitStatus.LAB_BROKE
     return status
@@ -119,7 +122,7 @@ def drilled(column: Column, scenarios: Mapping[str, float], parallel: int, until
         others = [each for each in left if each.name not in silent]
         if not others:
             return f"a session said nothing, see {REPORTS / 'session.log'}"
-        chosen = session(others, session_seconds(until) * parallel)
+        chosen = session(others, session_seconds(until) * pace(column, scenarios, parallel))
         tried.update(dict.fromkeys(chosen.names, chosen.times))
         drill(column, chosen, parallel)
         if any(record.status != "broken" for path in keep(column) for record in records.read(path).scenarios):
@@ -164,17 +167,37 @@ def catalogue(column: Column) -> dict[str, float]:
 
     Raises UsageProblem where one of swarmdrill's scenarios is not collected.
     """
-    found = foresight.ask(["scenarios", f"--engine={column.engine}", f"--provider={column.provider}"], ROOT) or []
+    return _catalogue(column.provider, column.engine)
+
+
+@cache
+def _catalogue(provider: str, engine: str) -> dict[str, float]:
+    found = foresight.ask(["scenarios", f"--engine={engine}", f"--provider={provider}"], ROOT) or []
     if missing := sources.todays().keys() - {id_of(each.name) for each in found}:
         raise UsageProblem(said("{missing:,} cannot be collected: see `make scenarios`", missing=sorted(missing)))
-    known = seconds.longest_seconds([store.KEPT], column.provider)
+    known = seconds.longest_seconds([store.KEPT], provider)
     # No time is expected of what is skipped there.
     return {each.name: RESET_SECONDS + known.get(each.name, each.seconds) for each in found if each.seconds}
 
 
 def lacks(column: Column, scenarios: Mapping[str, float]) -> tuple[Lacking, ...]:
     """What the runs that are kept now lack."""
-    return lacking(column, scenarios, store.collect([store.KEPT]).ledger, all_claims())
+    return lacking(column, scenarios, kept(), all_claims())
+
+
+def pace(column: Column, scenarios: Mapping[str, float], parallel: int) -> float:
+    """How many estimated seconds of scenarios this computer drills in one second."""
+    return speedup(column.provider, parallel, scenarios, kept())
+
+
+def kept() -> tuple[LedgerEntry, ...]:
+    """The runs that are kept now. Reading them takes seconds, so it is done again only after a run was added."""
+    return _entries(frozenset(store.KEPT.glob("*.json")))
+
+
+@lru_cache(maxsize=1)
+def _entries(_files: frozenset[Path]) -> tuple[LedgerEntry, ...]:
+    return store.entries([store.KEPT])
 
 
 def clusters(column: Column) -> int:
@@ -195,12 +218,12 @@ def say(column: Column, what: str) -> None:
     print(f"== {column}: {what}", flush=True)
 
 
-def told(lacks: Sequence[Lacking], parallel: int) -> str:
+def told(lacks: Sequence[Lacking], pace: float) -> str:
     """What is lacking, in a line."""
     if not lacks:
         return "nothing is lacking"
     trials = sum(each.trials for each in lacks)
-    hours = sum(each.trials * each.seconds for each in lacks) / parallel / 3600
+    hours = sum(each.trials * each.seconds for each in lacks) / pace / 3600
     return f"{trials} trials of {len(lacks)} scenarios are lacking, {hours:.1f} h by estimate"
 
 

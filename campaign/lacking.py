@@ -4,6 +4,7 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from statistics import median
 
 from campaign.profile import Column
 from swarmdrill.base.events import Outcome
@@ -12,6 +13,11 @@ from swarmdrill.results.claims import Claim
 from swarmdrill.results.ledger import LedgerEntry, Standing
 from swarmdrill.results.precedence import verdict_on
 from swarmdrill.results.records import ScenarioRecord
+
+# A computer's speed changes from day to day, so only the newest runs tell it.
+RECENT_RUNS = 3
+# In a run with fewer trials for each cluster, most of the time goes to the first boots and the last scenario.
+TRIALS_PER_CLUSTER = 4
 
 
 @dataclass(frozen=True)
@@ -41,11 +47,20 @@ def lacking(
     named = {record.name: record.claims for entry in entries for record in entry.found.scenarios if record.claims}
     for id_, claim in claims.items():
         if column.varying and claim.expected_outcome(column.engine) is Outcome.VARIED:
-            judges = [name for name in lacks if id_ in named.get(name, ())]
+            judges = [name for name in lacks if id_ in named.get(name, ()) and _comes_to(id_, name, today)]
             short = column.varying - sum(_decides(record, id_, column.engine) for record in today)
             lacks |= {name: max(lacks[name], math.ceil(short / len(judges))) for name in judges}
     found = (Lacking(name, trials, scenarios[name]) for name, trials in lacks.items())
     return tuple(sorted((each for each in found if each.trials > 0), key=lambda each: (-each.trials, each.name)))
+
+
+def _comes_to(claim: str, scenario: str, today: Sequence[ScenarioRecord]) -> bool:
+    """Whether more trials can bring a verdict on the claim: not where those that passed had none, whichever.
+
+    R9 is about a log that an engine has mended, and 26.1.5 mends none.
+    """
+    passed = [record for record in today if record.name == scenario and record.status == "passed"]
+    return not passed or any(verdict.claim == claim for record in passed for verdict in record.verdicts)
 
 
 def _decides(record: ScenarioRecord, claim: str, engine: str) -> bool:
@@ -54,15 +69,17 @@ def _decides(record: ScenarioRecord, claim: str, engine: str) -> bool:
 
 
 def _of_today(entry: LedgerEntry, column: Column) -> Sequence[ScenarioRecord]:
-    """The trials of a run that count: not what was skipped, broke or found nothing, and not of another procedure."""
+    """The trials of a run that count: not what was skipped or broke, and not of another procedure.
+
+    A trial that failed counts, with or without a verdict. Otherwise it would be repeated until it passes.
+    """
     run = entry.found.run
     if (run.provider, run.engine) != (column.provider, column.engine) or (column.alone and run.parallel > 1):
         return ()
     return [
         record
         for record in entry.only(Standing.TODAY).scenarios
-        if (record.status == "passed" or (record.status == "failed" and record.verdicts))
-        and record.procedure in ("", PROCEDURES[0])
+        if record.status in ("passed", "failed") and record.procedure in ("", PROCEDURES[0])
     ]
 
 
@@ -85,3 +102,18 @@ def session(lacks: Sequence[Lacking], seconds: float) -> Session:
     once = sum(each.seconds for each in chosen)
     times = max(1, min(int(seconds // once), *(each.trials for each in chosen)))
     return Session(tuple(each.name for each in chosen), times, once * times)
+
+
+def speedup(provider: str, parallel: int, scenarios: Mapping[str, float], stored: Iterable[LedgerEntry]) -> float:
+    """How many estimated seconds of `scenarios` a session with `parallel` clusters gets through in one second.
+
+    Clusters wait for the processors, so this is measured in the newest such runs. Without one it is `parallel`.
+    """
+    alike = [
+        entry.found
+        for entry in stored
+        if (entry.found.run.provider, max(entry.found.run.parallel, 1)) == (provider, parallel)
+    ]
+    trials = [(found, [scenarios[each.name] for each in found.scenarios if each.name in scenarios]) for found in alike]
+    rates = [sum(known) / found.run.seconds for found, known in trials if len(known) >= TRIALS_PER_CLUSTER * parallel]
+    return median(rates[-RECENT_RUNS:] or [parallel])

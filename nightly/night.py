@@ -104,6 +104,9 @@ def run(command: list[str], root: Path, log: Path, seconds: float) -> int | None
     log.parent.mkdir(parents=True, exist_ok=True)
     # This program's own variables of make would make the inner one believe that it is a part of this one.
     inherited = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MFLAGS", "MAKELEVEL")}
+    # A shell starts background jobs with SIGINT ignored. The command would inherit that, and `_end` could only kill it.
+    if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
+        signal.signal(signal.SIGINT, lambda *_: None)
     with log.open("wb") as output:
         process = subprocess.Popen(
             command, cwd=root, env=inherited, stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.STDOUT,

@@ -125,4 +125,4 @@ def page(text: str, entries: Sequence[LedgerEntry]) -> str:
 
 
 if __name__ == "__main__":
-    PAGE.write_text(page(PAGE.read_text(encoding="utf-8"), store.collect([store.KEPT]).ledger), encoding="utf-8")
+    PAGE.write_text(page(PAGE.read_text(encoding="utf-8"), store.entries([store.KEPT])), encoding="utf-8")

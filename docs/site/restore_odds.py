@@ -243,7 +243,7 @@ def page(text: str, entries: Sequence[LedgerEntry]) -> str:
 
 
 if __name__ == "__main__":
-    kept = store.collect([store.KEPT]).ledger
+    kept = store.entries([store.KEPT])
     lines = ",\n  ".join(json.dumps(point) for point in numbers(pictured(kept)[1]))
     NUMBERS.write_text(f"[\n  {lines}\n]\n", encoding="utf-8")
     PAGE.write_text(elections_page(page(PAGE.read_text(encoding="utf-8"), kept), kept), encoding="utf-8")

@@ -5,30 +5,24 @@ import sys
 from collections import defaultdict
 from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import ExitStack
-from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-import swarmdrill
-from swarmdrill.base import places, redaction, trace
+from swarmdrill.base import redaction, trace
 from swarmdrill.base.errors import ClaimHeld, ClaimRefuted
 from swarmdrill.base.events import Event, Subscriber
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import Settings
-from swarmdrill.host import facts
-from swarmdrill.machines import registry
-from swarmdrill.machines.lab import default_lab
-from swarmdrill.machines.provider import Provider
 from swarmdrill.pytestplugin.collecting import last_junit
 from swarmdrill.pytestplugin.items import name_of, title_of, trial_of
-from swarmdrill.pytestplugin.record import place
 from swarmdrill.pytestplugin.record.notes import Notes, broke, record_of
+from swarmdrill.pytestplugin.record.run_file import RunFile
 from swarmdrill.pytestplugin.record.secrets import sweep, without_secrets
-from swarmdrill.pytestplugin.session import HOST, controls_workers, elsewhere, parallel_workers, told, worker_id
-from swarmdrill.pytestplugin.xdist.hooks import collected_name, shard_of
+from swarmdrill.pytestplugin.session import HOST, controls_workers, told, worker_id
+from swarmdrill.pytestplugin.xdist.hooks import collected_name
 from swarmdrill.report import last_run, summary
 from swarmdrill.report.allure import page as allure_page, session
 from swarmdrill.report.allure.listening import listen
@@ -39,14 +33,8 @@ from swarmdrill.report.telemetry import traces
 from swarmdrill.report.transcript import Transcript
 from swarmdrill.results.planned import read_profile
 from swarmdrill.results.records import (
-    ClientRecord,
-    HostRecord,
-    RunRecord,
     ScenarioRecord,
-    StoredRun,
-    new_id,
     too_little,
-    write,
 )
 
 
@@ -58,9 +46,8 @@ class Reporting:
         self._settings = settings
         self._worker = worker_id(config)
         self._controls_workers = controls_workers(config)
-        self._began = datetime.now(UTC)
-        self._load = facts.load()
         self._profile = read_profile(settings.profile) if settings.profile else None
+        self._file = RunFile(config, settings, self._profile)
         self._notes = Notes()
         # By worker and node id: a file that is named twice runs twice, perhaps at once.
         self._phases: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
@@ -165,6 +152,7 @@ class Reporting:
             reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
             reporter.ensure_newline()
             reporter.write_line(summary.line(record))
+            self._file.checkpoint(self.records)
 
     def _record(self, phases: Mapping[str, Any]) -> ScenarioRecord:
         record = record_of(phases, partial(collected_name, self._config))
@@ -206,8 +194,8 @@ class Reporting:
                 self._record(phases)
         if not self.records:
             return
-        stored = StoredRun(self._run(), tuple(self.records))
-        kept = self._keep(stored)
+        stored = self._file.so_far(self.records)
+        kept = self._file.keep(stored)
         report = self._build_report()
         terminalreporter.write_line("")
         terminalreporter.write(summary.as_text(self.records, report))
@@ -222,50 +210,6 @@ class Reporting:
             wanted = archives.DRILLED if self._settings.export == "always" else archives.BAD
             for archive in archives.export(stored, reports, archives.place(reports / "export", stored), wanted):
                 terminalreporter.write_line(f"  {archive}")
-
-    def _keep(self, stored: StoredRun) -> str:
-        """Keep what the session found, and say where."""
-        try:
-            path = write(stored, self._settings.stored_runs)
-            redaction.sweep_file(path)
-            return f"results: {path}"
-        except OSError as problem:
-            return f"no results are kept: {problem}"
-
-    def _run(self) -> RunRecord:
-        """What this session was."""
-        settings = self._settings
-        away = elsewhere(self._config)
-        others = away.places if away else {}
-        # Of several hosts the first; they have the same packages.
-        there = next(iter(others.values())) if others else place.found(self._provider())
-        return RunRecord(
-            id=new_id(self._began, settings.provider, settings.engine),
-            started=f"{self._began:%Y-%m-%dT%H:%M:%SZ}",
-            seconds=round((datetime.now(UTC) - self._began).total_seconds(), 1),
-            provider=settings.provider,
-            engine=settings.engine,
-            managers=settings.managers,
-            workers=settings.workers,
-            parallel=parallel_workers(self._config),
-            repeat=settings.repeat,
-            host=HostRecord(**there["host"]),
-            hosts={name: HostRecord(**each["host"]) for name, each in others.items()},
-            swarmdrill=swarmdrill.__version__,
-            **facts.source(places.PACKAGE),
-            client=ClientRecord(**there["client"]),
-            docker_host=there["docker_host"],
-            versions=there["versions"],
-            nodes=there["nodes"],
-            load=self._load,
-            shard=shard_of(self._config),
-            profile=self._profile,
-        )
-
-    def _provider(self) -> Provider:
-        """That of the machines, on the host that they are on."""
-        settings = self._settings
-        return registry.for_lab(default_lab(), settings) if settings.reuse else registry.asked_for(settings)
 
     def _build_report(self) -> Path | str:
         results = Path(self._config.option.allure_report_dir)

@@ -7,7 +7,7 @@ from swarmdrill.base import places
 from swarmdrill.base.settings import PROCEDURES
 from swarmdrill.results import sources
 from swarmdrill.results.claims import all_claims
-from swarmdrill.results.ledger import Digests, ledger, newest_sources, sources_of_commits
+from swarmdrill.results.ledger import Digests, LedgerEntry, ledger, newest_sources, sources_of_commits
 from swarmdrill.results.matrix import Matrix, build
 from swarmdrill.results.records import read
 
@@ -22,12 +22,18 @@ def collect(directories: Iterable[Path], procedure: str = PROCEDURES[0]) -> Matr
 
     Raises UsageProblem for a bad file.
     """
+    return build(all_claims().values(), entries(directories), procedure)
+
+
+def entries(directories: Iterable[Path]) -> tuple[LedgerEntry, ...]:
+    """All runs that are stored in the directories, oldest first, with the standing of each record.
+
+    Raises UsageProblem for a bad file.
+    """
     kept_in = list(directories)
     stored = {path: read(path) for directory in kept_in for path in sorted(directory.glob("*.json"))}
     # What is committed here was drilled with scenarios of this project; another repository's are not to be found.
     own = newest_sources(found for path, found in stored.items() if path.parent != KEPT)
     commits = {commit: found for directory in kept_in for commit, found in sources_of_commits(directory).items()}
-    claims = all_claims()
-    texts = {id_: claim.text for id_, claim in claims.items()}
-    entries = ledger(stored.values(), Digests({**own, **sources.todays()}, commits, texts))
-    return build(claims.values(), entries, procedure)
+    texts = {id_: claim.text for id_, claim in all_claims().items()}
+    return ledger(stored.values(), Digests({**own, **sources.todays()}, commits, texts))

@@ -52,6 +52,7 @@ def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Lab:
     monkeypatch.setattr(program, "drill", made.drill)
     monkeypatch.setattr(program, "catalogue", lambda _: {})
     monkeypatch.setattr(program, "clusters", lambda _: 1)
+    monkeypatch.setattr(program, "pace", lambda *_: 1)
     monkeypatch.setattr("nightly.night.lacking", lambda *_: "")
     monkeypatch.setattr("swarmdrill.host.facts.source", lambda _: {"clean": True})
     monkeypatch.setattr(pages, "subprocess", Mock(run=made.write))

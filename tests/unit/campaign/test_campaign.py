@@ -5,15 +5,15 @@ from pathlib import Path
 import pytest
 
 from campaign import profile
-from campaign.lacking import Lacking, lacking, session
+from campaign.lacking import Lacking, lacking, session, speedup
 from campaign.profile import Column
-from pretended.stored_runs import HELD, REFUTED, a_run, record, run_id, says
+from pretended.stored_runs import HELD, REFUTED, UNKNOWN, a_run, record, run_id, says
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.machines.build import releases
 from swarmdrill.results.claims import all_claims
 from swarmdrill.results.ledger import Digests, LedgerEntry, ledger
 from swarmdrill.results.names import id_of
-from swarmdrill.results.records import StoredRun
+from swarmdrill.results.records import StoredRun, Verdict
 from swarmdrill.results.seconds import known_seconds
 from swarmdrill.results.sources import todays
 
@@ -61,10 +61,20 @@ def test_what_varies_is_wanted_more_often() -> None:
     assert counts(entries) == {"drill-a": 19, "drill-b[leader]": 3}
 
 
-def test_the_scenarios_of_a_claim_share_its_trials_and_one_without_a_verdict_on_it_is_none() -> None:
-    said = {"drill-a": says(VARIES, HELD), "drill-b[leader]": says("D1", HELD)}
+@pytest.mark.parametrize(
+    ("second", "lacks"),
+    [(says(VARIES, UNKNOWN), (10, 10)), (says(VARIES, REFUTED), (9, 9)), (says("D1", HELD), (19, 2))],
+    ids=["an unknown verdict is no trial", "either outcome is one", "a scenario that never judges it has no share"],
+)
+def test_the_scenarios_of_a_claim_share_its_trials(second: Verdict, lacks: tuple[int, int]) -> None:
+    said = {"drill-a": says(VARIES, HELD), "drill-b[leader]": second}
     entries = stored(a_run(*(record(each, name=name, source="new", claims=(VARIES,)) for name, each in said.items())))
-    assert counts(entries) == {"drill-a": 10, "drill-b[leader]": 10}
+    assert counts(entries) == dict(zip(SCENARIOS, lacks, strict=True))
+
+
+def test_a_campaign_ends_although_no_trial_on_its_engine_judges_a_claim() -> None:
+    trials = [record(says("D1", HELD), name=name, source="new", claims=(VARIES,)) for name in SCENARIOS] * 3
+    assert counts(stored(a_run(*trials))) == {}
 
 
 def test_what_varies_is_known_of_other_sources_too() -> None:
@@ -86,8 +96,8 @@ def test_beside_others_is_not_alone() -> None:
     assert counts(entries)["drill-a"] == 1
 
 
-def test_one_that_failed_without_a_verdict_is_tried_again() -> None:
-    assert counts(stored(a_run(record(name="drill-a", source="new", status="failed"))))["drill-a"] == 3
+def test_one_that_failed_without_a_verdict_is_not_repeated_until_it_passes() -> None:
+    assert counts(stored(a_run(record(name="drill-a", source="new", status="failed"))))["drill-a"] == 2
 
 
 @pytest.mark.parametrize(
@@ -102,6 +112,17 @@ def test_a_session_takes_what_fits_and_one_at_the_least(seconds: float, names: s
 def test_a_session_has_as_many_trials_as_fit_and_no_more_than_are_wanted(seconds: float, times: int) -> None:
     found = session([Lacking("a", 7, 60.0), Lacking("b", 4, 40.0)], seconds)
     assert (found.times, found.seconds) == (times, 100 * times)
+
+
+def test_sessions_are_planned_by_how_fast_the_newest_ones_were() -> None:
+    def run(number: int, seconds: float, *, trials: int = 8, parallel: int = 2) -> StoredRun:
+        return a_run(*[record(name="drill-a")] * trials, id=run_id(number), seconds=seconds, parallel=parallel)
+
+    unlike = run(8, 1.0, trials=7), run(9, 1.0, trials=12, parallel=3)
+    assert speedup("docker", 2, SCENARIOS, stored(*unlike)) == 2
+    entries = stored(run(1, 1.0), run(2, 1.0), run(3, 960.0), run(4, 320.0), run(5, 240.0), *unlike)
+    assert speedup("docker", 2, SCENARIOS, entries) == 8 * 60 / 320
+    assert speedup("libvirt", 2, SCENARIOS, entries) == 2
 
 
 def test_the_profile_names_scenarios_and_engines_that_there_are() -> None:

@@ -2,6 +2,8 @@
 
 import dataclasses
 import json
+import signal
+import sys
 from pathlib import Path
 from typing import Literal
 
@@ -227,3 +229,12 @@ class TestPage:
             "| a step | red | 2 passed, 0 failed, 1 skipped | 2 passed, 0 failed, 1 skipped | 0 s | exit status 1 |"
             in text
         )
+
+
+def test_a_step_of_a_background_job_can_be_interrupted(tmp_path: Path) -> None:
+    ignores = "import signal, sys; sys.exit(signal.getsignal(signal.SIGINT) is signal.SIG_IGN)"
+    before = signal.signal(signal.SIGINT, signal.SIG_IGN)
+    try:
+        assert night.run([sys.executable, "-c", ignores], tmp_path, tmp_path / "log", 60) == 0
+    finally:
+        signal.signal(signal.SIGINT, before)

@@ -1,0 +1,88 @@
+"""The file in which a session's results are stored. A long session rewrites it, so that a kill loses little."""
+
+import time
+from collections.abc import Iterable
+from datetime import UTC, datetime
+
+import pytest
+
+import swarmdrill
+from swarmdrill.base import places, redaction
+from swarmdrill.base.settings import Settings
+from swarmdrill.host import facts
+from swarmdrill.machines import registry
+from swarmdrill.machines.lab import default_lab
+from swarmdrill.machines.provider import Provider
+from swarmdrill.pytestplugin.record import place
+from swarmdrill.pytestplugin.session import elsewhere, parallel_workers
+from swarmdrill.pytestplugin.xdist.hooks import shard_of
+from swarmdrill.results.planned import ProfileRecord
+from swarmdrill.results.records import ClientRecord, HostRecord, RunRecord, ScenarioRecord, StoredRun, new_id, write
+
+# Each write asks the host for its versions and images, which takes a second or two.
+CHECKPOINT_SECONDS = 300
+
+
+class RunFile:
+    """The stored run of the session that begins now."""
+
+    def __init__(self, config: pytest.Config, settings: Settings, profile: ProfileRecord | None) -> None:
+        self._config, self._settings, self._profile = config, settings, profile
+        self._began = datetime.now(UTC)
+        self._id = new_id(self._began, settings.provider, settings.engine)
+        self._load = facts.load()
+        self._written = time.monotonic()
+
+    def checkpoint(self, records: Iterable[ScenarioRecord]) -> None:
+        """Store the scenarios that have ended, if nothing was stored for five minutes."""
+        if time.monotonic() - self._written >= CHECKPOINT_SECONDS:
+            self.keep(self.so_far(records))
+
+    def so_far(self, records: Iterable[ScenarioRecord]) -> StoredRun:
+        """The session until now, with these scenarios."""
+        return StoredRun(self._run(), tuple(records))
+
+    def keep(self, stored: StoredRun) -> str:
+        """Replace the file. Returns a line for the terminal: its path, or why it could not be written."""
+        self._written = time.monotonic()
+        try:
+            path = write(stored, self._settings.stored_runs)
+            redaction.sweep_file(path)
+            return f"results: {path}"
+        except OSError as problem:
+            return f"no results are kept: {problem}"
+
+    def _run(self) -> RunRecord:
+        """What this session was."""
+        settings = self._settings
+        away = elsewhere(self._config)
+        others = away.places if away else {}
+        # Of several hosts the first; they have the same packages.
+        there = next(iter(others.values())) if others else place.found(self._provider())
+        return RunRecord(
+            id=self._id,
+            started=f"{self._began:%Y-%m-%dT%H:%M:%SZ}",
+            seconds=round((datetime.now(UTC) - self._began).total_seconds(), 1),
+            provider=settings.provider,
+            engine=settings.engine,
+            managers=settings.managers,
+            workers=settings.workers,
+            parallel=parallel_workers(self._config),
+            repeat=settings.repeat,
+            host=HostRecord(**there["host"]),
+            hosts={name: HostRecord(**each["host"]) for name, each in others.items()},
+            swarmdrill=swarmdrill.__version__,
+            **facts.source(places.PACKAGE),
+            client=ClientRecord(**there["client"]),
+            docker_host=there["docker_host"],
+            versions=there["versions"],
+            nodes=there["nodes"],
+            load=self._load,
+            shard=shard_of(self._config),
+            profile=self._profile,
+        )
+
+    def _provider(self) -> Provider:
+        """That of the machines, on the host that they are on."""
+        settings = self._settings
+        return registry.for_lab(default_lab(), settings) if settings.reuse else registry.asked_for(settings)
