@@ -51,7 +51,7 @@ class Loss:
 _CREATE = "service create --detach --no-resolve-image --replicas 0"
 _SECRET_FILE, _OTHER_FILE = "/etc/hostname", "/etc/hosts"
 _NETWORK = "network create --driver overlay --subnet 10.214.9.0/24"
-# These objects have no tasks: only the managers' state is compared.
+# These objects run no tasks: only the managers' state is compared.
 OBJECTS = (
     f"secret create used {_SECRET_FILE}",
     f"config create used {_SECRET_FILE}",
@@ -67,8 +67,9 @@ OBJECTS = (
     f"{_CREATE} --name published --publish published=8090,target=80 --publish published=8091,target=81 nginx",
     f"{_CREATE} --name listed --endpoint-mode dnsrr --network mesh nginx",
     f"{_CREATE} --name addressed --network mesh nginx",
-    # Only its replicas change: a service that is scaled to 0 during an update can keep a task (docs/findings.md).
-    f"{_CREATE} --name scaled nginx",
+    # A service that is scaled to 0 while its task starts or is updated can keep that task (docs/findings.md). So only
+    # this one's replicas change, and no node takes its task.
+    f"{_CREATE} --name scaled --constraint node.labels.nowhere==true nginx",
 )
 
 
