@@ -1,9 +1,10 @@
 """Say how long stored drills took: `python docs/site/catalogue_runs.py` writes two tables into docs/performance.md.
 
-One has every run of the whole catalogue on containers, the other every scenario that ran on virtual machines.
+One has every run of many scenarios on containers, the other every scenario that ran on virtual machines.
 """
 
 from collections import Counter
+from collections.abc import Iterable, Iterator
 
 from swarmdrill.base.text import between
 from swarmdrill.results import store
@@ -12,28 +13,38 @@ from swarmdrill.results.records import StoredRun, overhead, read
 PAGE = store.DOCS / "performance.md"
 BEGIN, END = "<!-- {name}: what follows is written by docs/site/catalogue_runs.py -->", "<!-- {name}: end -->"
 HEAD = "| run | engine | scenarios | time | busy | overhead |\n|---|---|---|---|---|---|"
-# Of fewer scenarios it is a part of the catalogue: there were 55 when the first run was stored.
+# Runs of fewer scenarios are not shown: the catalogue had 55 when the first run was stored.
 FEWEST = 50
+# A run does not say how large its catalogue was. With less than this share of the largest run before, it is a part.
+WHOLE = 0.9
 ENDED = ("passed", "failed", "broken")
 
 
 def catalogue() -> str:
     """A row for each run, the oldest first."""
-    found = [read(path) for path in sorted(store.KEPT.glob("*-docker-*.json"))]
-    return "\n".join([HEAD, *(_row(each) for each in found if each.run.repeat == 1 and _drilled(each) >= FEWEST)])
+    return "\n".join([HEAD, *rows(map(read, sorted(store.KEPT.glob("*-docker-*.json"))))])
+
+
+def rows(stored: Iterable[StoredRun]) -> Iterator[str]:
+    """The rows of runs that come in the order of time."""
+    largest = 0
+    for found in stored:
+        if found.run.repeat == 1 and (drilled := _drilled(found)) >= FEWEST:
+            largest = max(largest, drilled)
+            yield _row(found, "" if drilled >= WHOLE * largest else " (a part)")
 
 
 def _drilled(found: StoredRun) -> int:
     return sum(record.status in ENDED for record in found.scenarios)
 
 
-def _row(found: StoredRun) -> str:
+def _row(found: StoredRun, remark: str) -> str:
     run, counts = found.run, Counter(record.status for record in found.scenarios)
     link = f"[{run.started[:16].replace('T', ' ')}](results/{run.id}.json)"
     ended = ", ".join(f"{counts[status]} {status}" for status in ENDED if counts[status])
     busy = sum(record.lasted for record in found.scenarios) / run.seconds
     share, _ = overhead(found.scenarios)
-    return f"| {link} | {run.engine} | {ended} | {run.seconds:.0f} s | {busy:.1f} | {100 * share:.0f} % |"
+    return f"| {link} | {run.engine} | {ended}{remark} | {run.seconds:.0f} s | {busy:.1f} | {100 * share:.0f} % |"
 
 
 def machines() -> str:

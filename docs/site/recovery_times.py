@@ -1,4 +1,4 @@
-"""Say how long users were not served after a restore: `python -m docs.site.recovery_times` writes docs/recovery.md.
+"""Say how long users were not served after a restart: `python -m docs.site.recovery_times` writes docs/recovery.md.
 
 Trials of today's sources and older ones have separate tables: the ledger tells them apart.
 """
@@ -18,10 +18,16 @@ from swarmdrill.results.records import ScenarioRecord, StoredRun, Timing
 
 PAGE = store.DOCS / "recovery.md"
 BEGIN, END = "<!-- times: what follows is written by docs/site/recovery_times.py -->", "<!-- times: end -->"
+BACKUPS = "<!-- backups: what follows is written by docs/site/recovery_times.py -->", "<!-- backups: end -->"
 RESTARTS = "<!-- restarts: what follows is written by docs/site/recovery_times.py -->", "<!-- restarts: end -->"
 # The titles of `observe.recovery.timing`.
-TITLE = "recovery after the restore"
-HELPED, UNSERVED = f"{TITLE}, with networks to be freed", "not served after the restore: the phases that ended"
+TITLES = (
+    "recovery after {}",
+    "recovery after {}, with networks to be freed",
+    "not served after {}: the phases that ended",
+)
+RESTORE, BACKUP = "the restore", "the backup"
+TITLE, HELPED, UNSERVED = (each.format(RESTORE) for each in TITLES)
 # The scenario of three managers and two workers, and that of other sizes, whose cases are named for them.
 SCENARIO, SIZES = "served-after-the-restore", "served-after-the-restore-by-size"
 # Three managers and two workers too; its cases are named for what the operator tries.
@@ -37,20 +43,23 @@ HEAD = [
 ]
 # Engine with its machines, members, and whether other clusters were drilled at the same time (and the delay).
 Kind = tuple[Column, str, str]
-# Each trial's restore; None where the trial ended before that was timed.
-Restores = Sequence[Timing | None]
+# The scenarios that time each restart. The orders differ in the restore alone, so their backups would add no row.
+TIMED_BY = {RESTORE: (SCENARIO, SIZES, ORDERS), BACKUP: (SCENARIO, SIZES)}
+# Each trial's recovery; None where the trial ended before that was timed.
+Recoveries = Sequence[Timing | None]
 
 
-def timed(stored: Iterable[StoredRun]) -> Mapping[Kind, Restores]:
-    """The restore of every trial that was not skipped, by kind."""
+def timed(stored: Iterable[StoredRun], after: str = RESTORE) -> Mapping[Kind, Recoveries]:
+    """The recovery `after` one restart of every trial that was not skipped, by kind."""
+    titles = [each.format(after) for each in TITLES]
     found: dict[Kind, list[Timing | None]] = defaultdict(list)
     for each in stored:
         beside = "alone" if each.run.parallel <= 1 else "beside others"
         beside += ", random delay" if _has_delays(each) else ""
         for record in each.scenarios:
-            if id_of(record.name) in (SCENARIO, SIZES, ORDERS) and record.status != "skipped":
+            if id_of(record.name) in TIMED_BY[after] and record.status != "skipped":
                 kind = (Column(record.engine or each.run.engine, each.run.provider), _members(record.name), beside)
-                found[kind].append(next((t for t in record.times if t.title in (TITLE, HELPED, UNSERVED)), None))
+                found[kind].append(next((t for t in record.times if t.title in titles), None))
     return found
 
 
@@ -66,14 +75,14 @@ def _members(name: str) -> str:
     return f"3 and 2, {case}" if id_of(name) == ORDERS else case or "3 and 2"
 
 
-def table(times: Mapping[Kind, Restores]) -> str:
+def table(times: Mapping[Kind, Recoveries]) -> str:
     """A row for each kind: how its trials ended, and the times of all that were served."""
     rows = []
     for kind in sorted(times, key=lambda kind: (kind[0].order, kind[1:])):
         ended = [each for each in times[kind] if each]
         # The first runs have the usual title also where nobody was served.
         served = [each for each in ended if PHASES[-1] in each.parts]
-        helped = sum(each.title == HELPED for each in served)
+        helped = sum(each.title in (HELPED, TITLES[1].format(BACKUP)) for each in served)
         counts = (len(times[kind]), helped, len(ended) - len(served), len(times[kind]) - len(ended))
         engine = f"{kind[0].engine}, {machines(kind[0].provider)}"
         rows.append(f"| {' | '.join((engine, *kind[1:], *map(str, counts), *_seconds(served)))} |")
@@ -113,15 +122,21 @@ def _outcome(record: ScenarioRecord) -> str:
 
 def page(text: str, entries: Sequence[LedgerEntry]) -> str:
     """The page with the tables between their marks."""
-    times, outcomes = [], []
+    times, backups, outcomes = [], [], []
     for title, stored in tables.by_standing(entries).items():
-        found = timed(stored)
-        times.append(tables.titled(title, sum(map(len, found.values())), table(found)))
+        times.append(_titled(title, timed(stored, RESTORE)))
+        backups.append(_titled(title, timed(stored, BACKUP)))
         restarted = sum(_restarts_all(record) for each in stored for record in each.scenarios)
         outcomes.append(tables.titled(title, restarted, restarts(stored)))
-    times.insert(1, tables.shortfall(entries, (SCENARIO, SIZES, ORDERS), profile.columns()))
+    times.insert(1, tables.shortfall(entries, TIMED_BY[RESTORE], profile.columns()))
     outcomes.insert(1, tables.shortfall(entries, (WORKERS_TOO,), profile.columns()))
-    return between(between(text, BEGIN, END, "\n\n".join(times)), *RESTARTS, "\n\n".join(outcomes))
+    for marks, parts in (((BEGIN, END), times), (BACKUPS, backups), (RESTARTS, outcomes)):
+        text = between(text, *marks, "\n\n".join(parts))
+    return text
+
+
+def _titled(title: str, found: Mapping[Kind, Recoveries]) -> str:
+    return tables.titled(title, sum(map(len, found.values())), table(found))
 
 
 if __name__ == "__main__":

@@ -71,7 +71,8 @@ class Cell:
     """One claim in one column. `expected` is the registry's, None where it expects nothing.
 
     `reason` says why it is not checked, empty where it is. `former` is what sources found that changed since. `strange`
-    are the scenarios whose share of trials is not that of the runs that the expectation rests on.
+    are the scenarios whose share of trials is not that of the runs that the expectation rests on, among the
+    `compared` ones, which those runs have too.
     """
 
     column: Column
@@ -80,6 +81,7 @@ class Cell:
     reason: str
     former: tuple[ScenarioEvidence, ...] = ()
     strange: tuple[str, ...] = ()
+    compared: tuple[str, ...] = ()
 
     @property
     def counts(self) -> Counts:
@@ -122,6 +124,11 @@ class Cell:
         """
         seen = [scenario.counts for scenario in self.scenarios if scenario.counts.seen]
         return self.counts.interval if len(seen) == 1 or self.counts.unanimous else None
+
+    @property
+    def uncompared(self) -> bool:
+        """Whether it has trials that cannot be unexpected: it is expected to vary, and no earlier share is stored."""
+        return self.expected is Outcome.VARIED and self.counts.seen > 0 and not self.compared
 
     @property
     def unexpected(self) -> bool:

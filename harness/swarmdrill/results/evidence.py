@@ -92,18 +92,19 @@ class ScenarioEvidence:
     mended: Mapping[str, int] = field(default_factory=dict)
 
 
-def has_another_share(claim: str, today: Records, stored: Records, resting: Sequence[str]) -> bool:
+def has_another_share(claim: str, today: Records, stored: Records, resting: Sequence[str]) -> bool | None:
     """Whether the share of today's trials in which the claim holds is another one than in the runs of `resting`.
 
     It is where Fisher's exact test tells them apart. Today's bare share is not compared with the stored interval: the
-    share of one trial is 0 or 1, which is outside the interval of everything that varies.
+    share of one trial is 0 or 1, which is outside the interval of everything that varies. None where either side has no
+    trial with a verdict.
     """
     before = [(run, record) for run, record in stored if run.id in resting]
     others = [(run, record) for run, record in today if run.id not in resting]
     if not before or not others:
-        return False
+        return None
     then, now = gather(claim, before).counts, gather(claim, others).counts
-    return fisher_p(then.held, then.seen, now.held, now.seen) < FALSE_ALARMS
+    return fisher_p(then.held, then.seen, now.held, now.seen) < FALSE_ALARMS if then.seen and now.seen else None
 
 
 def gather(claim: str, records: Records) -> ScenarioEvidence:

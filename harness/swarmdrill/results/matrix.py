@@ -37,6 +37,16 @@ class Matrix:
         return tuple(row for row in self.rows if row.claim.kind == kind)
 
     @property
+    def failures(self) -> Records:
+        """The trials of today's sources that failed or broke, oldest first. A cell shows only their verdicts."""
+        return [
+            (found.run, record)
+            for found in self.runs
+            for record in found.scenarios
+            if record.status in ("failed", "broken")
+        ]
+
+    @property
     def engines(self) -> tuple[str, ...]:
         """The engine versions, oldest first; then `EXCHANGED`, where a scenario exchanged one for another."""
         return tuple(dict.fromkeys(column.head for column in self.columns))
@@ -122,17 +132,18 @@ def _of_scenarios(claim: Claim, records: Records, names: set[str]) -> Mapping[st
 
 def _cell(claim: Claim, column: Column, now: Mapping[str, Records], then: Mapping[str, Records]) -> Cell:
     """`now` is what today's sources found, by scenario, `then` what others did."""
+    differs = {
+        name: has_another_share(claim.id, records, [*then.get(name, ()), *records], claim.written.runs)
+        for name, records in now.items()
+    }
     cell = Cell(
         column,
         tuple(gather(claim.id, records) for records in now.values()),
         claim.expected_outcome(column.engine),
         "",
         tuple(gather(claim.id, records) for records in then.values()),
-        tuple(
-            name
-            for name, records in now.items()
-            if has_another_share(claim.id, records, [*then.get(name, ()), *records], claim.written.runs)
-        ),
+        strange=tuple(name for name, other in differs.items() if other),
+        compared=tuple(name for name, other in differs.items() if other is not None),
     )
     return cell if cell.counts.seen else replace(cell, reason=_why_not(claim, cell))
 

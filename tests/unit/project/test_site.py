@@ -49,7 +49,7 @@ def test_every_module_says_what_it_is_for() -> None:
 
 def test_the_odds_are_of_all_trials_that_are_stored() -> None:
     odds = load("restore_odds")
-    found = odds.pictured(store.collect([store.KEPT]).ledger)[1]
+    found = odds.pictured(store.entries([store.KEPT]))[1]
     assert json.loads(odds.NUMBERS.read_text(encoding="utf-8")) == odds.numbers(found), "run: make pages"
     shown = odds.PAGE.read_text(encoding="utf-8")
     for point in odds.numbers(found):
@@ -71,7 +71,7 @@ def test_a_trial_counts_whatever_it_was() -> None:
 def test_how_long_users_wait_is_of_all_stored_runs() -> None:
     times = load("recovery_times")
     shown = times.PAGE.read_text(encoding="utf-8")
-    assert shown == times.page(shown, store.collect([store.KEPT]).ledger), "run: python -m docs.site.recovery_times"
+    assert shown == times.page(shown, store.entries([store.KEPT])), "run: python -m docs.site.recovery_times"
 
 
 def test_how_long_drills_took_is_of_all_stored_runs() -> None:
@@ -105,8 +105,9 @@ def test_older_odds_are_not_pooled_with_today_s() -> None:
 def test_older_times_are_not_pooled_with_today_s() -> None:
     times = load("recovery_times")
     trials = [record(name=times.SCENARIO, times=(Timing(times.TITLE, {"served": s}),)) for s in (10.0, 50.0, 70.0)]
-    marks = "\n".join((times.BEGIN, times.END, *times.RESTARTS))
-    today, older = times.page(marks, [LedgerEntry(a_run(*trials), tuple(Standing))]).split(f"{OLDER}: 2.")
+    marks = "\n".join((times.BEGIN, times.END, *times.BACKUPS, *times.RESTARTS))
+    restores = times.page(marks, [LedgerEntry(a_run(*trials), tuple(Standing))]).partition(times.END)[0]
+    today, older = restores.split(f"{OLDER}: 2.")
     for part in (f"{TODAY}: 1.", "10 s (10 to 10)", "Fewer trials"):
         assert part in today
     assert "60 s (50 to 70)" in older
@@ -125,6 +126,19 @@ def test_a_helped_restore_has_a_time_and_an_unserved_one_is_only_counted() -> No
     trials = [record(name=times.SCENARIO, times=(each,)) for each in found]
     assert "| 5 | 1 | 2 | 1 | 120 s (40 to 200) |" in times.table(times.timed([a_run(*trials)]))
     assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in times.table(times.timed([a_run(trials[2])]))
+
+
+def test_the_backup_has_times_of_its_own() -> None:
+    times = load("recovery_times")
+    both = Timing("recovery after the backup, with networks to be freed", {"served": 90.0}), Timing(times.TITLE, {})
+    stored = a_run(record(name=times.SCENARIO, times=both))
+    assert "| 1 | 1 | 0 | 0 | 90 s (90 to 90) |" in times.table(times.timed([stored], times.BACKUP))
+
+
+def test_a_part_of_the_catalogue_is_not_taken_for_all_of_it() -> None:
+    runs = load("catalogue_runs")
+    stored = [a_run(*[record()] * number) for number in (60, 100, 68, 95, 49)]
+    assert [" (a part) " in row for row in runs.rows(stored)] == [False, False, True, False]
 
 
 def test_what_an_operator_tries_has_a_row_of_its_own() -> None:
@@ -152,7 +166,7 @@ def test_the_timeline_is_of_the_run_that_the_page_names() -> None:
 def test_the_elections_are_of_all_stored_runs() -> None:
     odds = load("restore_odds")
     shown = odds.PAGE.read_text(encoding="utf-8")
-    assert shown == odds.elections_page(shown, store.collect([store.KEPT]).ledger), "run: make pages"
+    assert shown == odds.elections_page(shown, store.entries([store.KEPT])), "run: make pages"
 
 
 def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:

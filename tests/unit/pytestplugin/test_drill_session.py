@@ -2,6 +2,7 @@
 
 import re
 import shutil
+import signal
 from pathlib import Path
 
 import pytest
@@ -40,6 +41,26 @@ def interrupted():
 @scenario(id="interrupted", title="Somebody ends the session", claims=("D6",))
 def test_interrupted(interrupted):
     expect(("D6",), said("the newest state wins"), holds=False, observed=said("it did not"))
+"""
+
+KILLED = """
+import os, signal
+from swarmdrill.pytestplugin.markers import scenario
+from swarmdrill.pytestplugin.record import run_file
+
+run_file.CHECKPOINT_SECONDS = 0
+
+@scenario(id="first", title="It ends")
+def test_first():
+    pass
+
+@scenario(id="second", title="It ends too")
+def test_second():
+    pass
+
+@scenario(id="killed", title="The kernel ends the session")
+def test_killed():
+    os.kill(os.getpid(), signal.SIGKILL)
 """
 
 
@@ -196,3 +217,10 @@ def test_how_a_scenario_ended_stays_where_its_tear_down_is_interrupted(tmp_path:
     found = session.scenarios()["interrupted", None]
     assert found["status"] == "failed"
     assert [(verdict["claim"], verdict["outcome"]) for verdict in found["verdicts"]] == [("D6", "refuted")]
+
+
+def test_a_session_that_is_killed_has_stored_what_had_ended_in_one_file(tmp_path: Path) -> None:
+    (tmp_path / "test_killed.py").write_text(KILLED)
+    session = drill(tmp_path, "test_killed.py", "--deselect=test_it.py")
+    assert session.status == -signal.SIGKILL, session.text
+    assert list(session.scenarios()) == [("first", None), ("second", None)]

@@ -5,7 +5,7 @@ from swarmdrill.report.claims import words
 from swarmdrill.results import store
 
 # Older than this test: no stored trial of them held. Add none; expect the face that was seen instead.
-ASSUMED = {"R8", "R9"}
+ASSUMED = {"R9"}
 
 
 def test_what_is_expected_to_vary_has_shown_both_faces_or_the_page_says_so() -> None:

@@ -64,6 +64,7 @@ def _pages() -> Environment:
         "slug": slug,
         "NOUNS": NOUNS,
         "LEGEND": LEGEND,
+        "FAILURES": runs.FAILURES,
         "NOT_CHECKED": CellFinding.NOT_CHECKED,
         "anchor_of": anchor_of,
         "marked": marked,

@@ -36,6 +36,8 @@ def as_markdown(matrix: Matrix, before: changes.FrozenPage | None = None) -> str
             lines += [f"## {heading}", "", *_matrix(matrix, rows), ""]
     if exchanged := [column for column in matrix.columns if column.exchanged]:
         lines += ["## Where engines are exchanged", "", *_exchanges(matrix, exchanged), ""]
+    if matrix.failures:
+        lines += ["## Trials that failed or broke", "", *runs.failures(matrix), ""]
     if before:
         lines += ["## What changed", "", *changes.as_lines(matrix, before), ""]
     lines += ["## Evidence", ""]
@@ -58,7 +60,10 @@ def _summary(matrix: Matrix) -> list[str]:
     names = ", ".join(f"[{plain(row.claim.id)}](#{slug(row.claim.id)})" for row in unexpected)
     judged = sum(row.judged for row in matrix.rows)
     named = f" {names}." if unexpected else ""
-    lines.append(f"- **Unexpected: {len(unexpected)}** of {judged} that were checked.{named}")
+    line = f"- **Unexpected: {len(unexpected)}** of {judged} that were checked.{named} {words.uncompared(matrix)}"
+    lines.append(line.rstrip())
+    if matrix.failures:
+        lines.append(f"- **{words.failures(matrix)}.** [Each with its reason](#trials-that-failed-or-broke).")
     if never := [row for row in matrix.rows if row.never_varied]:
         names = ", ".join(f"[{plain(row.claim.id)}](#{slug(row.claim.id)})" for row in never)
         lines.append(f"- **Expected to vary and never seen to: {len(never)}.** {names}.")
@@ -131,6 +136,8 @@ def _section(matrix: Matrix, row: ClaimRow) -> list[str]:
         lines += ["", plain(written)]
     if claim.out_of_reach:
         lines += ["", f"Out of reach: {prose(claim.out_of_reach)}"]
+    if uncompared := [words.column_name(cell.column) for cell in row.cells if cell.uncompared]:
+        lines += ["", f"No earlier share to compare with on {plain('; '.join(uncompared))}."]
     evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen]
     if evidence:
         rows = [_line(row, cell, scenario) for cell, scenario in evidence]

@@ -15,6 +15,10 @@ RULE = (
     "claim, apart, and no evidence of today. The first runs did not keep a digest; where their commit is not known "
     "either, they are **of unknown sources**, and count as outdated. How a scenario ended has no part in the rule."
 )
+FAILURES = (
+    "A trial can fail without refuting a claim: what its scenario relies on was not so. Its claims are unknown then, "
+    "and nothing is unexpected. A trial that broke says nothing of Docker: the lab or the harness failed."
+)
 _HEAD = ["run", "commit", "load", "scenarios", "failed", "broken", "evidence of today"]
 
 
@@ -23,6 +27,12 @@ def as_lines(matrix: Matrix) -> list[str]:
     if not matrix.ledger:
         return [RULE]
     return [RULE, "", *table(_HEAD, [_row(entry, matrix.procedure) for entry in matrix.ledger])]
+
+
+def failures(matrix: Matrix) -> list[str]:
+    """The section of today's trials that failed or broke, newest last."""
+    rows = [[code(record.name), code(run.id), record.status, plain(record.reason)] for run, record in matrix.failures]
+    return [FAILURES, "", *table(["scenario", "run", "ended", "why"], rows)]
 
 
 def standing(entry: LedgerEntry) -> str:

@@ -8,6 +8,7 @@ from swarmdrill.base.events import Outcome
 from swarmdrill.base.settings import PROCEDURES
 from swarmdrill.results.cells import EXCHANGED, Cell, CellFinding, ClaimRow, Column, finding_of
 from swarmdrill.results.evidence import Counts
+from swarmdrill.results.matrix import Matrix
 from swarmdrill.results.records import RunRecord
 
 HEADINGS = {"claim": "Claims", "trouble": "Known troubles"}
@@ -92,6 +93,28 @@ def found(kind: str, counts: Counts) -> str:
 def unknown(counts: Counts) -> str:
     """How many trials came to no verdict beside those that did: "1 unknown", or nothing."""
     return f"{counts.unknown} unknown" if counts.seen and counts.unknown else ""
+
+
+def failures(matrix: Matrix) -> str:
+    """How many of today's trials did not pass: "Of 120 trials of today, 2 failed and 0 broke"."""
+    ended = [record.status for found in matrix.runs for record in found.scenarios if record.status != "skipped"]
+    return (
+        f"Of {amount(len(ended), 'trial')} of today, {ended.count('failed')} failed and {ended.count('broken')} broke"
+    )
+
+
+def uncompared(matrix: Matrix) -> str:
+    """How many cells cannot be unexpected, in a sentence; nothing where there is none."""
+    varying = [
+        cell for row in matrix.rows for cell in row.cells if cell.expected is Outcome.VARIED and cell.counts.seen
+    ]
+    number = sum(cell.uncompared for cell in varying)
+    if not number:
+        return ""
+    return (
+        f"Of {amount(len(varying), 'cell')} expected to vary, {number} cannot be unexpected: "
+        "no earlier share is stored to compare with."
+    )
 
 
 def short_reason(cell: Cell) -> str:

@@ -116,7 +116,7 @@ class TestClaims:
 
     def test_hostile_text_leaves_tables_whole(self) -> None:
         page = markdown.as_markdown(hostile_matrix())
-        assert len(tables(page)) == 5
+        assert len(tables(page)) == 6
         for lines in tables(page):
             assert len({len(BAR.findall(line)) for line in lines}) == 1
         blocks = re.findall(r"^```sh\n(.*?)\n```$", page, re.DOTALL | re.MULTILINE)

@@ -1,0 +1,39 @@
+"""A page that says "Unexpected: 0" also says which trials failed, and which cells could not have been unexpected."""
+
+from pretended.stored_runs import HELD, REFUTED, UNKNOWN, VARIED, a_claim, a_run, build, only_cell, record, run_id, says
+from swarmdrill.report.claims import html, markdown
+from swarmdrill.results.claims import Written
+
+
+def test_a_failure_without_a_verdict_is_on_both_pages() -> None:
+    today = a_run(
+        record(says("D1", HELD)),
+        record(name="drill-b", status="failed", reason="nobody was served"),
+        record(name="drill-c", status="broken", reason="the disk is full"),
+        record(name="drill-d", status="skipped", reason="no snapshots"),
+    )
+    older = a_run(record(status="failed", reason="of other sources"), id=run_id(2))
+    matrix = build([a_claim()], [today], outdated=[older])
+    for page in (markdown.as_markdown(matrix), html.as_html(matrix)):
+        for part in ("Of 3 trials of today, 1 failed and 1 broke", "nobody was served", "the disk is full"):
+            assert part in page
+    assert [each.name for _, each in matrix.failures] == ["drill-b", "drill-c"]
+
+
+def test_without_a_failure_there_is_no_such_section() -> None:
+    matrix = build([a_claim()], [a_run(record(says("D1", HELD)))])
+    assert "failed or broke" not in markdown.as_markdown(matrix) + html.as_html(matrix)
+
+
+def test_a_share_with_nothing_to_compare_with_is_said_to_be_so() -> None:
+    claim = a_claim(expected=VARIED, written=Written(runs=(run_id(1),)))
+    today = a_run(record(says("D1", HELD)), id=run_id(2))
+    for earlier, uncompared in (
+        (a_run(record(says("D1", REFUTED))), False),
+        (a_run(record(says("D1", UNKNOWN))), True),
+        (a_run(record(says("D1", REFUTED), name="drill-b")), True),
+    ):
+        matrix = build([claim], [today], outdated=[earlier])
+        assert only_cell(matrix).uncompared is uncompared
+        for page in (markdown.as_markdown(matrix), html.as_html(matrix)):
+            assert ("Of 1 cell expected to vary, 1 cannot be unexpected" in page) is uncompared
