@@ -13,7 +13,9 @@ from swarmdrill.swarm.machine import Machine
 
 PREFIX = "load"
 STARTED_SECONDS = 30
-LARGE_SECONDS = 300
+# The limit is for one batch, so that it tells a manager that hangs from a busy host. There, 600 configs took more than
+# 300 s (run 20261225T183232Z).
+LARGE_BATCH, LARGE_SECONDS = 100, 300
 _STOP = "/run/swarmdrill-load-stop"
 _LARGE = "/root/large"
 
@@ -34,8 +36,10 @@ def write(machine: Machine, count: int) -> None:
 def write_large(machine: Machine, count: int, size: int) -> None:
     """Make so many configs of `size` bytes each. Raises EngineRefused where the manager does not take one."""
     machine.run(f"head --bytes={size} /dev/zero | tr '\\0' x > {_LARGE}", why=said("a file of {size} bytes", size=size))
-    why = said("make {count} configs of it", count=count)
-    machine.engine.type_often(count, f"config create large$n {_LARGE}", why=why, timeout=LARGE_SECONDS).or_raise()
+    for made in range(0, count, LARGE_BATCH):
+        batch, line = min(LARGE_BATCH, count - made), f"config create large{made}-$n {_LARGE}"
+        why = said("make {count} configs of it", count=batch)
+        machine.engine.type_often(batch, line, why=why, timeout=LARGE_SECONDS).or_raise()
     machine.run(f"rm {_LARGE}", why=said("give the room back"))
 
 
