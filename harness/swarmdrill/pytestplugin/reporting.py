@@ -19,8 +19,8 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.pytestplugin.collecting import last_junit
 from swarmdrill.pytestplugin.items import name_of, title_of, trial_of
 from swarmdrill.pytestplugin.record.notes import Notes, broke, record_of
-from swarmdrill.pytestplugin.record.run_file import RunFile
 from swarmdrill.pytestplugin.record.secrets import sweep, without_secrets
+from swarmdrill.pytestplugin.run_file import RunFile
 from swarmdrill.pytestplugin.session import HOST, controls_workers, told, worker_id
 from swarmdrill.pytestplugin.xdist.hooks import collected_name
 from swarmdrill.report import last_run, summary

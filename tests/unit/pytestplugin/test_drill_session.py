@@ -46,7 +46,7 @@ def test_interrupted(interrupted):
 KILLED = """
 import os, signal
 from swarmdrill.pytestplugin.markers import scenario
-from swarmdrill.pytestplugin.record import run_file
+from swarmdrill.pytestplugin import run_file
 
 run_file.CHECKPOINT_SECONDS = 0
 
