@@ -153,13 +153,22 @@ def drill(column: Column, chosen: Session, parallel: int) -> None:
 
 
 def keep(column: Column) -> list[Path]:
-    """Copy the runs of campaigns that are not kept yet, and say what they are."""
-    new = [path for path in sorted((REPORTS / "results").glob("*.json")) if not (store.KEPT / path.name).exists()]
+    """Copy the runs of campaigns that are not kept yet, and say what they are.
+
+    Of a session that was killed the last checkpoint is kept. If that session ends after all, its run replaces it.
+    """
+    results = REPORTS / "results"
+    found = {path.name: path for place in (results / records.UNFINISHED, results) for path in place.glob("*.json")}
+    new = [path for name, path in sorted(found.items()) if _trials(path) > _trials(store.KEPT / name)]
     for path in new:
         shutil.copy(path, store.KEPT)
-        found = Counter(record.status for record in records.read(path).scenarios)
-        say(column, f"kept {path.name}: {', '.join(f'{number} {status}' for status, number in found.items())}")
+        ended = Counter(record.status for record in records.read(path).scenarios)
+        say(column, f"kept {path.name}: {', '.join(f'{number} {status}' for status, number in ended.items())}")
     return new
+
+
+def _trials(path: Path) -> int:
+    return len(records.read(path).scenarios) if path.exists() else 0
 
 
 def catalogue(column: Column) -> dict[str, float]:
@@ -191,12 +200,12 @@ def pace(column: Column, scenarios: Mapping[str, float], parallel: int) -> float
 
 
 def kept() -> tuple[LedgerEntry, ...]:
-    """The runs that are kept now. Reading them takes seconds, so it is done again only after a run was added."""
-    return _entries(frozenset(store.KEPT.glob("*.json")))
+    """The runs that are kept now. Reading them takes seconds, so it is done again only after a file has changed."""
+    return _entries(frozenset((path, path.stat().st_size) for path in store.KEPT.glob("*.json")))
 
 
 @lru_cache(maxsize=1)
-def _entries(_files: frozenset[Path]) -> tuple[LedgerEntry, ...]:
+def _entries(_files: frozenset[tuple[Path, int]]) -> tuple[LedgerEntry, ...]:
     return store.entries([store.KEPT])
 
 

@@ -14,6 +14,8 @@ from swarmdrill.results.ledger import LedgerEntry, Standing
 from swarmdrill.results.precedence import verdict_on
 from swarmdrill.results.records import ScenarioRecord
 
+# How a trial that counts has ended.
+TRIALS = ("passed", "failed")
 # A computer's speed changes from day to day, so only the newest runs tell it.
 RECENT_RUNS = 3
 # In a run with fewer trials for each cluster, most of the time goes to the first boots and the last scenario.
@@ -79,7 +81,7 @@ def _of_today(entry: LedgerEntry, column: Column) -> Sequence[ScenarioRecord]:
     return [
         record
         for record in entry.only(Standing.TODAY).scenarios
-        if record.status in ("passed", "failed") and record.procedure in ("", PROCEDURES[0])
+        if record.status in TRIALS and record.procedure in ("", PROCEDURES[0])
     ]
 
 
@@ -109,11 +111,11 @@ def speedup(provider: str, parallel: int, scenarios: Mapping[str, float], stored
 
     Clusters wait for the processors, so this is measured in the newest such runs. Without one it is `parallel`.
     """
-    alike = [
-        entry.found
-        for entry in stored
-        if (entry.found.run.provider, max(entry.found.run.parallel, 1)) == (provider, parallel)
-    ]
-    trials = [(found, [scenarios[each.name] for each in found.scenarios if each.name in scenarios]) for found in alike]
-    rates = [sum(known) / found.run.seconds for found, known in trials if len(known) >= TRIALS_PER_CLUSTER * parallel]
+    rates = []
+    for found in (entry.found for entry in stored):
+        # A trial that broke may have ended at once.
+        done = [scenarios[each.name] for each in found.scenarios if each.name in scenarios and each.status in TRIALS]
+        is_alike = (found.run.provider, max(found.run.parallel, 1)) == (provider, parallel)
+        if is_alike and len(done) >= TRIALS_PER_CLUSTER * parallel:
+            rates.append(sum(done) / found.run.seconds)
     return median(rates[-RECENT_RUNS:] or [parallel])

@@ -69,6 +69,6 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
     expect(
         ("swarmkit#3113",),
         said("it never is a manager that follows"),
-        holds=has_failed(reply, manager, works=well),
+        holds=has_failed(cluster, reply, manager, works=well),
         observed=in_turn([reply.describe(), seen, change]),
     )

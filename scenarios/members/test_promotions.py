@@ -37,7 +37,7 @@ def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
     expect(
         ("swarmkit#2196",),
         said("one of them is no reachable manager"),
-        holds=has_failed(reply, manager, works=well),
+        holds=has_failed(cluster, reply, manager, works=well),
         observed=in_turn([reply.describe(), seen]),
     )
 

@@ -43,7 +43,7 @@ def test_worker_is_rolled_back_and_promoted(cluster: Cluster, procedure: Documen
     expect(
         ("moby#34160",),
         said("it does not become a reachable manager"),
-        holds=has_failed(reply, through, works=reachable),
+        holds=has_failed(cluster, reply, through, works=reachable),
         observed=said("{reply}; {answer}", reply=reply.describe(), answer=answer),
     )
     with expecting((), said("it has what happened meanwhile")) as seen:

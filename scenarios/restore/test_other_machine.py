@@ -80,6 +80,6 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
     expect(
         ("E3",),
         said("once {joining} was told to join, nobody leads, or it is no reachable manager", joining=joining),
-        holds=has_failed(reply, target, works=works),
+        holds=has_failed(cluster, reply, target, works=works),
         observed=said("{reply}; {answer}", reply=reply.describe(), answer=answer),
     )

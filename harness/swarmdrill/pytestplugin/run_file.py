@@ -1,8 +1,10 @@
-"""The file in which a session's results are stored. A long session rewrites it, so that a kill loses little."""
+"""The file in which a session's results are stored. A long session has checkpoints, so that a kill loses little."""
 
 import time
 from collections.abc import Iterable
+from contextlib import suppress
 from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 
@@ -17,7 +19,16 @@ from swarmdrill.pytestplugin.record import place
 from swarmdrill.pytestplugin.session import elsewhere, parallel_workers
 from swarmdrill.pytestplugin.xdist.hooks import shard_of
 from swarmdrill.results.planned import ProfileRecord
-from swarmdrill.results.records import ClientRecord, HostRecord, RunRecord, ScenarioRecord, StoredRun, new_id, write
+from swarmdrill.results.records import (
+    UNFINISHED,
+    ClientRecord,
+    HostRecord,
+    RunRecord,
+    ScenarioRecord,
+    StoredRun,
+    new_id,
+    write,
+)
 
 # Each write asks the host for its versions and images, which takes a second or two.
 CHECKPOINT_SECONDS = 300
@@ -32,25 +43,32 @@ class RunFile:
         self._id = new_id(self._began, settings.provider, settings.engine)
         self._load = facts.load()
         self._written = time.monotonic()
+        self._checkpoint: Path | None = None
 
     def checkpoint(self, records: Iterable[ScenarioRecord]) -> None:
-        """Store the scenarios that have ended, if nothing was stored for five minutes."""
+        """Store the scenarios that have ended, if nothing was stored for five minutes.
+
+        A checkpoint lies apart, so that nobody takes it for a whole run whose reports were swept for secrets.
+        """
         if time.monotonic() - self._written >= CHECKPOINT_SECONDS:
-            self.keep(self.so_far(records))
+            self._written = time.monotonic()
+            # The drill goes on. `keep` names the problem at the end, if it lasts.
+            with suppress(OSError):
+                self._checkpoint = _write(self.so_far(records), self._settings.stored_runs / UNFINISHED)
 
     def so_far(self, records: Iterable[ScenarioRecord]) -> StoredRun:
         """The session until now, with these scenarios."""
         return StoredRun(self._run(), tuple(records))
 
     def keep(self, stored: StoredRun) -> str:
-        """Replace the file. Returns a line for the terminal: its path, or why it could not be written."""
-        self._written = time.monotonic()
+        """Store the whole run in the place of its checkpoint. Returns a line for the terminal: the path, or why not."""
         try:
-            path = write(stored, self._settings.stored_runs)
-            redaction.sweep_file(path)
-            return f"results: {path}"
+            path = _write(stored, self._settings.stored_runs)
         except OSError as problem:
             return f"no results are kept: {problem}"
+        if self._checkpoint:
+            self._checkpoint.unlink(missing_ok=True)
+        return f"results: {path}"
 
     def _run(self) -> RunRecord:
         """What this session was."""
@@ -86,3 +104,9 @@ class RunFile:
         """That of the machines, on the host that they are on."""
         settings = self._settings
         return registry.for_lab(default_lab(), settings) if settings.reuse else registry.asked_for(settings)
+
+
+def _write(stored: StoredRun, directory: Path) -> Path:
+    path = write(stored, directory)
+    redaction.sweep_file(path)
+    return path

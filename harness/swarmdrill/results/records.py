@@ -27,6 +27,8 @@ from swarmdrill.results.planned import ProfileRecord, ShardRecord
 
 SCHEMA = 1
 SCHEMA_FILE = Path(__file__).with_name("results.schema.json")
+# Below the stored runs: the checkpoints of sessions that still run, or were killed. Only a campaign reads them.
+UNFINISHED = "unfinished"
 ScenarioStatus = Literal["passed", "failed", "broken", "skipped"]
 Seconds = Annotated[float, Field(ge=0)]
 Count = Annotated[int, Field(ge=0)]

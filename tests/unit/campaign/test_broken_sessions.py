@@ -78,6 +78,15 @@ def test_pages_are_written_of_what_an_earlier_campaign_left(lab: Lab) -> None:
     assert lab.written == [1]
 
 
+def test_a_checkpoint_is_kept_until_its_session_has_stored_more(lab: Lab) -> None:
+    passed, failed = record(), record(status="failed")
+    name = records.write(a_run(passed), program.REPORTS / "results" / records.UNFINISHED).name
+    assert [len(program.keep(COLUMN)) for _ in range(2)] == [1, 0]
+    records.write(a_run(passed, failed), program.REPORTS / "results")
+    program.keep(COLUMN)
+    assert [each.status for each in records.read(store.KEPT / name).scenarios] == ["passed", "failed"]
+
+
 def test_pages_are_written_after_an_interruption(lab: Lab) -> None:
     lab.wanted, lab.breaks = {"a": 1}, Mock(side_effect=KeyboardInterrupt)
     with pytest.raises(KeyboardInterrupt):

@@ -118,7 +118,8 @@ def test_sessions_are_planned_by_how_fast_the_newest_ones_were() -> None:
     def run(number: int, seconds: float, *, trials: int = 8, parallel: int = 2) -> StoredRun:
         return a_run(*[record(name="drill-a")] * trials, id=run_id(number), seconds=seconds, parallel=parallel)
 
-    unlike = run(8, 1.0, trials=7), run(9, 1.0, trials=12, parallel=3)
+    broken = a_run(*[record(name="drill-a", status="broken")] * 8, id=run_id(7), seconds=1.0, parallel=2)
+    unlike = broken, run(8, 1.0, trials=7), run(9, 1.0, trials=12, parallel=3)
     assert speedup("docker", 2, SCENARIOS, stored(*unlike)) == 2
     entries = stored(run(1, 1.0), run(2, 1.0), run(3, 960.0), run(4, 320.0), run(5, 240.0), *unlike)
     assert speedup("docker", 2, SCENARIOS, entries) == 8 * 60 / 320

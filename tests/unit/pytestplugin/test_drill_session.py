@@ -8,6 +8,9 @@ from pathlib import Path
 import pytest
 
 from pretended.drills import Session, collected, drill
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.fleet import merging
+from swarmdrill.results import records
 from swarmdrill.results.claims import all_claims
 
 pytestmark = pytest.mark.session
@@ -219,8 +222,18 @@ def test_how_a_scenario_ended_stays_where_its_tear_down_is_interrupted(tmp_path:
     assert [(verdict["claim"], verdict["outcome"]) for verdict in found["verdicts"]] == [("D6", "refuted")]
 
 
-def test_a_session_that_is_killed_has_stored_what_had_ended_in_one_file(tmp_path: Path) -> None:
+def test_a_session_that_is_killed_leaves_a_checkpoint_that_is_no_whole_run(tmp_path: Path) -> None:
     (tmp_path / "test_killed.py").write_text(KILLED)
     session = drill(tmp_path, "test_killed.py", "--deselect=test_it.py")
     assert session.status == -signal.SIGKILL, session.text
-    assert list(session.scenarios()) == [("first", None), ("second", None)]
+    (checkpoint,) = (session.reports / "results" / records.UNFINISHED).iterdir()
+    assert [each.name for each in records.read(checkpoint).scenarios] == ["first", "second"]
+    with pytest.raises(UsageProblem, match="no run is stored there"):
+        merging.merge([session.reports])
+
+
+def test_a_session_that_ends_removes_its_checkpoint(tmp_path: Path) -> None:
+    (tmp_path / "test_killed.py").write_text(KILLED)
+    session = drill(tmp_path, "test_killed.py::test_first", "--deselect=test_it.py")
+    assert list((session.reports / "results" / records.UNFINISHED).iterdir()) == []
+    assert len(list(session.reports.glob("results/*.json"))) == 1

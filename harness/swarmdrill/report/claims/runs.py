@@ -17,7 +17,8 @@ RULE = (
 )
 FAILURES = (
     "A trial can fail without refuting a claim: what its scenario relies on was not so. Its claims are unknown then, "
-    "and nothing is unexpected. A trial that broke says nothing of Docker: the lab or the harness failed."
+    "and nothing is unexpected. In a trial that broke, the lab or the harness failed. Only a refutation or a trouble "
+    "that it had found before counts."
 )
 _HEAD = ["run", "commit", "load", "scenarios", "failed", "broken", "evidence of today"]
 
