@@ -7,6 +7,7 @@ from swarmdrill.base.messages import in_turn, said
 from swarmdrill.base.trace import phase
 from swarmdrill.faults.networks import limited
 from swarmdrill.members import membership, quorum
+from swarmdrill.members.catching_up import changes_in_the_end
 from swarmdrill.members.changes import has_failed
 from swarmdrill.observe import state_directory
 from swarmdrill.observe.verdicts import expect, require
@@ -59,7 +60,9 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
             observed=reply.describe(),
         )
         reachable, seen = membership.seen_reachable(cluster, manager, worker)
-        changes, change = quorum.changes(cluster, manager)
+        # The first answer is evidence of a delay. Only the last one decides.
+        _, at_first = quorum.changes(cluster, manager)
+        changes, change = changes_in_the_end(cluster, manager)
     seconds = time.monotonic() - began
     well = reachable and changes
     trace.trial(
@@ -70,5 +73,5 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
         ("swarmkit#3113",),
         said("it never is a manager that follows"),
         holds=has_failed(cluster, reply, manager, works=well),
-        observed=in_turn([reply.describe(), seen, change]),
+        observed=in_turn([reply.describe(), seen, at_first, change]),
     )
