@@ -59,7 +59,7 @@ def lacking(
 def _comes_to(claim: str, scenario: str, today: Sequence[ScenarioRecord]) -> bool:
     """Whether more trials can bring a verdict on the claim: not where those that passed had none, whichever.
 
-    R9 is about a log that an engine has mended, and 26.1.5 mends none.
+    A claim can be about something that only some engines do, such as mending a log.
     """
     passed = [record for record in today if record.name == scenario and record.status == "passed"]
     return not passed or any(verdict.claim == claim for record in passed for verdict in record.verdicts)

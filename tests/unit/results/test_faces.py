@@ -4,20 +4,14 @@ from pretended.stored_runs import REFUTED, VARIED, a_claim, a_run, build, record
 from swarmdrill.report.claims import words
 from swarmdrill.results import store
 
-# Older than this test: no stored trial of them held. Add none; expect the face that was seen instead.
-ASSUMED = {"R9"}
 
-
-def test_what_is_expected_to_vary_has_shown_both_faces_or_the_page_says_so() -> None:
-    rows = [row for row in store.collect([store.KEPT]).rows if row.never_varied]
-    assert {row.claim.id for row in rows} <= ASSUMED, "keep a run with the other face, or expect the one that was seen"
-    page = (store.DOCS / "claims.md").read_text(encoding="utf-8")
-    for row in rows:
-        section = page.partition(f'<a id="{words.slug(row.claim.id)}">')[2].partition("\n### ")[0]
-        assert "That it varies is an assumption" in section
+def test_what_is_expected_to_vary_has_shown_both_faces() -> None:
+    never = [row.claim.id for row in store.collect([store.KEPT]).rows if row.never_varied]
+    assert never == [], "keep a run with the other face, or expect the one that was seen"
 
 
 def test_the_only_face_is_told_with_its_count() -> None:
     refuted = record(says("D1", REFUTED))
     (row,) = build([a_claim(expected=VARIED)], [], outdated=[a_run(refuted, refuted)]).rows
     assert "All stored trials, outdated ones too: refuted, 2 of 2" in words.written(row)
+    assert "That it varies is an assumption" in words.written(row)
