@@ -67,7 +67,10 @@ class RunFile:
         except OSError as problem:
             return f"no results are kept: {problem}"
         if self._checkpoint:
-            self._checkpoint.unlink(missing_ok=True)
+            # The directory stays where it has another session's checkpoint.
+            with suppress(OSError):
+                self._checkpoint.unlink()
+                self._checkpoint.parent.rmdir()
         return f"results: {path}"
 
     def _run(self) -> RunRecord:

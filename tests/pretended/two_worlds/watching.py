@@ -26,7 +26,7 @@ class Watch:
         negated: the number of the one whose condition is the opposite of what the scenario says; 0 for none.
         given_at: the lines, each with its module, at which it has come to one, in turn.
         came_out: whether the claims held at each verdict that has some, by what was expected there; both ways, where
-            they did and did not.
+            they did and did not, and None where that was unknown.
         begins: is called with the number of each phase that begins.
         phases: how many have begun.
     """
@@ -34,7 +34,7 @@ class Watch:
     before: Callable[[tuple[str, ...], str], None] = lambda _claims, _expected: None
     negated: int = 0
     given_at: list[tuple[str, int]] = field(default_factory=list)
-    came_out: dict[str, set[bool]] = field(default_factory=dict)
+    came_out: dict[str, set[bool | None]] = field(default_factory=dict)
     begins: Callable[[int], None] = lambda _: None
     phases: int = 0
 
@@ -55,15 +55,15 @@ class Watch:
         self.before(claims, expected.key)
         return self.given == self.negated
 
-    def _came_out(self, claims: tuple[str, ...], expected: Message, holds: bool) -> None:
+    def _came_out(self, claims: tuple[str, ...], expected: Message, holds: bool | None) -> None:
         if claims:
             self.came_out.setdefault(f"{', '.join(claims)}: {expected.key}", set()).add(holds)
 
     def expect(self, claims: tuple[str, ...], expected: Message, *, holds: bool | None, observed: Message) -> None:
         """In the place of `verdicts.expect`."""
         is_negated = self._next(claims, expected)
+        self._came_out(claims, expected, holds)
         if holds is not None:
-            self._came_out(claims, expected, holds)
             holds = holds is not is_negated
         verdicts.expect(claims, expected, holds=holds, observed=observed)
 

@@ -235,5 +235,4 @@ def test_a_session_that_is_killed_leaves_a_checkpoint_that_is_no_whole_run(tmp_p
 def test_a_session_that_ends_removes_its_checkpoint(tmp_path: Path) -> None:
     (tmp_path / "test_killed.py").write_text(KILLED)
     session = drill(tmp_path, "test_killed.py::test_first", "--deselect=test_it.py")
-    assert list((session.reports / "results" / records.UNFINISHED).iterdir()) == []
-    assert len(list(session.reports.glob("results/*.json"))) == 1
+    assert [each.suffix for each in (session.reports / "results").iterdir()] == [".json"]

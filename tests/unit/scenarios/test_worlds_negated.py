@@ -18,6 +18,10 @@ from swarmdrill.base.events import Outcome
 # A module's line, and how often it was come to before.
 Place = tuple[tuple[str, int], int]
 NEGATED = {**DRILLS, **UNPAIRED}
+# Three hot copies that agree cannot refute a warning, so this one holds or is unknown. Another verdict can refute A11.
+ONLY_SUPPORTS = (
+    "test_hot_copy: A11: who is elected decides which changes are there: more than the one that was under way"
+)
 
 
 def scenarios() -> list[str]:
@@ -108,7 +112,7 @@ def test_every_negation_is_caught(drill: str, pretended_time: PretendedTime, tmp
 @pytest.mark.nightly
 def test_each_verdict_comes_out_both_ways(pretended_time: PretendedTime, tmp_path: Path) -> None:
     """In some world each is refuted; where no claim's other world does it, one of `two_worlds.further`."""
-    came_out: dict[str, set[bool]] = {}
+    came_out: dict[str, set[bool | None]] = {}
     for drill in DRILLS:
         further = [(drill, world) for world in FURTHER.get(drill, ())]
         for case, world in [*worlds(drill), *further]:
@@ -117,4 +121,5 @@ def test_each_verdict_comes_out_both_ways(pretended_time: PretendedTime, tmp_pat
             DRILLS[case].run(pretended_time, tmp_path, before=before, watch=watch)
             for verdict, ways in watch.came_out.items():
                 came_out.setdefault(f"{Path(DRILLS[case].file).stem}: {verdict}", set()).update(ways)
-    assert [verdict for verdict, ways in came_out.items() if ways == {True}] == [], f"of {len(came_out)}"
+    never_refuted = {verdict: ways for verdict, ways in came_out.items() if True in ways and False not in ways}
+    assert never_refuted == {ONLY_SUPPORTS: {True, None}}, f"of {len(came_out)}"
