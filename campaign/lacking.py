@@ -48,9 +48,9 @@ def lacking(
     # Also of runs of other sources: which claims a scenario judges hardly ever changes.
     named = {record.name: record.claims for entry in entries for record in entry.found.scenarios if record.claims}
     for id_, claim in claims.items():
-        if column.varying and claim.expected_outcome(column.engine) is Outcome.VARIED:
+        if wanted := column.verdicts_on(claim):
             judges = [name for name in lacks if id_ in named.get(name, ()) and _comes_to(id_, name, today)]
-            short = column.varying - sum(_decides(record, id_, column.engine) for record in today)
+            short = wanted - sum(_decides(record, id_, column.engine) for record in today)
             lacks |= {name: max(lacks[name], math.ceil(short / len(judges))) for name in judges}
     found = (Lacking(name, trials, scenarios[name]) for name, trials in lacks.items())
     return tuple(sorted((each for each in found if each.trials > 0), key=lambda each: (-each.trials, each.name)))

@@ -7,7 +7,9 @@ from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from nightly.profile import Text
+from swarmdrill.base.events import Outcome
 from swarmdrill.base.stored import CLOSED, read_toml
+from swarmdrill.results.claims import Claim
 from swarmdrill.results.names import id_of
 
 PROFILE = Path(__file__).with_name("profile.toml")
@@ -18,7 +20,8 @@ Positive = Annotated[int, Field(ge=1)]
 class Column:
     """What is wanted of one engine on one provider's machines.
 
-    `trials` of each scenario, and `varying` of each claim that is expected to vary, shared evenly among its scenarios.
+    `trials` of each scenario. `verdicts` on each claim, and `varying` on each that is expected to vary: both are shared
+    evenly among the claim's scenarios.
     `only` has ids of scenarios, or cases of them as results name them; where it is empty, all count. With `alone` one
     cluster is drilled at a time, and only such trials count.
     """
@@ -26,6 +29,7 @@ class Column:
     provider: Text
     engine: Text
     trials: Positive
+    verdicts: Positive | None = None
     varying: Positive | None = None
     only: tuple[Text, ...] = ()
     alone: bool = False
@@ -36,6 +40,11 @@ class Column:
     def has(self, name: str) -> bool:
         """Whether a scenario belongs to it, by the name that its results have."""
         return not self.only or bool({name, id_of(name)} & set(self.only))
+
+    def verdicts_on(self, claim: Claim) -> int:
+        """How many trials are to decide a claim, over all its scenarios."""
+        varies = claim.expected_outcome(self.engine) is Outcome.VARIED
+        return max(self.verdicts or 0, (self.varying or 0) if varies else 0)
 
 
 @dataclass(frozen=True, config=CLOSED)

@@ -72,6 +72,23 @@ def test_the_scenarios_of_a_claim_share_its_trials(second: Verdict, lacks: tuple
     assert counts(entries) == dict(zip(SCENARIOS, lacks, strict=True))
 
 
+@pytest.mark.parametrize(
+    ("second", "lacks"),
+    [("D1", {"drill-a": 1, "drill-b[leader]": 1}), (VARIES, {"drill-b[leader]": 19, "drill-a": 2})],
+    ids=["two scenarios share a claim", "each has its own, and one varies"],
+)
+def test_each_claim_is_wanted_so_many_times(second: str, lacks: dict[str, int]) -> None:
+    judged = {"drill-a": "D1", "drill-b[leader]": second}
+    trials = (record(says(id_, HELD), name=name, source="new", claims=(id_,)) for name, id_ in judged.items())
+    assert counts(stored(a_run(*trials)), Column("docker", "26.1.5", trials=1, verdicts=3, varying=20)) == lacks
+
+
+def test_a_claim_with_enough_verdicts_needs_no_further_trial_of_any_scenario() -> None:
+    names = ("drill-a", "drill-a", "drill-b[leader]")
+    trials = (record(says("D1", HELD), name=name, source="new", claims=("D1",)) for name in names)
+    assert counts(stored(a_run(*trials)), Column("docker", "26.1.5", trials=1, verdicts=3)) == {}
+
+
 def test_a_campaign_ends_although_no_trial_on_its_engine_judges_a_claim() -> None:
     trials = [record(says("D1", HELD), name=name, source="new", claims=(VARIES,)) for name in SCENARIOS] * 3
     assert counts(stored(a_run(*trials))) == {}
