@@ -24,6 +24,7 @@ from swarmdrill.pytestplugin.collecting import last_junit
 from swarmdrill.pytestplugin.items import about_of, claims_of, engine_of
 from swarmdrill.pytestplugin.labels import Labels
 from swarmdrill.pytestplugin.preflight import check_host, require_writable
+from swarmdrill.pytestplugin.record.failure_words import reworded_failures
 from swarmdrill.pytestplugin.reporting import Reporting
 from swarmdrill.pytestplugin.session import (
     CHECKED,
@@ -175,12 +176,13 @@ class Around:
         if cluster is not None:
             judgement = vouching.vouched_by(cluster, judgement)
         try:
-            with judged(judgement), _missed():
+            with reworded_failures(), judged(judgement), _missed():
                 result = yield
                 item.stash[THROUGH] = True
             return result
         except (pytest.skip.Exception, pytest.xfail.Exception):
-            judgement.require_no_surprise()
+            with reworded_failures():
+                judgement.require_no_surprise()
             raise
         except Exception:
             item.stash[FAILED] = True

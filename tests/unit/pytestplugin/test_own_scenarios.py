@@ -141,3 +141,22 @@ def test_a_claim_in_neither_file_is_refused(tmp_path: Path, claims: Path) -> Non
     found = run(tmp_path, CHECKS.replace("OURS-1", "OURS-9"), f"--claims={claims}")
     assert found.status == pytest.ExitCode.INTERRUPTED, found.text
     assert f"claim OURS-9 is neither in results/claims.toml nor in {claims}" in found.text
+
+
+MEETS_A_TROUBLE = """
+from swarmdrill.base.messages import said
+from swarmdrill.observe.verdicts import expect
+from swarmdrill.pytestplugin.markers import scenario
+
+@scenario(id="meets-it", title="It meets a trouble", claims=("swarmkit#2959",))
+def test_meets_it():
+    expect(("swarmkit#2959",), said("a WAL error"), holds=True, observed=said("one"))
+"""
+
+
+def test_a_trouble_that_was_not_expected_fails_it_as_reproduced(tmp_path: Path) -> None:
+    found = run(tmp_path, MEETS_A_TROUBLE, "--engine=20.10.24")
+    assert found.status == 1, found.text
+    (trial,) = found.scenarios().values()
+    assert trial["reason"].startswith("swarmkit#2959 reproduced. Expected: a WAL error.")
+    assert "ClaimHeld: swarmkit#2959 reproduced." in found.text

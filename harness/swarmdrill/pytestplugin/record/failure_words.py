@@ -1,0 +1,48 @@
+"""A failure names its verdicts as every report does: a known trouble is "reproduced" or "not reproduced".
+
+`observe.verdicts` knows only held and refuted. The words are chosen here, outside of the scenarios' digests
+(`results.sources`), so a change of wording outdates no stored trial.
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import cast
+
+from swarmdrill.base.errors import ClaimHeld, ClaimRefuted
+from swarmdrill.base.events import Outcome
+from swarmdrill.base.messages import Message, Value, said
+from swarmdrill.results.claims import verdict_words
+
+# The keys of the two sentences with which `observe.verdicts` fails a scenario.
+_SURPRISE = "{claims:,} {outcome}. {evidence}"
+_NOT_REACHED = "{claims:,} refuted. Expected: {expected}. {problem}"
+
+
+@contextmanager
+def reworded_failures() -> Iterator[None]:
+    """Reword a ClaimHeld or ClaimRefuted that leaves the block. Its type and its traceback stay."""
+    try:
+        yield
+    except (ClaimHeld, ClaimRefuted) as failure:
+        failure.message = _reworded(failure.message)
+        failure.args = (failure.message,)
+        raise
+
+
+def _reworded(message: Message) -> Message:
+    args = message.args
+    if message.key == _SURPRISE:
+        outcome, evidence = Outcome(str(args["outcome"])), args["evidence"]
+    elif message.key == _NOT_REACHED:
+        outcome = Outcome.REFUTED
+        evidence = said("Expected: {expected}. {problem}", expected=args["expected"], problem=args["problem"])
+    else:
+        return Message(message.key, {name: _within(value) for name, value in args.items()})
+    verdict = verdict_words(cast("tuple[str, ...]", args["claims"]), outcome)
+    return said("{verdict}. {evidence}", verdict=verdict, evidence=evidence)
+
+
+def _within(value: Value) -> Value:
+    if isinstance(value, Message):
+        return _reworded(value)
+    return tuple(map(_within, value)) if isinstance(value, tuple) else value

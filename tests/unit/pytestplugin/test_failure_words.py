@@ -1,0 +1,30 @@
+"""The failure of a scenario calls a known trouble reproduced or not, and a claim held or refuted."""
+
+import pytest
+
+from swarmdrill.base.errors import ClaimHeld, ClaimRefuted, ConditionNotMet
+from swarmdrill.base.messages import said
+from swarmdrill.observe.verdicts import Judgement, expect, expecting, judged
+from swarmdrill.pytestplugin.record.failure_words import reworded_failures
+
+# The registry expects it on 26.1.5, and not on 20.10.24.
+TROUBLE = "swarmkit#2959"
+EXPECTED, SEEN = said("a WAL error"), said("what was seen")
+
+
+def test_a_trouble_that_came_is_reproduced_and_a_claim_beside_it_held() -> None:
+    with pytest.raises(ClaimHeld) as failure, reworded_failures(), judged(Judgement("20.10.24")):
+        expect((TROUBLE, "E1"), EXPECTED, holds=True, observed=SEEN)
+    assert str(failure.value) == f"{TROUBLE} reproduced; E1 held. Expected: a WAL error. Observed: what was seen"
+
+
+def test_a_trouble_that_stayed_away_is_not_reproduced() -> None:
+    with pytest.raises(ClaimRefuted) as failure, reworded_failures(), judged(Judgement("26.1.5")):
+        expect((TROUBLE,), EXPECTED, holds=False, observed=SEEN)
+    assert str(failure.value) == f"{TROUBLE} not reproduced. Expected: a WAL error. Observed: what was seen"
+
+
+def test_so_is_one_that_a_block_did_not_reach() -> None:
+    with pytest.raises(ClaimRefuted) as failure, reworded_failures(), expecting((TROUBLE, "D1"), EXPECTED):
+        raise ConditionNotMet(SEEN)
+    assert str(failure.value) == f"{TROUBLE} not reproduced; D1 refuted. Expected: a WAL error. what was seen"
