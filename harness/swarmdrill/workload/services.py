@@ -34,14 +34,15 @@ def create(
     configs: Sequence[Mounted] = (),
     constraints: Sequence[str] = (),
     restarted: bool = True,
+    restart_delay: int | None = None,
     oom_score: int | None = None,
 ) -> None:
     """`docker service create` of nginx.
 
     It has one task, so many `replicas`, or one task on every machine; one that ends or fails has a successor where the
-    service is `restarted`. Its port 80 is published at `port` of the ingress mesh. `oom_score` is how willingly the
-    kernel ends its tasks for want of memory (--oom-score-adj, since Docker 27.0). Raises EngineRefused. Typed on the
-    machine, since python-on-whales 0.81.0 cannot name a service.
+    service is `restarted`, after `restart_delay` seconds. Its port 80 is published at `port` of the ingress mesh.
+    `oom_score` is how willingly the kernel ends its tasks for want of memory (--oom-score-adj, since Docker 27.0).
+    Raises EngineRefused. Typed on the machine, since python-on-whales 0.81.0 cannot name a service.
     """
     words = [
         *options.tasks(replicas, everywhere=everywhere),
@@ -52,6 +53,7 @@ def create(
         *options.each("publish", [] if port is None else [f"{port}:80"]),
         *options.variables("env", environment),
         *options.each("restart-condition", [] if restarted else ["none"]),
+        *options.each("restart-delay", [] if restart_delay is None else [f"{restart_delay}s"]),
         *options.each("oom-score-adj", [] if oom_score is None else [oom_score]),
     ]
     line = shlex.join(["service", "create", "--detach", "--no-resolve-image", "--name", name, *words, "nginx"])

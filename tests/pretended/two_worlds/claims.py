@@ -114,6 +114,7 @@ CASES: Mapping[str, Case] = {
     "R20": Case("new option", told(Lie.OPTIONS_ARE_KEPT)),
     "R21": Case("leader rolled back", told(Lie.TERMS_END_WITH_A_ROLLBACK)),
     "R22": Case("another behind", told(Lie.COMMITS_ARE_TAKEN_BACK)),
+    "R23": Case("prepared task", told(Lie.PREPARED_TASKS_KEEP_NAMES)),
     "moby#30847": Case("replaced", told(Lie.MINORITY_LEADS)),
     "moby#31014": Case("bound", told(Lie.TASKS_ARE_GIVEN_UP)),
     "swarmkit#2733": Case("large configs", told(Lie.MESSAGES_ARE_SMALL)),

@@ -49,6 +49,7 @@ DRILLS: Mapping[str, Drill] = {
     "large configs": Drill("services/test_large_assignments", "test_more_than_4_mb_for_each_machine"),
     "old address": Drill("restore/test_old_address", "test_restore_with_the_old_address"),
     "copy beside": Drill("restore/test_clone", "test_backup_tried_in_reach_of_its_swarm", {"forced": True}, workers=1),
+    "prepared task": Drill("services/test_prepared_task", "test_engine_crashes_before_a_task_starts", managers=1),
     "left network": Drill("services/test_left_networks", "test_network_of_a_swarm_that_was_left", managers=1),
     "host bits": Drill("upgrade/test_networks", "test_subnet_with_host_bits", managers=1),
     "new option": Drill("upgrade/test_downgrade", "test_option_that_an_older_engine_does_not_know", managers=1),

@@ -127,6 +127,7 @@ FURTHER: Mapping[str, Sequence[Happens | Turn]] = {
     "new port": [Turn("it is sought at 2377", answered("info .*", '[{"NodeID": "x", "Addr": "10.213.0.11:2378"}]'))],
     "new root": [told(Lie.NO_RETURN)],
     "no certificates": [Turn("{victim} has none", answered("config ls .*"))],
+    "prepared task": [answered("service update .*")],
     "rebalance": [refused("service update .*")],
     "reinstalled": [told(Lie.ALL_IS_WELL)],
     "rejoin": [

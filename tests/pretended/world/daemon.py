@@ -32,6 +32,7 @@ class Container:
     files: Mapping[str, str] = field(default_factory=dict)
     name: str = ""
     network: str = ""
+    registered: bool = True
 
     @property
     def process(self) -> int:
@@ -66,6 +67,8 @@ class Daemon:
         self.images = {IMAGE}
         self.volumes: set[str] = set()
         self.containers: dict[str, Container] = {}
+        # By service: a container that waits for its start, and in which of the engine's lives it was created.
+        self.prepared: dict[str, tuple[Container, int]] = {}
         # Networks of a swarm that it has left, until it starts anew.
         self.left: set[str] = set()
         self.log = ""

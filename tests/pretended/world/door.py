@@ -6,7 +6,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, TypeVar
 
-from pretended.world.docker import client, membership, networks, nodes, objects, services, settings, stacks
+from pretended.world.docker import client, membership, networks, nodes, objects, prepared, services, settings, stacks
 from pretended.world.world import World
 from swarmdrill.base.messages import UNSAID, Message
 from swarmdrill.base.waiting import Condition, wait_until
@@ -17,7 +17,7 @@ from swarmdrill.swarm.replies import EngineSilent, Reply, late, reply
 
 T = TypeVar("T")
 # Who answers: each module makes its commands known as it is imported.
-ANSWERING = (membership, networks, nodes, objects, services, settings, stacks)
+ANSWERING = (membership, networks, nodes, objects, prepared, services, settings, stacks)
 NOBODY = "Cannot connect to the Docker daemon at unix:///var/run/docker.sock. Is the docker daemon running?"
 NOBODY_THERE = 'error during connect: Get "http://engine.sock/v1.45/info": EOF'
 

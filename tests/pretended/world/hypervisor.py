@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 from pretended.world.daemon import Container, Part
+from pretended.world.deaths import Death
 from pretended.world.files import Files
 from pretended.world.lies import Lie
 from pretended.world.raft import Replica
@@ -87,6 +88,8 @@ class PretendedHypervisor:
             if daemon.part and daemon.part.replica:
                 raft.running.remove(daemon.part.replica)
             daemon.files, daemon.containers = kept.disk.as_they_are(), dict(kept.containers)
+            # A lab that has died stays dead (`World.die`): the host has no room for this disk either.
+            daemon.files.full |= world.dead.get(machine) is Death.FULL_DISK
             daemon.part = _copy(kept.part)
             if daemon.part and (replica := daemon.part.replica):
                 raft.running.append(replica)

@@ -69,6 +69,7 @@ class Lie(StrEnum):
     NETWORKS_ARE_LEFT = "an engine that leaves a swarm keeps the networks on which it has containers"
     SUBNETS_ARE_STRICT = "a newer engine makes no network whose subnet is written as an address"
     NAMES_COME_LATE = "for a minute after its engine has started, a machine finds only its own tasks by name"
+    PREPARED_TASKS_KEEP_NAMES = "a container that was created before a crash is found by name when it has started"
     TASKS_ARE_SILENT = "tasks run and are found by name, and answer nobody"
     # What runs.
     NEWCOMERS_ARE_READY = "an engine that has just joined has every network"

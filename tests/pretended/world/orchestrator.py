@@ -137,6 +137,11 @@ class Round:
             {SERVICE: service["Spec"]["Name"], TASK: task["ID"], **service["Spec"]["Labels"]},
             self._files(spec["ContainerSpec"]),
         )
+        if waiting := engine.prepared.get(service["Spec"]["Name"]):
+            if waiting[1] == engine.starts:
+                return
+            del engine.prepared[service["Spec"]["Name"]]
+            container.id, container.registered = waiting[0].id, Lie.PREPARED_TASKS_KEEP_NAMES in self.lies
         engine.containers[container.id] = container
         self._put(task, state="running", container=container.id)
 

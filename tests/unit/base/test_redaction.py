@@ -85,6 +85,13 @@ class TestSecrets:
         assert redact(f"Data: {encoded}, more") == "Data: [base64 of a secret, redacted], more"
         assert redact(f"/path/{encoded} more").endswith("[base64 of a secret, redacted] more")
 
+    @pytest.mark.parametrize("broken", [" ", "\n    ", "\\n"])
+    def test_the_gossip_keys_in_an_engines_log_are_replaced(self, broken: str) -> None:
+        line = f"BindPort:0 Keys:[[61 74 197] [166 109{broken}216] [88 238 6]] PacketBufferSize:1400"
+        assert redact(line) == "BindPort:0 Keys:[redacted] PacketBufferSize:1400"
+        assert redact(line[:26]) == "BindPort:0 Keys:[redacted]"
+        assert redact("BindPort:0 Keys:[] PacketBufferSize:1400") == "BindPort:0 Keys:[] PacketBufferSize:1400"
+
     def test_other_base64_stays(self) -> None:
         text = base64.b64encode(b"-----BEGIN CERTIFICATE-----" + b"MIIB" * 40).decode()
         assert redact(f"a {text} b") == f"a {text} b"

@@ -30,7 +30,8 @@ LOCKED = (
 _VALUED = re.compile(
     r"format|filter|name|replicas|mode|network|publish|secret|config|env|(?:env|secret|config|label)-(?:add|rm)|driver|"
     r"subnet|type|advertise-addr|listen-addr|data-path-port|token|cert-expiry|max-snapshots|snapshot-interval|"
-    r"update-parallelism|compose-file|task-history-limit|constraint|restart-condition|resolve-image|oom-score-adj"
+    r"update-parallelism|compose-file|task-history-limit|constraint|restart-(?:condition|delay)|resolve-image|"
+    r"oom-score-adj"
 )
 _YES = re.compile(r"quiet|no-trunc|detach|no-resolve-image|force|force-new-cluster|rotate|autolock|attachable")
 

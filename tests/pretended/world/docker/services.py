@@ -208,6 +208,7 @@ def inspect(call: Call) -> str:
 @command("ps")
 def containers(call: Call) -> str:
     """Asked of the machine itself, whatever the swarm says."""
+    waiting = [each for each, _ in call.daemon.prepared.values()]
     found = [
         {
             "ID": each.id,
@@ -216,7 +217,7 @@ def containers(call: Call) -> str:
             "Service": each.labels.get("com.docker.swarm.service.name", ""),
             "Task": each.labels.get("com.docker.swarm.task.id", ""),
         }
-        for each in call.daemon.containers.values()
+        for each in (waiting if call.option("filter") == "status=created" else call.daemon.containers.values())
     ]
     return call.shown(call.labelled(found, lambda each: each["Labels"]))
 

@@ -83,7 +83,7 @@ def inside(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> 
     if Lie.NAMES_COME_LATE in world.lies and daemon.part and world.now < daemon.part.since + 60:
         everywhere = list(daemon.containers.values())
     name = match[2].split()[-1]
-    tasks = [each for each in everywhere if f"tasks.{each.labels.get(SERVICE)}" == name]
+    tasks = [each for each in everywhere if each.registered and f"tasks.{each.labels.get(SERVICE)}" == name]
     return "".join(f"{each.address}  STREAM {name}\n" for each in tasks)
 
 

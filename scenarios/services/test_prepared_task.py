@@ -1,0 +1,63 @@
+"""A task that is between the creation of its container and its start when the engine ends."""
+
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.trace import phase
+from swarmdrill.base.waiting import reached
+from swarmdrill.faults.engines import kill_engines
+from swarmdrill.observe.verdicts import expect, expecting
+from swarmdrill.pytestplugin.markers import Shape, scenario
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.workload import prepared, services
+from swarmdrill.workload.objects import create_network
+from swarmdrill.workload.probes import Probed
+
+# Long enough to kill the engine before the task starts.
+RESTART_DELAY = 30
+# With one machine no gossip is needed: a task is known by name as soon as it has started.
+FOUND_SECONDS = 30
+
+
+@scenario(
+    id="engine-crashes-before-a-task-starts",
+    title=said("An engine crashes while a task waits for its start"),
+    claims=("R23",),
+    shape=Shape(managers=1),
+    restarts=1,
+)
+def test_engine_crashes_before_a_task_starts(cluster: Cluster) -> None:
+    """The task starts after the engine is back, and its service's name does not find it until it is replaced."""
+    manager, web = cluster.managers[0], Probed("web", "mesh")
+
+    def found() -> Message:
+        web.wait_found(cluster, FOUND_SECONDS)
+        return said("it is found")
+
+    with phase("a service whose task is found by name"):
+        create_network(manager.engine, web.network)
+        services.create(manager, web.name, networks=[web.network], restart_delay=RESTART_DELAY)
+        web.wait_whole(cluster)
+    with phase("its task fails, and the next one waits for its start"):
+        container = prepared.prepare_successor(cluster, manager, web.name)
+    kill_engines(cluster, [manager])
+    with phase("start the engine, and wait for the task"):
+        cluster.start_docker()
+        web.wait_running(cluster)
+    is_found, answer = reached(found)
+    runs = prepared.running(manager, web.name)
+    expect(
+        ("R23",),
+        said("the container that was created runs, and is not found by name for {seconds} s", seconds=FOUND_SECONDS),
+        # Another container runs where this one had started before the crash: such a trial says nothing.
+        holds=not is_found if runs == (container,) else None,
+        observed=said(
+            "created: {created:,}; running: {running:,}; {answer}",
+            created=services.short_ids([container]),
+            running=services.short_ids(runs),
+            answer=answer,
+        ),
+    )
+
+    with expecting((), said("an update by force replaces it with a task that is found")) as seen:
+        services.spread(manager, web.name).or_raise()
+        web.wait_whole(cluster)
+        seen.append(said("it is found"))
