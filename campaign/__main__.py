@@ -123,12 +123,12 @@ def drilled(column: Column, scenarios: Mapping[str, float], parallel: int, until
         if not others:
             return f"a session said nothing, see {REPORTS / 'session.log'}"
         chosen = session(others, session_seconds(until) * pace(column, scenarios, parallel))
-        tried.update(dict.fromkeys(chosen.names, chosen.times))
+        tried.update(chosen.trials)
         drill(column, chosen, parallel)
         if any(record.status != "broken" for path in keep(column) for record in records.read(path).scenarios):
             silent.clear()
         else:
-            silent.update(chosen.names)
+            silent.update(chosen.trials)
     return "the time is over"
 
 
@@ -143,13 +143,21 @@ def tries(trials: int) -> int:
 
 
 def drill(column: Column, chosen: Session, parallel: int) -> None:
-    """Drill each scenario of the session, so many times."""
-    command = [str(PROGRAMS / "pytest"), "scenarios", "-n", str(parallel if parallel > 1 else 0)]
-    command += [f"--engine={column.engine}", f"--provider={column.provider}", f"--repeat={chosen.times}"]
-    command += [f"--reports-dir={REPORTS}", *(f"--scenario={name}" for name in chosen.names)]
+    """Drill the session's trials."""
+    command = [str(PROGRAMS / "python"), "-m", "pytest", "scenarios", "-n", str(parallel if parallel > 1 else 0)]
+    command += [f"--engine={column.engine}", f"--provider={column.provider}", f"--reports-dir={REPORTS}"]
+    command += selection(chosen)
     # The next session replaces the logs and the report, and a rare failure may not come again.
     command.append("--export=failed")
     night.run(command, ROOT, REPORTS / "session.log", TOO_LONG * max(chosen.seconds / parallel, SESSION_SECONDS))
+
+
+def selection(chosen: Session) -> list[str]:
+    """The arguments with which pytest selects the session's trials."""
+    each = (
+        word for name, number in chosen.trials.items() for word in (f"--scenario={name}", f"--trials={name}={number}")
+    )
+    return ["-p", "campaign.trials", f"--repeat={max(chosen.trials.values())}", *each]
 
 
 def keep(column: Column) -> list[Path]:

@@ -87,23 +87,23 @@ def _of_today(entry: LedgerEntry, column: Column) -> Sequence[ScenarioRecord]:
 
 @dataclass(frozen=True)
 class Session:
-    """What is drilled in one go: each of `names` so many `times`, by estimate in `seconds` one after another."""
+    """What is drilled in one go: so many `trials` of each scenario, by estimate in `seconds` one after another."""
 
-    names: tuple[str, ...]
-    times: int
+    trials: Mapping[str, int]
     seconds: float
 
 
 def session(lacks: Sequence[Lacking], seconds: float) -> Session:
-    """As many as fit into so many seconds, one at the least, and all as often as fits and is wanted."""
-    chosen = [lacks[0]]
-    for each in lacks[1:]:
-        if sum(other.seconds for other in chosen) + each.seconds > seconds:
+    """As many trials as fit into so many seconds, one at the least. Each scenario gets one before any gets another."""
+    trials: Counter[str] = Counter()
+    planned = 0.0
+    rounds = range(max(each.trials for each in lacks))
+    for wanted in (each for done in rounds for each in lacks if each.trials > done):
+        if trials and planned + wanted.seconds > seconds:
             break
-        chosen.append(each)
-    once = sum(each.seconds for each in chosen)
-    times = max(1, min(int(seconds // once), *(each.trials for each in chosen)))
-    return Session(tuple(each.name for each in chosen), times, once * times)
+        trials[wanted.name] += 1
+        planned += wanted.seconds
+    return Session(trials, planned)
 
 
 def speedup(provider: str, parallel: int, scenarios: Mapping[str, float], stored: Iterable[LedgerEntry]) -> float:

@@ -35,7 +35,7 @@ class Lab:
         return Mock(returncode=int(command == ["false"]))
 
     def drill(self, _column: Column, chosen: Session, _parallel: int) -> None:
-        (name,) = chosen.names
+        (name,) = chosen.trials
         self.drilled += name
         broken = self.breaks(name)
         self.wanted[name] -= not broken

@@ -1,12 +1,17 @@
 """A campaign: what is lacking is told from what is stored, whatever the runs say; a session takes what fits into it."""
 
+import subprocess
+import sys
+from collections import Counter
 from pathlib import Path
 
 import pytest
 
 from campaign import profile
-from campaign.lacking import Lacking, lacking, session, speedup
+from campaign.__main__ import selection
+from campaign.lacking import Lacking, Session, lacking, session, speedup
 from campaign.profile import Column
+from pretended import ROOT
 from pretended.stored_runs import HELD, REFUTED, UNKNOWN, a_run, record, run_id, says
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.machines.build import releases
@@ -118,17 +123,20 @@ def test_one_that_failed_without_a_verdict_is_not_repeated_until_it_passes() -> 
 
 
 @pytest.mark.parametrize(
-    ("seconds", "names", "times"), [(10, "a", 1), (60, "a", 1), (99, "a", 1), (100, "ab", 1), (200, "abc", 1)]
+    ("seconds", "trials", "planned"),
+    [(10, "a", 60), (99, "a", 60), (100, "ab", 100), (199, "abc", 140), (240, "abcab", 240), (9999, "abcaba", 300)],
 )
-def test_a_session_takes_what_fits_and_one_at_the_least(seconds: float, names: str, times: int) -> None:
+def test_a_session_takes_what_fits_and_is_wanted_and_one_at_the_least(seconds: int, trials: str, planned: int) -> None:
     found = session([Lacking("a", 3, 60.0), Lacking("b", 2, 40.0), Lacking("c", 1, 40.0)], seconds)
-    assert ("".join(found.names), found.times) == (names, times)
+    assert found == Session(Counter(trials), planned)
 
 
-@pytest.mark.parametrize(("seconds", "times"), [(100, 1), (250, 2), (10_000, 4)])
-def test_a_session_has_as_many_trials_as_fit_and_no_more_than_are_wanted(seconds: float, times: int) -> None:
-    found = session([Lacking("a", 7, 60.0), Lacking("b", 4, 40.0)], seconds)
-    assert (found.times, found.seconds) == (times, 100 * times)
+@pytest.mark.session
+def test_pytest_selects_each_scenario_s_own_number_of_trials() -> None:
+    chosen = Session({"full-flow": 1, "restore-some[3 of 5]": 3, "restore-some[4 of 5]": 2}, 0.0)
+    command = [sys.executable, "-m", "pytest", "scenarios", "--collect-only", "--quiet", *selection(chosen)]
+    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
+    assert [listed.count(each) for each in ("::test_full_flow[", "[3 of 5-", "[4 of 5-", "::")] == [1, 3, 2, 6]
 
 
 def test_sessions_are_planned_by_how_fast_the_newest_ones_were() -> None:
