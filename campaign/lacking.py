@@ -47,9 +47,11 @@ def lacking(
     lacks = {name: column.trials - done[name] for name in scenarios if column.has(name)}
     # Also of runs of other sources: which claims a scenario judges hardly ever changes.
     named = {record.name: record.claims for entry in entries for record in entry.found.scenarios if record.claims}
+    # A scenario that exchanges engines is filed under the pair, so no trial of it counts in this engine's cells.
+    here = lacks.keys() - {record.name for record in today if record.engine not in ("", column.engine)}
     for id_, claim in claims.items():
         if wanted := column.verdicts_on(claim):
-            judges = [name for name in lacks if id_ in named.get(name, ()) and _comes_to(id_, name, today)]
+            judges = [name for name in here if id_ in named.get(name, ()) and _comes_to(id_, name, today)]
             short = wanted - sum(_decides(record, id_, column.engine) for record in today)
             lacks |= {name: max(lacks[name], math.ceil(short / len(judges))) for name in judges}
     found = (Lacking(name, trials, scenarios[name]) for name, trials in lacks.items())
