@@ -55,7 +55,7 @@ def test_disk_full_during_the_backup(cluster: Cluster, procedure: DocumentProced
         cluster.on_each(lambda machine: files.remove(machine, BACKUP_DIR), cluster.managers)
         cluster.start_docker()
         cluster.leader()
-        # Not while tasks start: that can cost one its name (R23), and has its own scenario.
+        # Not while tasks start: a stop at that moment can cost one its name (docs/findings.md).
         users.service.wait_running(cluster)
     with users.served_after(said("the backup")):
         backup = procedure.backup(cluster)

@@ -29,7 +29,7 @@ def test_engine_crashes_before_a_task_starts(cluster: Cluster) -> None:
     manager, web = cluster.managers[0], Probed("web", "mesh")
 
     def found() -> Message:
-        web.wait_found(cluster, FOUND_SECONDS)
+        web.wait_named(cluster, FOUND_SECONDS)
         return said("it is found")
 
     with phase("a service whose task is found by name"):

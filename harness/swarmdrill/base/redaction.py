@@ -1,4 +1,4 @@
-"""Keep secrets of a Swarm out of everything that is written: tokens, unlock keys, private keys, gossip keys."""
+"""Keep secrets of a Swarm out of everything that is written: tokens, unlock keys, private keys, network keys."""
 
 import base64
 import re
@@ -41,9 +41,11 @@ _PATTERNS: tuple[tuple[re.Pattern[str], str], ...] = (
         r"\1 [redacted]",  # no armour: files are redacted again, and it would look like a key cut off
     ),
 )
-# An engine logs its swarm's gossip keys at each start, as lists of bytes (moby libnetwork/networkdb, "New memberlist
-# node"). A restored backup has those of the user's own swarm.
-_GOSSIP_KEYS = re.compile(rf"Keys:\[\[\d(?:[\d\[\] ]|{_BREAK})*(?<! )")
+# An engine logs the keys of its swarm's networks: those of the gossip at each start, as lists of bytes (moby
+# libnetwork/networkdb, "New memberlist node"), and an encrypted overlay's where the kernel refuses it
+# (libnetwork/drivers/overlay, "Failed ... rSA"). A restored backup has those of the user's own swarm.
+_GOSSIP_KEYS = re.compile(r"Keys:\[\[(?:(?!\]\])(?:[\d\[\]\s]|\\+[rn]))*(?:\]\])?")
+_OVERLAY_KEY = re.compile(r"Key: 0x[0-9a-f]+")
 # What a secret begins with, in base64: in each of the three places that it can have there, the signs that are it alone.
 _HIDDEN_IN_BASE64 = tuple(
     base64.b64encode(bytes(skipped) + secret).decode().rstrip("=")[(8 * skipped + 5) // 6 : -1]
@@ -69,8 +71,8 @@ _TEXT_SUFFIXES = {
 
 
 def redact(text: str) -> str:
-    """Return `text` with every join token, unlock key, private key and gossip key replaced by a marker."""
-    text = _GOSSIP_KEYS.sub("Keys:[redacted]", text)
+    """Return `text` with every join token, unlock key, private key and network key replaced by a marker."""
+    text = _OVERLAY_KEY.sub("Key: [redacted]", _GOSSIP_KEYS.sub("Keys:[redacted]", text))
     if "SWM" in text or "PRIVATE" in text:
         for pattern, marker in _PATTERNS:
             text = pattern.sub(marker, text)

@@ -57,6 +57,7 @@ class Trace:
 
 TRACE = Trace()
 _current_step: ContextVar[int] = ContextVar("swarmdrill_step", default=0)
+_reword: ContextVar[Callable[[BaseException], None] | None] = ContextVar("swarmdrill_reword", default=None)
 _refusal: ContextVar[tuple[type[Exception], ...]] = ContextVar("swarmdrill_refusal", default=())
 
 
@@ -94,6 +95,16 @@ def phase(title: str, /, **args: Argument) -> AbstractContextManager[None]:
 
 
 @contextmanager
+def rewording(reword: Callable[[BaseException], None]) -> Iterator[None]:
+    """In the block, `reword` may change the message of an error before a step that ends with it says so."""
+    token = _reword.set(reword)
+    try:
+        yield
+    finally:
+        _reword.reset(token)
+
+
+@contextmanager
 def step_of(title: Message, *, phase: bool = False) -> Iterator[None]:
     """A step, or with `phase` a phase, whose title was made before."""
     title = as_message(title).redacted()
@@ -105,6 +116,8 @@ def step_of(title: Message, *, phase: bool = False) -> Iterator[None]:
     try:
         yield
     except BaseException as problem:
+        if reword := _reword.get():
+            reword(problem)
         status, error = status_of(problem), first_line_of(problem).redacted()
         raise
     finally:

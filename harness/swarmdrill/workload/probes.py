@@ -122,15 +122,23 @@ class Probed:
         what = said("{name} runs on every machine", name=self)
         return self._wait(cluster, what, lambda _machine, _task, tasks: {each.address for each in tasks}, seconds)
 
-    def wait_found(self, cluster: Cluster, seconds: float = WHOLE_SECONDS) -> Whole:
+    def wait_found(self, cluster: Cluster) -> Whole:
         """Wait until every machine finds each task by name, from inside its own, and nothing that is no task.
 
         Raises:
-            ConditionNotMet: some do not after `seconds` (scaled); it says which machines miss which tasks.
+            ConditionNotMet: some do not after 180 s (scaled); it says which machines miss which tasks.
             LabBroken: a machine could not be asked, or its task's image has not got what it takes.
         """
+        return self._wait(cluster, said("every machine finds each task of {name} by name", name=self), self._found)
+
+    def wait_named(self, cluster: Cluster, seconds: float) -> Whole:
+        """As `wait_found`, for `seconds` (scaled), but addresses without a task may be in the answer too."""
+
+        def of_tasks(machine: Machine, task: ServingTask, tasks: Sequence[ServingTask]) -> Collection[str]:
+            return set(self._found(machine, task, tasks)) & {each.address for each in tasks}
+
         what = said("every machine finds each task of {name} by name", name=self)
-        return self._wait(cluster, what, self._found, seconds)
+        return self._wait(cluster, what, of_tasks, seconds)
 
     def wait_served(self, cluster: Cluster) -> Whole:
         """Wait until each task answers every machine at its address, and VIP and ingress port do where there is IPVS.

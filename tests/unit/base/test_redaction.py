@@ -92,6 +92,13 @@ class TestSecrets:
         assert redact(line[:26]) == "BindPort:0 Keys:[redacted]"
         assert redact("BindPort:0 Keys:[] PacketBufferSize:1400") == "BindPort:0 Keys:[] PacketBufferSize:1400"
 
+    def test_what_follows_the_gossip_keys_stays(self) -> None:
+        assert redact("Keys:[[61 74] [1 2]]\n2026-12-25 next") == "Keys:[redacted]\n2026-12-25 next"
+
+    def test_the_key_of_an_encrypted_overlay_is_replaced(self) -> None:
+        line = "Aead: {{Name: rfc4106(gcm(aes)), Key: {}, ICV length: 64}}"
+        assert redact(line.format("0x00ab11cd")) == line.format("[redacted]")
+
     def test_other_base64_stays(self) -> None:
         text = base64.b64encode(b"-----BEGIN CERTIFICATE-----" + b"MIIB" * 40).decode()
         assert redact(f"a {text} b") == f"a {text} b"

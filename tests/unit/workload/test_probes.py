@@ -56,6 +56,7 @@ def test_an_address_without_a_task_is_found_out(swarm: ServedSwarm, web: Probed)
     swarm.inside["worker1"] = Completed(0, "".join(f"10.0.1.{n} STREAM\n" for n in (9, 11, 12, 13)), "", 0.0)
     with pytest.raises(ConditionNotMet, match=r"no task is at 10\.0\.1\.9, where worker1 would go"):
         web.wait_found(swarm.cluster)
+    assert web.wait_named(swarm.cluster, 30).at_first == ""
 
 
 def test_who_finds_all_by_name_may_still_get_no_answer(swarm: ServedSwarm, web: Probed) -> None:

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import cast
 
+from swarmdrill.base import trace
 from swarmdrill.base.errors import ClaimHeld, ClaimRefuted
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.messages import Message, Value, said
@@ -20,13 +21,19 @@ _NOT_REACHED = "{claims:,} refuted. Expected: {expected}. {problem}"
 
 @contextmanager
 def reworded_failures() -> Iterator[None]:
-    """Reword a ClaimHeld or ClaimRefuted that leaves the block. Its type and its traceback stay."""
+    """Reword a ClaimHeld or ClaimRefuted that leaves the block, or a step in it. Its type and its traceback stay."""
     try:
-        yield
-    except (ClaimHeld, ClaimRefuted) as failure:
-        failure.message = _reworded(failure.message)
-        failure.args = (failure.message,)
+        with trace.rewording(_reword):
+            yield
+    except Exception as problem:
+        _reword(problem)
         raise
+
+
+def _reword(problem: BaseException) -> None:
+    if isinstance(problem, ClaimHeld | ClaimRefuted):
+        problem.message = _reworded(problem.message)
+        problem.args = (problem.message,)
 
 
 def _reworded(message: Message) -> Message:
