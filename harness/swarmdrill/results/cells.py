@@ -72,7 +72,7 @@ class Cell:
 
     `reason` says why it is not checked, empty where it is. `former` is what sources found that changed since. `strange`
     are the scenarios whose share of trials is not that of the runs that the expectation rests on, among the
-    `compared` ones, which those runs have too.
+    `compared` ones, of which both sides have enough trials for a difference to show.
     """
 
     column: Column
@@ -127,7 +127,7 @@ class Cell:
 
     @property
     def uncompared(self) -> bool:
-        """Whether it has trials that cannot be unexpected: it is expected to vary, and no earlier share is stored."""
+        """Whether it has trials that cannot be unexpected: it is expected to vary, and any share would pass."""
         return self.expected is Outcome.VARIED and self.counts.seen > 0 and not self.compared
 
     @property

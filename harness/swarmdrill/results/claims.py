@@ -31,13 +31,15 @@ NonEmpty = Annotated[str, Field(min_length=1)]
 class Written:
     """When an expectation was written down: the day, the commit, and whether what is expected had been seen by then.
 
-    `runs` are the ids of stored runs that it rests on.
+    `runs` are the ids of stored runs that it rests on. `narrowed` are the ids of claims that took over what had
+    refuted this one.
     """
 
     since: Day = ""
     commit: str = ""
     hindsight: bool = False
     runs: tuple[str, ...] = ()
+    narrowed: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, config=CLOSED)
@@ -95,6 +97,7 @@ class _Entry:
     commit: str = ""
     hindsight: bool = False
     runs: Annotated[tuple[str, ...], Field(strict=False)] = ()
+    narrowed: Annotated[tuple[str, ...], Field(strict=False)] = ()
 
     @model_validator(mode="after")
     def _says_why(self) -> "_Entry":
@@ -183,7 +186,7 @@ def read_claim(
         because=read.because,
         out_of_reach=read.out_of_reach,
         mended=read.mended,
-        written=Written(read.since, read.commit, read.hindsight, read.runs),
+        written=Written(read.since, read.commit, read.hindsight, read.runs, read.narrowed),
     )
 
 

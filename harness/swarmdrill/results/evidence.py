@@ -96,15 +96,21 @@ def has_another_share(claim: str, today: Records, stored: Records, resting: Sequ
     """Whether the share of today's trials in which the claim holds is another one than in the runs of `resting`.
 
     It is where Fisher's exact test tells them apart. Today's bare share is not compared with the stored interval: the
-    share of one trial is 0 or 1, which is outside the interval of everything that varies. None where either side has no
-    trial with a verdict.
+    share of one trial is 0 or 1, which is outside the interval of everything that varies. None where the trials with a
+    verdict are too few: the test would accept any share of today's.
     """
     before = [(run, record) for run, record in stored if run.id in resting]
     others = [(run, record) for run, record in today if run.id not in resting]
     if not before or not others:
         return None
     then, now = gather(claim, before).counts, gather(claim, others).counts
-    return fisher_p(then.held, then.seen, now.held, now.seen) < FALSE_ALARMS if then.seen and now.seen else None
+    if not then.seen or not now.seen:
+        return None
+
+    def differs(held: int) -> bool:
+        return fisher_p(then.held, then.seen, held, now.seen) < FALSE_ALARMS
+
+    return differs(now.held) if differs(0) or differs(now.seen) else None
 
 
 def gather(claim: str, records: Records) -> ScenarioEvidence:

@@ -68,8 +68,11 @@ def build(claims: Iterable[Claim], stored: Iterable[LedgerEntry], procedure: str
     columns = tuple(sorted({*now, *then}, key=lambda column: column.order))
 
     def cell(claim: Claim, column: Column) -> Cell:
-        today = _of_scenarios(claim, now.get(column, ()), checks.get(claim.id, set()))
-        return _cell(claim, column, today, _of_scenarios(claim, then.get(column, ()), checked.get(claim.id, set())))
+        records, names = now.get(column, ()), checks.get(claim.id, set())
+        outdated = _of_scenarios(claim, then.get(column, ()), checked.get(claim.id, set()))
+        made = _cell(claim, column, _of_scenarios(claim, records, names), outdated)
+        passed = sum(record.name in names and record.status == "passed" for _, record in records)
+        return made if made.counts.seen else replace(made, reason=_why_not(claim, made, passed))
 
     rows = tuple(ClaimRow(claim, tuple(cell(claim, column) for column in columns)) for claim in registry)
     known = {claim.id for claim in registry}
@@ -136,7 +139,7 @@ def _cell(claim: Claim, column: Column, now: Mapping[str, Records], then: Mappin
         name: has_another_share(claim.id, records, [*then.get(name, ()), *records], claim.written.runs)
         for name, records in now.items()
     }
-    cell = Cell(
+    return Cell(
         column,
         tuple(gather(claim.id, records) for records in now.values()),
         claim.expected_outcome(column.engine),
@@ -145,11 +148,10 @@ def _cell(claim: Claim, column: Column, now: Mapping[str, Records], then: Mappin
         strange=tuple(name for name, other in differs.items() if other),
         compared=tuple(name for name, other in differs.items() if other is not None),
     )
-    return cell if cell.counts.seen else replace(cell, reason=_why_not(claim, cell))
 
 
-def _why_not(claim: Claim, cell: Cell) -> str:
-    """Why a claim is not checked in this column."""
+def _why_not(claim: Claim, cell: Cell, passed: int) -> str:
+    """Why a claim is not checked in this column, where `passed` trials of its scenarios passed."""
     counts = cell.counts
     said = next((scenario.reason for scenario in cell.scenarios if scenario.reason), "")
     if counts.broken or counts.unknown:
@@ -159,6 +161,8 @@ def _why_not(claim: Claim, cell: Cell) -> str:
         return f"scenario skipped: {said}" if said else "scenario skipped"
     if claim.out_of_reach:
         return f"out of reach: {claim.out_of_reach}"
+    if passed:
+        return f"did not arise: its scenarios passed {passed} {'time' if passed == 1 else 'times'} without coming to it"
     if cell.outdated.seen:
         return "outdated evidence only: its scenarios changed since"
     return "no scenario that checks it was run here"

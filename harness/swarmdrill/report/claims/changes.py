@@ -1,5 +1,6 @@
 """What changed against an earlier page of claims, whose findings are frozen in a file."""
 
+from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -63,14 +64,35 @@ def as_lines(matrix: Matrix, before: FrozenPage) -> list[str]:
 
 def _row(row: ClaimRow, was: FrozenClaim | None) -> list[str]:
     name = f"[{plain(row.claim.id)}](#{words.slug(row.claim.id)})"
-    now = _found(row.claim.kind, row.finding, sum((cell.counts for cell in row.cells), Counts()))
-    return [name, _was(was), now, _change(row, was)] if was else [name, _NOTHING, now, "added"]
+    changed = (_change(row, was), "**unexpected**" if row.unexpected else "", narrowed(row))
+    reworded = f"reworded from: {prose(was.text)}" if was and row.claim.text != was.text else ""
+    return [name, _was(was) if was else _NOTHING, _now(row), "; ".join(filter(None, (*changed, reworded)))]
 
 
-def _change(row: ClaimRow, was: FrozenClaim) -> str:
-    other = "**another finding**" if row.judged else "not checked again"
-    reworded = "" if row.claim.text == was.text else f"; reworded from: {prose(was.text)}"
-    return ("same finding" if row.finding is was.finding else other) + reworded
+def narrowed(row: ClaimRow) -> str:
+    """Links to the claims that took over what had refuted this one; empty where there are none."""
+    links = ", ".join(f"[{plain(id_)}](#{words.slug(id_)})" for id_ in row.claim.written.narrowed)
+    return f"**narrowed after the observation**: see {links}" if links else ""
+
+
+def _change(row: ClaimRow, was: FrozenClaim | None) -> str:
+    if was is None:
+        return "added"
+    if not row.judged:
+        return "never checked" if was.finding is CellFinding.NOT_CHECKED else "not checked again"
+    return "same finding" if row.finding is was.finding else "**another finding**"
+
+
+def _now(row: ClaimRow) -> str:
+    """Today's finding. A difference between columns that are each unanimous is told by column: it may be no chance."""
+    kind = row.claim.kind
+    checked = [cell for cell in row.cells if cell.counts.seen]
+    if row.finding is CellFinding.VARIED and all(cell.counts.unanimous for cell in checked):
+        found = [f"{_found(kind, cell.finding, cell.counts)} on {words.column_name(cell.column)}" for cell in checked]
+    else:
+        found = [_found(kind, row.finding, sum((cell.counts for cell in checked), Counts()))]
+    helped = words.mended(sum((Counter(cell.mended) for cell in checked), Counter[str]()))
+    return "<br>".join(plain(line) for line in (*found, helped) if line)
 
 
 def _was(was: FrozenClaim) -> str:

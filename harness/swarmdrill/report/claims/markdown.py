@@ -89,11 +89,16 @@ def _matrix(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
     return table(
         head,
         [
-            [f"[{plain(row.claim.id)}](#{slug(row.claim.id)})", prose(row.claim.text)]
+            [f"[{plain(row.claim.id)}](#{slug(row.claim.id)})", _statement(row)]
             + [_found(row, cell) for cell in row.cells if not cell.column.exchanged]
             for row in rows
         ],
     )
+
+
+def _statement(row: ClaimRow) -> str:
+    narrowed = changes.narrowed(row)
+    return prose(row.claim.text) + (f"<br>({narrowed})" if narrowed else "")
 
 
 def _exchanges(matrix: Matrix, columns: list[Column]) -> list[str]:
@@ -137,13 +142,14 @@ def _section(matrix: Matrix, row: ClaimRow) -> list[str]:
     if claim.out_of_reach:
         lines += ["", f"Out of reach: {prose(claim.out_of_reach)}"]
     if uncompared := [words.column_name(cell.column) for cell in row.cells if cell.uncompared]:
-        lines += ["", f"No earlier share to compare with on {plain('; '.join(uncompared))}."]
+        lines += ["", f"Too few trials to compare with an earlier share on {plain('; '.join(uncompared))}."]
     evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen]
     if evidence:
         rows = [_line(row, cell, scenario) for cell, scenario in evidence]
         lines += ["", *table(["on", "scenario", "found", "observed, newest first"], rows)]
-        # The last column has the newest engine: one command per scenario is enough, and --engine says the rest.
-        commands = {scenario.name: scenario.command for _, scenario in evidence}
+        # One command per scenario, with the last column's engine; for a trouble, the last one that reproduced it.
+        reproduced = [scenario for _, scenario in evidence if claim.kind == "trouble" and scenario.counts.held]
+        commands = {each.name: each.command for each in (*(scenario for _, scenario in evidence), *reproduced)}
         lines += ["", "Repeat it:", "", "```sh", *(" ".join(command.split()) for command in commands.values()), "```"]
     if former := [(cell, scenario) for cell in row.cells for scenario in cell.former if scenario.counts.seen]:
         rows = [_line(row, cell, scenario) for cell, scenario in former]

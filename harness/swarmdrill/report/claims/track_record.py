@@ -93,11 +93,15 @@ def _where(cell: Cell) -> str:
 
 
 def _command(row: ClaimRow) -> str:
-    """The newest engine where it was seen, else where it was looked for; the scenario that sees it most often."""
+    """The newest engine where it was seen, else where it was looked for; the scenario that sees it most often.
+
+    Today's evidence comes before outdated evidence, whatever the engine.
+    """
     found: list[ScenarioEvidence] = []
-    for cell in reversed(row.cells):
+    newest_first = row.cells[::-1]
+    for scenarios in (*(cell.scenarios for cell in newest_first), *(cell.former for cell in newest_first)):
         found += sorted(
-            (scenario for scenario in (*cell.scenarios, *cell.former) if scenario.counts.seen),
+            (scenario for scenario in scenarios if scenario.counts.seen),
             key=lambda scenario: -scenario.counts.held / scenario.counts.seen,
         )
     best = next((scenario for scenario in found if scenario.counts.held), next(iter(found), None))

@@ -113,7 +113,7 @@ def uncompared(matrix: Matrix) -> str:
         return ""
     return (
         f"Of {amount(len(varying), 'cell')} expected to vary, {number} cannot be unexpected: "
-        "no earlier share is stored to compare with."
+        "too few trials are stored, earlier or of today, for another share to show."
     )
 
 

@@ -2,12 +2,13 @@
 
 import pytest
 
-from pretended.stored_runs import a_claim, a_run, build, record, says
+from pretended.stored_runs import a_claim, a_run, build, record, run_id, says
 from swarmdrill.base.events import Outcome
 from swarmdrill.report.claims import markdown
 from swarmdrill.report.claims.changes import FrozenClaim, FrozenPage, as_lines, frozen_page
 from swarmdrill.results import store
 from swarmdrill.results.cells import CellFinding
+from swarmdrill.results.claims import Written, all_claims
 
 
 def before(text: str = a_claim().text) -> FrozenPage:
@@ -16,7 +17,7 @@ def before(text: str = a_claim().text) -> FrozenPage:
 
 @pytest.mark.parametrize(
     ("outcome", "told"),
-    [(Outcome.HELD, "held, 1 of 1 | same finding"), (Outcome.REFUTED, "refuted, 1 of 1 | **another finding**")],
+    [(Outcome.HELD, "held, 1 of 1 | same finding"), (Outcome.REFUTED, "refuted, 1 of 1 | **another finding**; **unexpected**")],
 )
 def test_it_says_what_was_and_what_is_now(outcome: Outcome, told: str) -> None:
     page = markdown.as_markdown(build([a_claim()], [a_run(record(says("D1", outcome)))]), before())
@@ -27,6 +28,25 @@ def test_it_says_what_was_and_what_is_now(outcome: Outcome, told: str) -> None:
 def test_outdated_runs_move_neither_side() -> None:
     matrix = build([a_claim()], [], outdated=[a_run(record(says("D1", Outcome.REFUTED)))])
     assert as_lines(matrix, before())[-1] == "| [D1](#D1) | held, 3 of 3 | not checked | not checked again |"
+
+
+def test_a_difference_between_engines_is_not_told_as_chance() -> None:
+    held = a_run(record(says("D1", Outcome.HELD)), engine="20.10.24")
+    refuted = a_run(record(says("D1", Outcome.REFUTED)), id=run_id(2))
+    told = "held, 1 of 1 on Debian's 20.10.24, containers<br>refuted, 1 of 1 on Debian's 26.1.5, containers"
+    assert told in as_lines(build([a_claim()], [held, refuted]), before())[-1]
+
+
+def test_what_held_after_help_says_so() -> None:
+    helped = record(says("libnetwork#1765", Outcome.HELD), says("D1", Outcome.HELD))
+    row = as_lines(build([a_claim()], [a_run(helped)]), before())[-1]
+    assert "held, 1 of 1<br>in 1 of them after help: libnetwork#1765" in row
+
+
+def test_a_claim_that_was_narrowed_says_so_in_both_tables() -> None:
+    matrix = build([a_claim(written=Written(narrowed=("R1",)))], [a_run(record(says("D1", Outcome.HELD)))])
+    assert markdown.as_markdown(matrix, before()).count("**narrowed after the observation**: see [R1](#R1)") == 2
+    assert {id_ for claim in all_claims().values() for id_ in claim.written.narrowed} <= all_claims().keys()
 
 
 def test_added_dropped_and_reworded_claims_are_named() -> None:

@@ -27,11 +27,13 @@ def test_without_a_failure_there_is_no_such_section() -> None:
 
 def test_a_share_with_nothing_to_compare_with_is_said_to_be_so() -> None:
     claim = a_claim(expected=VARIED, written=Written(runs=(run_id(1),)))
-    today = a_run(record(says("D1", HELD)), id=run_id(2))
+    today = a_run(*[record(says("D1", HELD))] * 4, id=run_id(2))
     for earlier, uncompared in (
-        (a_run(record(says("D1", REFUTED))), False),
+        (a_run(*[record(says("D1", REFUTED))] * 4), False),
+        (a_run(*[record(says("D1", HELD))] * 4), False),
+        (a_run(record(says("D1", REFUTED))), True),  # 0 of 1 against 4 of 4 has p = 0.2
         (a_run(record(says("D1", UNKNOWN))), True),
-        (a_run(record(says("D1", REFUTED), name="drill-b")), True),
+        (a_run(*[record(says("D1", REFUTED), name="drill-b")] * 4), True),
     ):
         matrix = build([claim], [today], outdated=[earlier])
         assert only_cell(matrix).uncompared is uncompared

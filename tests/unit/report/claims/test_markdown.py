@@ -206,6 +206,14 @@ class TestTrackRecord:
             "`.venv/bin/pytest scenarios --scenario=drill-c --engine=26.1.5`",
         ]
 
+    def test_the_command_is_for_an_engine_on_which_it_is_reproduced_today(self) -> None:
+        today = [a_run(record(says("D1", HELD)), engine="20.10.24"), a_run(record(says("D1", REFUTED)), id=run_id(2))]
+        outdated = [a_run(record(says("D1", HELD)), id=run_id(3))]
+        matrix = build([a_claim(kind="trouble")], today, outdated=outdated)
+        for page in (track_record.as_markdown(matrix), markdown.as_markdown(matrix)):
+            assert "--engine=20.10.24" in page
+            assert "--engine=26.1.5" not in page
+
     def test_tried_and_not_reproduced(self) -> None:
         seen = row(self.page, "[moby#2]")[1]
         assert (
