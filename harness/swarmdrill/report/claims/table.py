@@ -133,7 +133,7 @@ class WrittenEntry:
     commit: Text
     hindsight: Annotated[bool, Field(description="What is expected had been observed by then.")]
     runs: Annotated[tuple[Text, ...], Field(description="Ids of the stored runs that it rests on.")]
-    narrowed: Annotated[tuple[Text, ...], Field(description="Ids of claims that took over what had refuted it.")] = ()
+    narrowed: Annotated[tuple[Text, ...], Field(description="Ids of claims that took over what had refuted it.")]
 
 
 @dataclass(frozen=True, config=OPEN)
