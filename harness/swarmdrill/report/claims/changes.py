@@ -56,8 +56,9 @@ def as_lines(matrix: Matrix, before: FrozenPage) -> list[str]:
     about = (
         f"Against this page at commit {code(before.commit)} of {plain(before.date)}, before the verdicts were mended "
         f"([{FILE}]({FILE})): {len(now.keys() - before.claims.keys())} added, {len(dropped)} dropped. Both sides count "
-        "all engines and machines together. Only evidence of today counts as now. A finding can change because its "
-        "scenario is stricter, its claim was reworded, or other trials were drilled."
+        "all engines and machines together, unless each of today's is unanimous and they differ. Only evidence of "
+        "today counts as now. A finding can change because its scenario is stricter, its claim was reworded, or other "
+        "trials were drilled."
     )
     return [about, "", *table(["claim", "was", "is now", "change"], [*rows, *dropped])]
 

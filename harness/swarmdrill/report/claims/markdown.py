@@ -142,7 +142,8 @@ def _section(matrix: Matrix, row: ClaimRow) -> list[str]:
     if claim.out_of_reach:
         lines += ["", f"Out of reach: {prose(claim.out_of_reach)}"]
     if uncompared := [words.column_name(cell.column) for cell in row.cells if cell.uncompared]:
-        lines += ["", f"Too few trials to compare with an earlier share on {plain('; '.join(uncompared))}."]
+        where = plain("; ".join(uncompared))
+        lines += ["", f"Not compared on {where}: the expectation rests on no run there, or the trials are too few."]
     evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen]
     if evidence:
         rows = [_line(row, cell, scenario) for cell, scenario in evidence]
@@ -159,8 +160,8 @@ def _section(matrix: Matrix, row: ClaimRow) -> list[str]:
     for cell in row.cells:
         if cell.reason and not claim.out_of_reach and not cell.column.exchanged and not cell.outdated.seen:
             reasons.setdefault(cell.reason, []).append(words.column_name(cell.column))
-    for reason, where in reasons.items():
-        lines += ["", f"Not checked on {plain('; '.join(where))}: {prose(reason)}."]
+    for reason, columns in reasons.items():
+        lines += ["", f"Not checked on {plain('; '.join(columns))}: {prose(reason)}."]
     return lines
 
 
