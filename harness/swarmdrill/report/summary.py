@@ -98,7 +98,8 @@ def _count(records: Sequence[ScenarioRecord]) -> str:
         return "no scenario ran"
     number = Counter(record.status for record in records)
     parts = [f"{number[status]} {status}" for status in _ORDER if number[status]]
-    return f"{', '.join(parts)} in {_seconds(sum(record.lasted for record in records))}"
+    # Clusters work side by side, so this sum can be several times the session's duration.
+    return f"{', '.join(parts)}; scenario times add up to {_seconds(sum(record.lasted for record in records))}"
 
 
 def _overhead(records: Sequence[ScenarioRecord]) -> str:

@@ -61,7 +61,7 @@ def test_text() -> None:
         "      D7 unknown: manager3 | did <not> answer\n"
         "  ! scenarios/test_restore.py::test_cut     3.0 s  broken\n"
         "  - Left out                                0.0 s  skipped\n"
-        "  1 passed, 1 failed, 1 broken, 1 skipped in 151.2 s\n"
+        "  1 passed, 1 failed, 1 broken, 1 skipped; scenario times add up to 151.2 s\n"
         "  report: reports/html/index.html\n"
         "  open it in any browser: one file, no server, no network\n"
     )
@@ -69,7 +69,7 @@ def test_text() -> None:
 
 def test_text_says_why_there_is_no_report() -> None:
     text = as_text([ALL_BACK], "Node is missing: install it")
-    assert text.endswith("  1 passed in 48.2 s\n  no HTML report: Node is missing: install it\n")
+    assert text.endswith("  1 passed; scenario times add up to 48.2 s\n  no HTML report: Node is missing: install it\n")
 
 
 def test_text_without_anything() -> None:
@@ -94,7 +94,7 @@ def test_trials_are_one_scenario_with_a_distribution() -> None:
         "        manager2                  0          7\n"
         "      R1 varies: held 13 of 20, refuted 7 of 20\n"
         "      R2 held in 20 of 20: another leader shows the same\n"
-        "  21 passed in 1272.2 s\n"
+        "  21 passed; scenario times add up to 1272.2 s\n"
     )
 
 
@@ -147,7 +147,7 @@ def test_markdown() -> None:
     assert as_markdown([ALL_BACK, ONE_BACK, CUT_OFF], REPORT) == (
         "## swarmdrill\n"
         "\n"
-        "1 passed, 1 failed, 1 broken in 151.2 s\n"
+        "1 passed, 1 failed, 1 broken; scenario times add up to 151.2 s\n"
         "\n"
         "| | scenario | seconds | claims |\n"
         "|---|---|---:|---|\n"
@@ -164,7 +164,7 @@ def test_trials_in_markdown() -> None:
     assert as_markdown(trials(13, 7), None) == (
         "## swarmdrill\n"
         "\n"
-        "20 passed in 1224.0 s\n"
+        "20 passed; scenario times add up to 1224.0 s\n"
         "\n"
         "| | scenario | seconds | claims |\n"
         "|---|---|---:|---|\n"

@@ -17,7 +17,10 @@ def before(text: str = a_claim().text) -> FrozenPage:
 
 @pytest.mark.parametrize(
     ("outcome", "told"),
-    [(Outcome.HELD, "held, 1 of 1 | same finding"), (Outcome.REFUTED, "refuted, 1 of 1 | **another finding**; **unexpected**")],
+    [
+        (Outcome.HELD, "held, 1 of 1 | same finding"),
+        (Outcome.REFUTED, "refuted, 1 of 1 | **another finding**; **unexpected**"),
+    ],
 )
 def test_it_says_what_was_and_what_is_now(outcome: Outcome, told: str) -> None:
     page = markdown.as_markdown(build([a_claim()], [a_run(record(says("D1", outcome)))]), before())
