@@ -110,5 +110,5 @@ def slurm(repository: Path) -> Iterator[str]:
 @pytest.mark.parametrize("how", [github, gitlab, kubernetes, slurm])
 def test_the_commands_as_they_stand_drill_each_part_once(repository: Path, how: Any) -> None:
     (said,) = how(repository)
-    assert f"{PARTS} passed in" in said
+    assert f"  {PARTS} passed; scenario times" in said
     assert len(list((repository / "reports" / "results").iterdir())) == PARTS
