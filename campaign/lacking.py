@@ -48,7 +48,10 @@ def lacking(
     # Also of runs of other sources: which claims a scenario judges hardly ever changes.
     named = {record.name: record.claims for entry in entries for record in entry.found.scenarios if record.claims}
     # A scenario that exchanges engines is filed under the pair, so no trial of it counts in this engine's cells.
-    here = lacks.keys() - {record.name for record in today if record.engine not in ("", column.engine)}
+    # Each pair is a cell of its own, which that scenario alone fills.
+    pairs = lacks.keys() & {record.name for record in today if record.engine not in ("", column.engine)}
+    lacks |= {name: max(lacks[name], (column.verdicts or 0) - done[name]) for name in pairs}
+    here = lacks.keys() - pairs
     for id_, claim in claims.items():
         if wanted := column.verdicts_on(claim):
             judges = [name for name in here if id_ in named.get(name, ()) and _comes_to(id_, name, today)]

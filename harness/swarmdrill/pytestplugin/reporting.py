@@ -48,6 +48,7 @@ class Reporting:
         self._controls_workers = controls_workers(config)
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._file = RunFile(config, settings, self._profile)
+        self._came_to_summary = False
         self._notes = Notes()
         # By worker and node id: a file that is named twice runs twice, perhaps at once.
         self._phases: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
@@ -152,7 +153,9 @@ class Reporting:
             reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
             reporter.ensure_newline()
             reporter.write_line(summary.line(record))
-            self._file.checkpoint(self.records)
+            if self._file.checkpoint_is_due:
+                # The drill goes on after a problem. The summary names it, if it lasts.
+                self._file.checkpoint(self.records)
 
     def _record(self, phases: Mapping[str, Any]) -> ScenarioRecord:
         record = record_of(phases, partial(collected_name, self._config))
@@ -188,14 +191,12 @@ class Reporting:
         for report in terminalreporter.stats.get("broken", []):
             terminalreporter.write_sep("_", f"broken in {report.when}: {report.nodeid}", red=True)
             terminalreporter.write_line(redaction.redact(report.longreprtext))
-        # An interrupt cuts tear-downs short. The outcomes of those scenarios are known, so record them too.
-        for phases in self._phases.values():
-            if "call" in phases or not all(report.passed for report in phases.values()):
-                self._record(phases)
+        self._record_what_was_cut_short()
         if not self.records:
             return
         stored = self._file.so_far(self.records)
         kept = self._file.keep(stored)
+        self._came_to_summary = True
         report = self._build_report()
         terminalreporter.write_line("")
         terminalreporter.write(summary.as_text(self.records, report))
@@ -210,6 +211,23 @@ class Reporting:
             wanted = archives.DRILLED if self._settings.export == "always" else archives.BAD
             for archive in archives.export(stored, reports, archives.place(reports / "export", stored), wanted):
                 terminalreporter.write_line(f"  {archive}")
+
+    def pytest_unconfigure(self) -> None:
+        """Store a checkpoint of a session that did not come to its summary.
+
+        pytest leaves the summary out after an internal error, and after an interrupt while it ends the workers.
+        """
+        if self._worker or self._came_to_summary:
+            return
+        self._record_what_was_cut_short()
+        if self.records:
+            sys.stderr.write(f"{self._file.checkpoint(self.records)}\n")
+
+    def _record_what_was_cut_short(self) -> None:
+        """An interrupt cuts tear-downs short. The outcomes of those scenarios are known, so record them too."""
+        for run, phases in list(self._phases.items()):
+            if "call" in phases or not all(report.passed for report in phases.values()):
+                self._record(self._phases.pop(run))
 
     def _build_report(self) -> Path | str:
         results = Path(self._config.option.allure_report_dir)

@@ -45,16 +45,22 @@ class RunFile:
         self._written = time.monotonic()
         self._checkpoint: Path | None = None
 
-    def checkpoint(self, records: Iterable[ScenarioRecord]) -> None:
-        """Store the scenarios that have ended, if nothing was stored for five minutes.
+    @property
+    def checkpoint_is_due(self) -> bool:
+        """Whether nothing was stored for five minutes."""
+        return time.monotonic() - self._written >= CHECKPOINT_SECONDS
+
+    def checkpoint(self, records: Iterable[ScenarioRecord]) -> str:
+        """Store the scenarios that have ended. Returns a line for the terminal: the path, or why not.
 
         A checkpoint lies apart, so that nobody takes it for a whole run whose reports were swept for secrets.
         """
-        if time.monotonic() - self._written >= CHECKPOINT_SECONDS:
-            self._written = time.monotonic()
-            # The drill goes on. `keep` names the problem at the end, if it lasts.
-            with suppress(OSError):
-                self._checkpoint = _write(self.so_far(records), self._settings.stored_runs / UNFINISHED)
+        self._written = time.monotonic()
+        try:
+            self._checkpoint = _write(self.so_far(records), self._settings.stored_runs / UNFINISHED)
+        except OSError as problem:
+            return f"no results are kept: {problem}"
+        return f"results so far: {self._checkpoint}"
 
     def so_far(self, records: Iterable[ScenarioRecord]) -> StoredRun:
         """The session until now, with these scenarios."""

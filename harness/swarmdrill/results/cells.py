@@ -173,6 +173,11 @@ class ClaimRow:
         return any(cell.unexpected for cell in self.cells)
 
     @property
+    def mended(self) -> Mapping[str, int]:
+        """`Cell.mended` of all columns together."""
+        return sum((Counter(cell.mended) for cell in self.cells), Counter[str]())
+
+    @property
     def faces(self) -> Counts:
         """All stored trials, of today or not, in the columns where it is expected to vary."""
         return sum((cell.counts + cell.outdated for cell in self.cells if cell.expected is Outcome.VARIED), Counts())

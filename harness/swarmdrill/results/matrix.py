@@ -71,8 +71,10 @@ def build(claims: Iterable[Claim], stored: Iterable[LedgerEntry], procedure: str
         records, names = now.get(column, ()), checks.get(claim.id, set())
         outdated = _of_scenarios(claim, then.get(column, ()), checked.get(claim.id, set()))
         made = _cell(claim, column, _of_scenarios(claim, records, names), outdated)
+        if made.counts.seen:
+            return made
         passed = sum(record.name in names and record.status == "passed" for _, record in records)
-        return made if made.counts.seen else replace(made, reason=_why_not(claim, made, passed))
+        return replace(made, reason=_why_not(claim, made, passed))
 
     rows = tuple(ClaimRow(claim, tuple(cell(claim, column) for column in columns)) for claim in registry)
     known = {claim.id for claim in registry}

@@ -94,9 +94,13 @@ def test_a_claim_with_enough_verdicts_needs_no_further_trial_of_any_scenario() -
     assert counts(stored(a_run(*trials)), Column("docker", "26.1.5", trials=1, verdicts=3)) == {}
 
 
-def test_a_scenario_that_is_filed_under_two_engines_is_not_drilled_for_the_cell_of_one() -> None:
+@pytest.mark.parametrize(("done", "lacks"), [(1, {"drill-a": 2}), (3, {})])
+def test_a_scenario_that_is_filed_under_two_engines_is_drilled_for_their_cell_and_not_for_that_of_one(
+    done: int, lacks: dict[str, int]
+) -> None:
     trial = record(says("D1", HELD), name="drill-a", source="new", claims=("D1",), engine="20.10.24 to 26.1.5")
-    assert counts(stored(a_run(trial)), Column("docker", "26.1.5", trials=1, verdicts=3, only=("drill-a",))) == {}
+    column = Column("docker", "26.1.5", trials=1, verdicts=3, only=("drill-a",))
+    assert counts(stored(a_run(*[trial] * done)), column) == lacks
 
 
 def test_a_campaign_ends_although_no_trial_on_its_engine_judges_a_claim() -> None:

@@ -232,6 +232,20 @@ def test_a_session_that_is_killed_leaves_a_checkpoint_that_is_no_whole_run(tmp_p
         merging.merge([session.reports])
 
 
+@pytest.mark.parametrize(
+    "hook",
+    ["def pytest_sessionfinish(): raise KeyboardInterrupt", "def pytest_runtest_logfinish(): raise RuntimeError"],
+    ids=["an interrupt while the session ends", "an internal error"],
+)
+def test_a_session_without_a_summary_leaves_a_checkpoint(tmp_path: Path, hook: str) -> None:
+    (tmp_path / "test_short.py").write_text(KILLED.replace("run_file.CHECKPOINT_SECONDS = 0", ""))
+    (tmp_path / "trouble.py").write_text(hook)
+    session = drill(tmp_path, "test_short.py::test_first", "--deselect=test_it.py", "-p", "trouble")
+    (checkpoint,) = (session.reports / "results" / records.UNFINISHED).iterdir()
+    assert [each.name for each in records.read(checkpoint).scenarios] == ["first"]
+    assert f"results so far: {checkpoint}" in session.text
+
+
 def test_a_session_that_ends_removes_its_checkpoint(tmp_path: Path) -> None:
     (tmp_path / "test_killed.py").write_text(KILLED)
     session = drill(tmp_path, "test_killed.py::test_first", "--deselect=test_it.py")

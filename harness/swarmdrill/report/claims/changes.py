@@ -1,6 +1,5 @@
 """What changed against an earlier page of claims, whose findings are frozen in a file."""
 
-from collections import Counter
 from collections.abc import Mapping
 from pathlib import Path
 
@@ -9,7 +8,7 @@ from pydantic.dataclasses import dataclass
 
 from swarmdrill.base.stored import CLOSED, read_toml
 from swarmdrill.report.claims import words
-from swarmdrill.report.claims.escaping import code, plain, prose, table
+from swarmdrill.report.claims.escaping import claim_link, code, plain, prose, table
 from swarmdrill.results.cells import CellFinding, ClaimRow
 from swarmdrill.results.evidence import Counts
 from swarmdrill.results.matrix import Matrix
@@ -64,15 +63,15 @@ def as_lines(matrix: Matrix, before: FrozenPage) -> list[str]:
 
 
 def _row(row: ClaimRow, was: FrozenClaim | None) -> list[str]:
-    name = f"[{plain(row.claim.id)}](#{words.slug(row.claim.id)})"
     changed = (_change(row, was), "**unexpected**" if row.unexpected else "", narrowed(row))
     reworded = f"reworded from: {prose(was.text)}" if was and row.claim.text != was.text else ""
-    return [name, _was(was) if was else _NOTHING, _now(row), "; ".join(filter(None, (*changed, reworded)))]
+    change = "; ".join(filter(None, (*changed, reworded)))
+    return [claim_link(row.claim.id), _was(was) if was else _NOTHING, _now(row), change]
 
 
 def narrowed(row: ClaimRow) -> str:
     """Links to the claims that took over what had refuted this one; empty where there are none."""
-    links = ", ".join(f"[{plain(id_)}](#{words.slug(id_)})" for id_ in row.claim.written.narrowed)
+    links = ", ".join(map(claim_link, row.claim.written.narrowed))
     return f"**narrowed after the observation**: see {links}" if links else ""
 
 
@@ -92,8 +91,7 @@ def _now(row: ClaimRow) -> str:
         found = [f"{_found(kind, cell.finding, cell.counts)} on {words.column_name(cell.column)}" for cell in checked]
     else:
         found = [_found(kind, row.finding, sum((cell.counts for cell in checked), Counts()))]
-    helped = words.mended(sum((Counter(cell.mended) for cell in checked), Counter[str]()))
-    return "<br>".join(plain(line) for line in (*found, helped) if line)
+    return "<br>".join(plain(line) for line in (*found, words.mended(row.mended)) if line)
 
 
 def _was(was: FrozenClaim) -> str:

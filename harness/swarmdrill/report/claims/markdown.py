@@ -3,7 +3,7 @@
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.settings import PROCEDURES
 from swarmdrill.report.claims import changes, runs, words
-from swarmdrill.report.claims.escaping import GENERATED, code, link, plain, prose, table
+from swarmdrill.report.claims.escaping import GENERATED, claim_link, code, link, plain, prose, table
 from swarmdrill.report.claims.words import slug
 from swarmdrill.results.cells import Cell, ClaimRow, Column
 from swarmdrill.results.evidence import ScenarioEvidence
@@ -57,7 +57,7 @@ def _summary(matrix: Matrix) -> list[str]:
         rows = matrix.of_kind(kind)
         lines.append(f"- **{heading}: {len(rows)}.** {words.sentence(rows, kind).capitalize() or 'None'}.")
     unexpected = [row for row in matrix.rows if row.unexpected]
-    names = ", ".join(f"[{plain(row.claim.id)}](#{slug(row.claim.id)})" for row in unexpected)
+    names = ", ".join(claim_link(row.claim.id) for row in unexpected)
     judged = sum(row.judged for row in matrix.rows)
     named = f" {names}." if unexpected else ""
     line = f"- **Unexpected: {len(unexpected)}** of {judged} that were checked.{named} {words.uncompared(matrix)}"
@@ -65,7 +65,7 @@ def _summary(matrix: Matrix) -> list[str]:
     if matrix.failures:
         lines.append(f"- **{words.failures(matrix)}.** [Each with its reason](#trials-that-failed-or-broke).")
     if never := [row for row in matrix.rows if row.never_varied]:
-        names = ", ".join(f"[{plain(row.claim.id)}](#{slug(row.claim.id)})" for row in never)
+        names = ", ".join(claim_link(row.claim.id) for row in never)
         lines.append(f"- **Expected to vary and never seen to: {len(never)}.** {names}.")
     if matrix.runs:
         first, last = (plain(words.date(found.run)) for found in (matrix.runs[0], matrix.runs[-1]))
@@ -89,7 +89,7 @@ def _matrix(matrix: Matrix, rows: tuple[ClaimRow, ...]) -> list[str]:
     return table(
         head,
         [
-            [f"[{plain(row.claim.id)}](#{slug(row.claim.id)})", _statement(row)]
+            [claim_link(row.claim.id), _statement(row)]
             + [_found(row, cell) for cell in row.cells if not cell.column.exchanged]
             for row in rows
         ],
@@ -104,7 +104,7 @@ def _statement(row: ClaimRow) -> str:
 def _exchanges(matrix: Matrix, columns: list[Column]) -> list[str]:
     """The claims that were checked while machines got another engine: the other way round, since there are few."""
     checked = [row for row in matrix.rows if any(_tried(cell) for cell in row.cells if cell.column in columns)]
-    head = ["engines", *(f"[{plain(row.claim.id)}](#{slug(row.claim.id)})" for row in checked)]
+    head = ["engines", *(claim_link(row.claim.id) for row in checked)]
     cells = {(row.claim.id, cell.column): _found(row, cell) for row in checked for cell in row.cells}
     return table(
         head,

@@ -1,7 +1,7 @@
 """The track record: which known troubles the drills reproduce, which shows that they see; `docs/track-record.md`."""
 
 from swarmdrill.report.claims import words
-from swarmdrill.report.claims.escaping import GENERATED, code, link, plain, prose, table
+from swarmdrill.report.claims.escaping import GENERATED, claim_link, code, link, plain, prose, table
 from swarmdrill.results.cells import Cell, ClaimRow, finding_of
 from swarmdrill.results.evidence import Counts, ScenarioEvidence
 from swarmdrill.results.matrix import Matrix
@@ -47,7 +47,7 @@ def _case(row: ClaimRow) -> list[str]:
     id_ = row.claim.id
     found = [_found(cell, cell.counts) for cell in row.cells if cell.counts.seen]
     found += [f"outdated: {_found(cell, cell.outdated)}" for cell in row.cells if cell.has_changed]
-    case = f"[{id_}](claims.md#{words.slug(id_)}) {FIELD_CASES[id_]}: {prose(row.claim.text)}"
+    case = f"{claim_link(id_, 'claims.md')} {FIELD_CASES[id_]}: {prose(row.claim.text)}"
     drilled = [each for cell in row.cells for each in (*cell.scenarios, *cell.former) if each.counts.seen]
     most = max(drilled, key=lambda each: each.counts.seen, default=None)
     return [case, "<br>".join(found) or _why_not(row), code(most.command) if most else "\N{EN DASH}"]

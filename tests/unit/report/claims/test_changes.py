@@ -49,7 +49,16 @@ def test_what_held_after_help_says_so() -> None:
 def test_a_claim_that_was_narrowed_says_so_in_both_tables() -> None:
     matrix = build([a_claim(written=Written(narrowed=("R1",)))], [a_run(record(says("D1", Outcome.HELD)))])
     assert markdown.as_markdown(matrix, before()).count("**narrowed after the observation**: see [R1](#R1)") == 2
+
+
+def test_the_registry_says_which_claims_took_over_from_a_narrowed_one() -> None:
+    assert set(all_claims()["D6"].written.narrowed) == {"R2", "R21", "R22"}
     assert {id_ for claim in all_claims().values() for id_ in claim.written.narrowed} <= all_claims().keys()
+
+
+def test_what_neither_page_has_checked_was_never_checked() -> None:
+    page = FrozenPage("abc1234", "2026-11-25", {"D1": FrozenClaim("claim", CellFinding.NOT_CHECKED, 0, 0, "")})
+    assert "| never checked;" in as_lines(build([a_claim()], []), page)[-1]
 
 
 def test_added_dropped_and_reworded_claims_are_named() -> None:
