@@ -41,7 +41,7 @@ HEAD = [
     f"| {' | '.join(PHASES)} |",
     f"|---|---|---|---:|---:|---:|---:|---{'|---:' * len(PHASES)}|",
 ]
-# Engine with its machines, members, and whether other clusters were drilled at the same time (and the delay).
+# Engine with its machines, members, and how many clusters were drilled at the same time (and the delay).
 Kind = tuple[Column, str, str]
 # The scenarios that time each restart. The orders differ in the restore alone, so their backups would add no row.
 TIMED_BY = {RESTORE: (SCENARIO, SIZES, ORDERS), BACKUP: (SCENARIO, SIZES)}
@@ -54,7 +54,7 @@ def timed(stored: Iterable[StoredRun], after: str = RESTORE) -> Mapping[Kind, Re
     titles = [each.format(after) for each in TITLES]
     found: dict[Kind, list[Timing | None]] = defaultdict(list)
     for each in stored:
-        beside = "alone" if each.run.parallel <= 1 else "beside others"
+        beside = "alone" if each.run.parallel <= 1 else f"{each.run.parallel} clusters"
         beside += ", random delay" if _has_delays(each) else ""
         for record in each.scenarios:
             if id_of(record.name) in TIMED_BY[after] and record.status != "skipped":

@@ -20,7 +20,7 @@ FAILURES = (
     "and nothing is unexpected. In a trial that broke, the lab or the harness failed. Only a refutation or a trouble "
     "that it had found before counts."
 )
-_HEAD = ["run", "commit", "load", "scenarios", "failed", "broken", "evidence of today"]
+_HEAD = ["run", "commit", "load at start", "scenarios", "failed", "broken", "evidence of today"]
 
 
 def as_lines(matrix: Matrix) -> list[str]:

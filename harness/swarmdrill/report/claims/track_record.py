@@ -19,7 +19,7 @@ FIELD_INTRODUCTION = (
 # What was done in the field, by the claim that says what comes of it.
 FIELD_CASES = {
     "R10": "discovery after a restart",
-    "R11": "the workers restarted too",
+    "R11": "workers restarted together with the managers",
     "R13": "a tutorial's paths",
     "R14": "two addresses",
     "R15": "a wiped data root",
