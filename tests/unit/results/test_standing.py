@@ -32,6 +32,28 @@ class TestVaries:
         later = a_run(*trials((HELD,) * held + (REFUTED,) * (20 - held)), id=run_id(2))
         assert only_cell(build([claim], [later], outdated=[resting])).unexpected is strange
 
+    @pytest.mark.parametrize(
+        ("reference", "later", "strange"),
+        [("2026-12-26", "2027-01-01", True), ("2026-12-24", "2027-01-01", False), ("2026-12-26", "2026-12-24", False)],
+        ids=["a later share", "an older run is no reference", "an older run is not compared"],
+    )
+    def test_the_first_campaign_stands_in_for_runs_that_are_too_few(
+        self, reference: str, later: str, strange: bool
+    ) -> None:
+        first = a_run(*trials((HELD, REFUTED) * 10), id=run_id(1), started=f"{reference}T12:00:00Z")
+        second = a_run(*trials((HELD,) * 20), id=run_id(2), started=f"{later}T12:00:00Z")
+        for matrix in (
+            build([a_claim(expected=VARIED)], [first, second]),
+            build([a_claim(expected=VARIED)], [second], outdated=[first]),
+        ):
+            assert only_cell(matrix).unexpected is strange
+
+    def test_the_first_campaign_does_not_overrule_the_runs_that_it_rests_on(self) -> None:
+        claim = a_claim(expected=VARIED, written=Written(runs=(run_id(1),)))
+        campaign = a_run(*trials((HELD,) * 20), id=run_id(2), started="2026-12-26T12:00:00Z")
+        later = a_run(*trials((HELD,) * 20), id=run_id(3), started="2027-01-01T12:00:00Z")
+        assert only_cell(build([claim], [self.RESTING, campaign, later])).unexpected
+
     def test_it_was_never_seen_to(self) -> None:
         claim, held, refuted = (
             a_claim(expected=VARIED),

@@ -16,8 +16,9 @@ _LEGEND = (
     "today, and the claim's own section says why. Outdated: found by sources that changed since ([runs](#runs)). "
     "**Unexpected** is what differs from the expectation in the [registry](../harness/swarmdrill/results/claims.toml). "
     "A claim that is expected to vary is unexpected where a scenario's share differs from its share in the runs that "
-    "the expectation rests on (Fisher's exact test, two-sided, p below 0.05). Few trials seldom differ, and without "
-    "such runs on the same engine and machines nothing is compared. "
+    "the expectation rests on (Fisher's exact test, two-sided, p below 0.05). Where those have too few trials on "
+    "the same engine and machines, the campaign of 25 and 26 December 2026 is the reference for later trials. "
+    "Few trials seldom differ. "
     "1 unknown: one more trial came to no verdict. A scenario that broke because a machine or the host failed is no "
     "evidence. Engines are Debian's builds of Docker, with Debian's libraries: Docker's own may differ."
 )
@@ -143,7 +144,7 @@ def _section(matrix: Matrix, row: ClaimRow) -> list[str]:
         lines += ["", f"Out of reach: {prose(claim.out_of_reach)}"]
     if uncompared := [words.column_name(cell.column) for cell in row.cells if cell.uncompared]:
         where = plain("; ".join(uncompared))
-        lines += ["", f"Not compared on {where}: the expectation rests on no run there, or the trials are too few."]
+        lines += ["", f"Not compared on {where}: the trials are too few, or are the reference for later ones."]
     evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen]
     if evidence:
         rows = [_line(row, cell, scenario) for cell, scenario in evidence]

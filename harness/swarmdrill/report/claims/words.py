@@ -113,7 +113,7 @@ def uncompared(matrix: Matrix) -> str:
         return ""
     return (
         f"Of {amount(len(varying), 'cell')} expected to vary, {number} cannot be unexpected: "
-        "their expectation rests on no run of that engine, or on too few trials for another share to show."
+        "too few trials are stored for another share to show, or they are the reference for later ones."
     )
 
 
