@@ -17,7 +17,7 @@ SHOWN = 3
 # At most this share of comparisons calls two equal shares different.
 FALSE_ALARMS = 0.05
 # When the runs of the first campaign began, after the verdicts were mended. All of them count, whatever they found.
-REFERENCE_FROM, REFERENCE_UNTIL = "2026-12-25T19:00:00Z", "2026-12-27T00:00:00Z"
+REFERENCE_FROM, REFERENCE_UNTIL = "2026-12-25T18:00:00Z", "2026-12-27T00:00:00Z"
 Records = Sequence[tuple[RunRecord, ScenarioRecord]]
 _DEFAULTS = {option.name: option.default for option in OPTIONS}
 
@@ -101,14 +101,14 @@ def has_another_share(claim: str, today: Records, stored: Records, resting: Sequ
     share of one trial is 0 or 1, which is outside the interval of everything that varies. None where the trials with a
     verdict are too few: the test would accept any share of today's.
 
-    Where `resting` has too few, the trials since the first campaign are compared with that campaign's.
+    Many expectations rest on few trials. So trials after the first campaign are also compared with that campaign's.
     """
     before = [(run, record) for run, record in stored if run.id in resting]
     others = [(run, record) for run, record in today if run.id not in resting]
-    if (found := _differs(claim, before, others)) is not None:
-        return found
     reference = [(run, record) for run, record in stored if REFERENCE_FROM <= run.started < REFERENCE_UNTIL]
-    return _differs(claim, reference, [(run, record) for run, record in today if run.started >= REFERENCE_UNTIL])
+    later = [(run, record) for run, record in today if run.started >= REFERENCE_UNTIL]
+    found = {_differs(claim, before, others), _differs(claim, reference, later)} - {None}
+    return any(found) if found else None
 
 
 def _differs(claim: str, before: Records, others: Records) -> bool | None:

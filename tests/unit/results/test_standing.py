@@ -37,15 +37,15 @@ class TestVaries:
         [("2026-12-26", "2027-01-01", True), ("2026-12-24", "2027-01-01", False), ("2026-12-26", "2026-12-24", False)],
         ids=["a later share", "an older run is no reference", "an older run is not compared"],
     )
+    @pytest.mark.parametrize("rests_on", [(), (run_id(0),)], ids=["on no run", "on one trial"])
     def test_the_first_campaign_stands_in_for_runs_that_are_too_few(
-        self, reference: str, later: str, strange: bool
+        self, rests_on: tuple[str, ...], reference: str, later: str, strange: bool
     ) -> None:
+        claim = a_claim(expected=VARIED, written=Written(runs=rests_on))
+        one = a_run(*trials((HELD,)), id=run_id(0))
         first = a_run(*trials((HELD, REFUTED) * 10), id=run_id(1), started=f"{reference}T12:00:00Z")
         second = a_run(*trials((HELD,) * 20), id=run_id(2), started=f"{later}T12:00:00Z")
-        for matrix in (
-            build([a_claim(expected=VARIED)], [first, second]),
-            build([a_claim(expected=VARIED)], [second], outdated=[first]),
-        ):
+        for matrix in (build([claim], [one, first, second]), build([claim], [second], outdated=[one, first])):
             assert only_cell(matrix).unexpected is strange
 
     def test_the_first_campaign_does_not_overrule_the_runs_that_it_rests_on(self) -> None:

@@ -16,9 +16,8 @@ _LEGEND = (
     "today, and the claim's own section says why. Outdated: found by sources that changed since ([runs](#runs)). "
     "**Unexpected** is what differs from the expectation in the [registry](../harness/swarmdrill/results/claims.toml). "
     "A claim that is expected to vary is unexpected where a scenario's share differs from its share in the runs that "
-    "the expectation rests on (Fisher's exact test, two-sided, p below 0.05). Where those have too few trials on "
-    "the same engine and machines, the campaign of 25 and 26 December 2026 is the reference for later trials. "
-    "Few trials seldom differ. "
+    "the expectation rests on (Fisher's exact test, two-sided, p below 0.05). Later trials are also compared with "
+    "the campaign of 25 and 26 December 2026. Only the same engine and machines count, and few trials seldom differ. "
     "1 unknown: one more trial came to no verdict. A scenario that broke because a machine or the host failed is no "
     "evidence. Engines are Debian's builds of Docker, with Debian's libraries: Docker's own may differ."
 )
