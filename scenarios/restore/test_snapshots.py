@@ -58,7 +58,7 @@ def test_snapshots_of_every_manager(cluster: Cluster, stack: Stack) -> None:
 @scenario(
     id="snapshot-of-one-manager",
     title=said("Snapshot of one follower"),
-    claims=("D6", "D7"),
+    claims=("D6",),
     needs=(SNAPSHOTS,),
     severity="critical",
 )
@@ -84,14 +84,14 @@ def test_snapshot_of_one_follower(cluster: Cluster, stack: Stack) -> None:
         roll_back(cluster, BACKUP, [chosen])
 
     with expecting(
-        ("D6", "D7"), said("every manager shows the newest state; only {chosen} was rolled back", chosen=chosen)
+        ("D6",), said("every manager shows the newest state; only {chosen} was rolled back", chosen=chosen)
     ) as seen:
         wait_everywhere(cluster, "config/newest", seconds=ELECTION_SECONDS)
         cluster.wait_ready()
         seen.append(stack.wait_gone(cluster))
     found = logs_held.settled(cluster)
     expect(
-        ("D6", "D7"),
+        ("D6",),
         said("every manager's own log has all of the newest state"),
         holds=found.alike and found.all_continue(newest),
         observed=found.describe(),
