@@ -178,6 +178,19 @@ class ClaimRow:
         return sum((Counter(cell.mended) for cell in self.cells), Counter[str]())
 
     @property
+    def to_repeat(self) -> list[ScenarioEvidence]:
+        """Today's evidence and then the outdated, each with the best to repeat first.
+
+        That is the last column's; of a trouble what reproduced it, and in a column what did so most often.
+        """
+        found: list[ScenarioEvidence] = []
+        last_first = self.cells[::-1]
+        for scenarios in (*(cell.scenarios for cell in last_first), *(cell.former for cell in last_first)):
+            seen = [each for each in scenarios if each.counts.seen]
+            found += sorted(seen, key=lambda each: -each.counts.held / each.counts.seen)
+        return sorted(found, key=lambda each: self.claim.kind == "trouble" and not each.counts.held)
+
+    @property
     def faces(self) -> Counts:
         """All stored trials, of today or not, in the columns where it is expected to vary."""
         return sum((cell.counts + cell.outdated for cell in self.cells if cell.expected is Outcome.VARIED), Counts())

@@ -14,7 +14,7 @@ from swarmdrill.results.records import RunRecord, ScenarioRecord
 
 # A claim that was seen a hundred times needs no hundred texts: the newest of each kind, the rest is a number.
 SHOWN = 3
-# At most this share of comparisons calls two equal shares different.
+# At most this share of comparisons calls two equal shares different. A cell has up to two comparisons.
 FALSE_ALARMS = 0.05
 # When the runs of the first campaign began, after the verdicts were mended. All of them count, whatever they found.
 REFERENCE_FROM, REFERENCE_UNTIL = "2026-12-25T18:00:00Z", "2026-12-27T00:00:00Z"

@@ -21,13 +21,14 @@ from swarmdrill.results.records import RunRecord, ScenarioRecord, StoredRun
 class Matrix:
     """All claims of the registry, in its order but those proper before known troubles, of what a `procedure` did.
 
-    `runs` are those that have evidence of today, `ledger` all that are stored; both oldest first. `strays` are ids that
-    stored verdicts name and the registry does not have.
+    `runs` have the evidence of today, `former` the outdated, `ledger` all that is stored; each oldest first. `strays`
+    are ids that stored verdicts name and the registry does not have.
     """
 
     columns: tuple[Column, ...]
     rows: tuple[ClaimRow, ...]
     runs: tuple[StoredRun, ...]
+    former: tuple[StoredRun, ...]
     strays: tuple[str, ...]
     ledger: tuple[LedgerEntry, ...]
     procedure: str
@@ -79,7 +80,7 @@ def build(claims: Iterable[Claim], stored: Iterable[LedgerEntry], procedure: str
     rows = tuple(ClaimRow(claim, tuple(cell(claim, column) for column in columns)) for claim in registry)
     known = {claim.id for claim in registry}
     strays = tuple(sorted(id_ for id_ in {*checks, *checked} if id_ not in known))
-    return Matrix(columns, rows, runs, strays, entries, procedure)
+    return Matrix(columns, rows, runs, former, strays, entries, procedure)
 
 
 def _by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Column, Records]:

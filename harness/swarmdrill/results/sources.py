@@ -1,7 +1,8 @@
 """The digest of a scenario's sources, by which a stored verdict is known to be of today's code or of code that changed.
 
 In it are the scenario's module and every module of the package that it imports, directly or through others, from
-`observe/` upwards in the house (docs/architecture.md): what decides a verdict. What stands below carries commands out.
+`observe/` upwards in the house (docs/architecture.md): what says the verdicts. What stands below is not in it, although
+probes and the reader of logs stand there: after a change of what those find, stored verdicts still count as today's.
 Comments, docstrings and the layout of the text are not in it: they change no verdict.
 """
 

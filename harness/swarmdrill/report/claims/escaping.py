@@ -38,9 +38,9 @@ def link(title: str, url: str) -> str:
     return f"[{plain(title)}]({quote(url, safe=':/?#=&%+,;@~.-_!')})"
 
 
-def claim_link(id_: str, page: str = "") -> str:
-    """A link to a claim's section, on this page or on that one."""
-    return f"[{plain(id_)}]({page}#{slug(id_)})"
+def claim_link(id_: str, page: str = "", text: str = "") -> str:
+    """A link to a claim's section, on this page or on that one. `text` is Markdown; without it the id is shown."""
+    return f"[{text or plain(id_)}]({page}#{slug(id_)})"
 
 
 def _edged(text: str) -> str:

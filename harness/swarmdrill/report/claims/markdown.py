@@ -6,7 +6,7 @@ from swarmdrill.report.claims import changes, runs, words
 from swarmdrill.report.claims.escaping import GENERATED, claim_link, code, link, plain, prose, table
 from swarmdrill.report.claims.words import slug
 from swarmdrill.results.cells import Cell, ClaimRow, Column
-from swarmdrill.results.evidence import ScenarioEvidence
+from swarmdrill.results.evidence import REFERENCE_FROM, REFERENCE_UNTIL, ScenarioEvidence
 from swarmdrill.results.matrix import Matrix
 
 _LEGEND = (
@@ -17,7 +17,8 @@ _LEGEND = (
     "**Unexpected** is what differs from the expectation in the [registry](../harness/swarmdrill/results/claims.toml). "
     "A claim that is expected to vary is unexpected where a scenario's share differs from its share in the runs that "
     "the expectation rests on (Fisher's exact test, two-sided, p below 0.05). Later trials are also compared with "
-    "the campaign of 25 and 26 December 2026. Only the same engine and machines count, and few trials seldom differ. "
+    f"the campaign from {REFERENCE_FROM} until {REFERENCE_UNTIL}: two tests, so a false alarm has up to 10 %. "
+    "Only the same engine and machines count, and few trials seldom differ. "
     "1 unknown: one more trial came to no verdict. A scenario that broke because a machine or the host failed is no "
     "evidence. Engines are Debian's builds of Docker, with Debian's libraries: Docker's own may differ."
 )
@@ -62,8 +63,9 @@ def _summary(matrix: Matrix) -> list[str]:
     named = f" {names}." if unexpected else ""
     line = f"- **Unexpected: {len(unexpected)}** of {judged} that were checked.{named} {words.uncompared(matrix)}"
     lines.append(line.rstrip())
-    if matrix.failures:
-        lines.append(f"- **{words.failures(matrix)}.** [Each with its reason](#trials-that-failed-or-broke).")
+    if matrix.runs:
+        reasons = " [Today's, each with its reason](#trials-that-failed-or-broke)." if matrix.failures else ""
+        lines.append(f"- **{words.failures(matrix)}.**{reasons}")
     if never := [row for row in matrix.rows if row.never_varied]:
         names = ", ".join(claim_link(row.claim.id) for row in never)
         lines.append(f"- **Expected to vary and never seen to: {len(never)}.** {names}.")
@@ -118,7 +120,7 @@ def _tried(cell: Cell) -> bool:
 
 def _found(row: ClaimRow, cell: Cell) -> str:
     """A cell in words: "~ varies, held in 7 of 12", and the interval; its sign leads to the evidence."""
-    text = f"[{words.sign(row.claim.kind, cell.finding)}](#{slug(row.claim.id)})"
+    text = claim_link(row.claim.id, text=words.sign(row.claim.kind, cell.finding))
     if cell.counts.seen:
         text += f", {words.tally(row.claim.kind, cell.counts)}"
     elif not cell.outdated.seen and (reason := words.short_reason(cell)):
@@ -148,10 +150,9 @@ def _section(matrix: Matrix, row: ClaimRow) -> list[str]:
     if evidence:
         rows = [_line(row, cell, scenario) for cell, scenario in evidence]
         lines += ["", *table(["on", "scenario", "found", "observed, newest first"], rows)]
-        # One command per scenario, with the last column's engine; for a trouble, the last one that reproduced it.
-        reproduced = [scenario for _, scenario in evidence if claim.kind == "trouble" and scenario.counts.held]
-        commands = {each.name: each.command for each in (*(scenario for _, scenario in evidence), *reproduced)}
-        lines += ["", "Repeat it:", "", "```sh", *(" ".join(command.split()) for command in commands.values()), "```"]
+        best = {each.name: " ".join(each.command.split()) for each in reversed(row.to_repeat)}
+        commands = {scenario.name: best[scenario.name] for _, scenario in evidence}
+        lines += ["", "Repeat it:", "", "```sh", *commands.values(), "```"]
     if former := [(cell, scenario) for cell in row.cells for scenario in cell.former if scenario.counts.seen]:
         rows = [_line(row, cell, scenario) for cell, scenario in former]
         head = ["on", "scenario", "found", "observed, newest first"]

@@ -3,7 +3,7 @@
 from swarmdrill.report.claims import words
 from swarmdrill.report.claims.escaping import GENERATED, claim_link, code, link, plain, prose, table
 from swarmdrill.results.cells import Cell, ClaimRow, finding_of
-from swarmdrill.results.evidence import Counts, ScenarioEvidence
+from swarmdrill.results.evidence import Counts
 from swarmdrill.results.matrix import Matrix
 
 INTRODUCTION = (
@@ -93,16 +93,4 @@ def _where(cell: Cell) -> str:
 
 
 def _command(row: ClaimRow) -> str:
-    """The newest engine where it was seen, else where it was looked for; the scenario that sees it most often.
-
-    Today's evidence comes before outdated evidence, whatever the engine.
-    """
-    found: list[ScenarioEvidence] = []
-    newest_first = row.cells[::-1]
-    for scenarios in (*(cell.scenarios for cell in newest_first), *(cell.former for cell in newest_first)):
-        found += sorted(
-            (scenario for scenario in scenarios if scenario.counts.seen),
-            key=lambda scenario: -scenario.counts.held / scenario.counts.seen,
-        )
-    best = next((scenario for scenario in found if scenario.counts.held), next(iter(found), None))
-    return code(best.command) if best else "\N{EN DASH}"
+    return next((code(scenario.command) for scenario in row.to_repeat), "\N{EN DASH}")

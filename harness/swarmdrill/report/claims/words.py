@@ -9,7 +9,7 @@ from swarmdrill.base.settings import PROCEDURES
 from swarmdrill.results.cells import EXCHANGED, Cell, CellFinding, ClaimRow, Column, finding_of
 from swarmdrill.results.evidence import Counts
 from swarmdrill.results.matrix import Matrix
-from swarmdrill.results.records import RunRecord
+from swarmdrill.results.records import RunRecord, StoredRun
 
 HEADINGS = {"claim": "Claims", "trouble": "Known troubles"}
 MACHINES = {"docker": "containers", "libvirt": "libvirt VMs", "virtualbox": "VirtualBox VMs"}
@@ -96,11 +96,17 @@ def unknown(counts: Counts) -> str:
 
 
 def failures(matrix: Matrix) -> str:
-    """How many of today's trials did not pass: "Of 120 trials of today, 2 failed and 0 broke"."""
-    ended = [record.status for found in matrix.runs for record in found.scenarios if record.status != "skipped"]
-    return (
-        f"Of {amount(len(ended), 'trial')} of today, {ended.count('failed')} failed and {ended.count('broken')} broke"
-    )
+    """How many trials did not pass: "Of 120 trials of today, 2 failed and 0 broke", and the same of the outdated ones.
+
+    A failure is often followed by a change that outdates it, so today's alone look better than the drills were.
+    """
+    today = _ended(matrix.runs, "of today")
+    return f"Of {today}; of {_ended(matrix.former, 'of older sources')}" if matrix.former else f"Of {today}"
+
+
+def _ended(runs: Iterable[StoredRun], which: str) -> str:
+    ended = [record.status for found in runs for record in found.scenarios if record.status != "skipped"]
+    return f"{amount(len(ended), 'trial')} {which}, {ended.count('failed')} failed and {ended.count('broken')} broke"
 
 
 def uncompared(matrix: Matrix) -> str:

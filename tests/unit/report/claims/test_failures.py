@@ -20,6 +20,13 @@ def test_a_failure_without_a_verdict_is_on_both_pages() -> None:
     assert [each.name for _, each in matrix.failures] == ["drill-b", "drill-c"]
 
 
+def test_a_failure_that_was_outdated_is_still_counted() -> None:
+    older = a_run(record(status="failed", reason="of other sources"), id=run_id(2))
+    matrix = build([a_claim()], [a_run(record(says("D1", HELD)))], outdated=[older])
+    for page in (markdown.as_markdown(matrix), html.as_html(matrix)):
+        assert "0 failed and 0 broke; of 1 trial of older sources, 1 failed and 0 broke" in page
+
+
 def test_without_a_failure_there_is_no_such_section() -> None:
     matrix = build([a_claim()], [a_run(record(says("D1", HELD)))])
     assert "failed or broke" not in markdown.as_markdown(matrix) + html.as_html(matrix)
