@@ -17,6 +17,7 @@ from swarmdrill.procedures.faulty import FullDisk
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm import files
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.replies import IRREPARABLE
 from swarmdrill.swarm.shell import CommandFailed
 from swarmdrill.workload.stack import Stack
 
@@ -69,7 +70,7 @@ def test_disk_full_during_the_backup(cluster: Cluster, procedure: DocumentProced
     with phase("start the engines on it all the same"):
         mark = cluster.mark([victim])
         cluster.start_docker()
-    failed, answer = reached(lambda: wait_engine_failure(cluster, victim, mark, "WAL"))
+    failed, answer = reached(lambda: wait_engine_failure(cluster, victim, mark, IRREPARABLE))
     expect(
         ("swarmkit#2959",),
         said("the engine does not take part in the swarm and says why"),

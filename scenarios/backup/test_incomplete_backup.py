@@ -15,7 +15,7 @@ from swarmdrill.observe.verdicts import expect, expecting, require
 from swarmdrill.procedures.document import DocumentProcedure
 from swarmdrill.pytestplugin.markers import case as row, scenario
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.replies import EngineRefused
+from swarmdrill.swarm.replies import IRREPARABLE, EngineRefused
 from swarmdrill.workload.objects import configs, wait_everywhere, wait_listed
 
 CUT_OFF = "log cut off"
@@ -43,8 +43,8 @@ def damaged(damage: str, claims: tuple[str, ...], state: str, word: str = "") ->
         damaged("empty directory", ("A13",), INACTIVE),
         damaged("no log", ("A13",), ERROR, "raft node"),
         damaged("another manager's log", ("A6",), ERROR, "decrypt"),
-        damaged(CUT_OFF, ("swarmkit#2959",), ERROR, "WAL"),
-        damaged("flipped byte in the log", (), ERROR, "WAL"),
+        damaged(CUT_OFF, ("swarmkit#2959",), ERROR, IRREPARABLE),
+        damaged("flipped byte in the log", (), ERROR, IRREPARABLE),
         damaged("open modes", (), PENDING),
         damaged("another owner", (), PENDING),
     ],
@@ -80,6 +80,7 @@ def test_damaged_backup_of_one_manager(
         wait_managed(cluster, donor)
         wait_listed(cluster, donor, f"config/{BACKED_UP}")
     if found.state not in (PENDING, ACTIVE):
+        require(said("the damage is what keeps it out"), holds=found.says(state, word), observed=found.describe())
         with expecting(claims, said("{victim} has none of it, also when they run", victim=victim)) as seen:
             with refused(EngineRefused) as refusal:
                 seen.append(said("it has {configs:,}", configs=configs(victim.engine)))

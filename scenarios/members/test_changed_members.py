@@ -61,14 +61,17 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
     with expecting(("R4",), said("{added} has no leader", added=added)) as seen:
         seen.append(quorum.stays_leaderless(cluster, [added]))
     left = services.unwanted(cluster, first)
+    strays = tuple(one.container for one in left)
     expect(
         ("R4",),
         said("its task runs on, which no restored manager knows"),
-        holds=tuple(one.container for one in left) == running != (),
+        holds=strays == running != (),
         observed=said(
-            "running for no task: {containers:,}",
+            "running for no task: {containers:,}; container {container:,}, was {before:,}",
             containers=[said("{service} on {machine}", service=one.service, machine=one.machine) for one in left]
             or said("nothing"),
+            container=services.short_ids(strays) or said("none"),
+            before=services.short_ids(running) or said("none"),
         ),
     )
     with expecting(("R4",), said("it leaves and joins again, and is a manager like the others")) as seen:

@@ -26,6 +26,7 @@ def test_reinstalled_managers_join_again(cluster: Cluster) -> None:
         cluster.start_docker([first])
         cluster.wait_engines([first])
         reply = membership.join_with(first, token, leader)
+        reply.or_raise()
     with expecting(("moby#30059",), said("it is listed twice, once as down")) as seen:
         seen += [reply.describe(), membership.wait_twice(cluster, leader, first)]
 

@@ -254,6 +254,8 @@ def short(stderr: str) -> str:
 
 # What an engine says that is no member of the swarm after 20 s (moby daemon/cluster, errSwarmJoinTimeoutReached).
 NOT_JOINED = "Timeout was reached before node joined"
+# Of a log that an engine cannot mend. Other complaints name the WAL too, such as that it is locked.
+IRREPARABLE = "irreparable WAL error"
 
 # What an engine says whose swarm has no leader now, has none yet, or lost it during the call: moby's words
 # (daemon/cluster, errNoManager: a swarm without a leader, and a manager that was just promoted or started), and gRPC's

@@ -109,14 +109,14 @@ DRILLS: Mapping[str, Drill] = {
         for damage, claims, state, word in (
             ("no certificates", ("A13",), "inactive", ""),
             ("another manager's log", ("A6",), "error", "decrypt"),
-            ("log cut off", ("swarmkit#2959",), "error", "WAL"),
+            ("log cut off", ("swarmkit#2959",), "error", "irreparable WAL error"),
         )
     },
     # An engine that may mend it.
     "log mended": Drill(
         "backup/test_incomplete_backup",
         "test_damaged_backup_of_one_manager",
-        {"damage": "log cut off", "claims": ("swarmkit#2959",), "state": "error", "word": "WAL"},
+        {"damage": "log cut off", "claims": ("swarmkit#2959",), "state": "error", "word": "irreparable WAL error"},
         engine="28.5.2",
     ),
 }

@@ -19,6 +19,7 @@ from swarmdrill.backup.wal import LENGTH_BYTES, frames
 # A segment is made as large as this before anything is in it.
 SEGMENT_BYTES = 64_000_000
 METADATA, ENTRY, HARD_STATE, CHECKSUM = 1, 2, 3, 4
+CUT_OFF = "irreparable WAL error: wal: max entry size limit exceeded"
 # Nobody finds a secret in a log by looking for it.
 _SEAL = bytes(value ^ 0xA5 for value in range(256))
 
@@ -93,7 +94,7 @@ def of_file(file: File, key: str, *, mended: bool = False) -> Log:
         if frame.end > file.size:
             if mended:
                 break
-            raise Unreadable("irreparable WAL error: wal: max entry size limit exceeded")
+            raise Unreadable(CUT_OFF)
         written = _RECORDS.get(file.content[frame.offset : frame.end])
         if written is None:
             raise Unreadable("irreparable WAL error: walpb: crc mismatch")

@@ -14,6 +14,7 @@ from pretended.two_worlds.further import Turn, containers_end, refused
 from pretended.two_worlds.trial import Drilled, Happens, nothing
 from pretended.two_worlds.unpaired import UNPAIRED
 from pretended.two_worlds.watching import Watch
+from pretended.world import wal
 from pretended.world.lies import Lie
 from pretended.world.world import World
 from swarmdrill.base.errors import ConditionNotMet
@@ -25,6 +26,7 @@ from swarmdrill.procedures import archives
 from swarmdrill.procedures.document import DocumentProcedure
 from swarmdrill.procedures.live import HotBackup
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.replies import NOT_JOINED
 
 Run = Callable[..., Drilled]
 After = Callable[[object, str, Happens], Happens]
@@ -196,3 +198,15 @@ def test_a_stack_that_was_never_removed_says_nothing_of_another_version(run: Run
     record = run("other version", after(upgrade, "change_engine", fails)).record
     assert [each.outcome for each in record.verdicts if each.claim == "E4"] == [Outcome.UNKNOWN]
     assert record.status == "failed"
+
+
+def test_a_locked_log_is_not_an_irreparable_one(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(wal, "CUT_OFF", "failed to open WAL: fileutil: file already locked")
+    drilled = run("log mended", nothing)
+    assert (drilled.says("swarmkit#2959"), drilled.record.status) == (Outcome.UNKNOWN, "failed"), str(drilled)
+    assert "already locked" in drilled.record.reason
+
+
+def test_a_join_that_did_not_happen_says_nothing_of_being_listed_twice(run: Run) -> None:
+    drilled = run("reinstalled", refused("swarm join --advertise-addr .*", NOT_JOINED))
+    assert drilled.says("moby#30059") is Outcome.UNKNOWN, str(drilled)
