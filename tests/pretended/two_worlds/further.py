@@ -154,4 +154,41 @@ FURTHER: Mapping[str, Sequence[Happens | Turn]] = {
     ],
     "some, the newest wins": [Turn("a manager leads after the restore", told(Lie.NOBODY_FOLLOWS))],
     "two addresses": [told(Lie.NOBODY_FOLLOWS)],
+    # Those of `two_worlds.unpaired`, which have no other false world.
+    "changed services": [
+        told(Lie.COPIES_LACK_OBJECTS),
+        told(Lie.COPIES_LACK_SECRETS),
+        Turn("everything is as at the backup", answered("exec .* cat .*", "rotated since" * 2)),
+    ],
+    "damaged restore": [told(Lie.PUTTING_BACK_LOSES_A_FILE)],
+    "disk full": [told(Lie.FULL_DISKS_GIVE_NO_REASON), told(Lie.LOGS_ARE_MENDED), told(Lie.COPIES_LACK_OBJECTS)],
+    "empty tasks": [Turn("with an empty list", both(containers_end, told(Lie.TASKS_NEVER_START)))],
+    "even": [told(Lie.NOBODY_FOLLOWS), told(Lie.MINORITY_LEADS)],
+    "for a while": [Turn("when they are back", told(Lie.TASKS_ARE_SILENT)), told(Lie.NETWORKS_CHANGE)],
+    "leader alone": [
+        told(Lie.OLD_LOGS_WIN),
+        Turn("all managers are ready although", told(Lie.NOBODY_FOLLOWS)),
+        Turn("all managers are ready although", told(Lie.FOLLOWERS_CATCH_UP_ONCE)),
+    ],
+    "new root since": [
+        Turn("with the backup come", answered("swarm join-token .*", "SWMTKN-1-another")),
+        told(Lie.ALL_IS_WELL),
+        told(Lie.NO_RETURN),
+    ],
+    "new tokens": [
+        Turn("with the backup come", answered("swarm join-token .*", "SWMTKN-1-another")),
+        Turn("every node is ready", answered("config ls .*")),
+    ],
+    "same paths": [told(Lie.PUTTING_BACK_LOSES_A_FILE), told(Lie.FORCE_RENAMES)],
+    "served by size": [
+        told(Lie.NAMES_COME_LATE),
+        Turn("after {restart} all nodes", told(Lie.NOBODY_FOLLOWS)),
+        told(Lie.COPIES_LACK_OBJECTS),
+    ],
+    "snapshot of one": [
+        told(Lie.OLD_LOGS_WIN),
+        Turn("every manager shows the newest state", told(Lie.FOLLOWERS_GET_NOTHING)),
+    ],
+    "snapshots apart": [told(Lie.ROLLING_BACK_CHANGES_NOTHING)],
+    "with a backup": [told(Lie.COPIES_LACK_OBJECTS)],
 }

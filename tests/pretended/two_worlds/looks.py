@@ -1,17 +1,18 @@
 """What the inspector reads in copies of a pretended world, whose logs have a form of their own."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
+from typing import cast
 
 from pretended.world import directory
-from pretended.world.files import Files
+from pretended.world.files import File, Files
 from pretended.world.wal import Unreadable
 from pretended.world.world import World
 from swarmdrill.backup.inspector.findings import Finding, Weight
 from swarmdrill.backup.inspector.inspection import Inspection
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill.backup.inspector.replay import StoredState
-from swarmdrill.backup.layout import WAL
+from swarmdrill.backup.layout import SWARM_DIR, WAL
 from swarmdrill.procedures.held import KINDS, listed
 from swarmdrill.swarm.machine import Machine
 
@@ -28,16 +29,24 @@ def into(world: World) -> Callable[[Machine, str], Inspection]:
         except (Unreadable, KeyError) as problem:
             state, locked = None, False
             findings = (Finding(Weight.FATAL, str(problem), "it restores nothing"),)
-        return Inspection(machine.name, "", datetime.now(UTC), None, "", "", hot, locked, None, state, findings)
+        digest = _digest(files, place)
+        return Inspection(machine.name, digest, datetime.now(UTC), None, "", "", hot, locked, None, state, findings)
 
     return looked_into
+
+
+def _digest(files: Files, place: str) -> str:
+    """Of the files that the real one reads, by their names."""
+    found = files.below(place) if files.is_folder(place) else {}
+    read = [path for path in found if path.startswith("certificates/") or path.endswith((".json", ".wal"))]
+    return File.of("".join(f"{path} {found[path].digest}\n" for path in sorted(read))).digest
 
 
 def _state(files: Files, place: str) -> tuple[StoredState | None, bool]:
     """What a copy holds, None where it is locked, and whether it is."""
     copy = Files()
     for path, file in files.below(place).items():
-        copy.write(f"{directory.SWARM}/{path}", file)
+        copy.write(f"{SWARM_DIR}/{path}", file)
     if directory.LOG_FILE not in copy:
         raise KeyError("it has no log")
     if directory.keys(copy)[1]:
@@ -51,5 +60,6 @@ def _state(files: Files, place: str) -> tuple[StoredState | None, bool]:
                 document = {key: value for key, value in found.items() if (kind, key) != ("network", "Spec")}
                 read = listed(document, KINDS[ObjectKind(kind)][1])
                 labels = dict.fromkeys(document.get("Spec", document).get("Labels") or (), "")
-                objects[kind, id_] = StoredObject(ObjectKind(kind), id_, read.name, 0, None, None, labels, read.what)
+                what = cast("Mapping[str, str | int | bool]", read.what)
+                objects[kind, id_] = StoredObject(ObjectKind(kind), id_, read.name, 0, None, None, labels, what)
     return StoredState(0, tuple(objects.values()), ()), False

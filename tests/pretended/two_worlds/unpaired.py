@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from pretended.two_worlds.drills import TIMERS
 from pretended.two_worlds.trial import Drill, module_of
 from swarmdrill.backup.manifest import CopyKind
 
@@ -10,7 +11,9 @@ UNPAIRED: Mapping[str, Drill] = {
     "for a while": Drill("quorum/test_quorum_loss", "test_quorum_lost_for_a_while"),
     "with a backup": Drill("quorum/test_quorum_loss", "test_loss_of_the_quorum_with_a_backup", {"size": 3}),
     "changed services": Drill("services/test_changed_services", "test_services_changed_after_the_backup"),
-    "served by size": Drill("services/test_discovery", "test_served_after_the_restore_by_size", {"managers": 3}),
+    "served by size": Drill(
+        "services/test_discovery", "test_served_after_the_restore_by_size", {"managers": 3}, clocked=TIMERS
+    ),
     "workers restarted": Drill(
         "services/test_discovery",
         "test_served_after_the_restore_by_order",

@@ -27,6 +27,7 @@ class Watch:
         given_at: the lines, each with its module, at which it has come to one, in turn.
         came_out: whether the claims held at each verdict that has some, by what was expected there; both ways, where
             they did and did not, and None where that was unknown.
+        unclaimed: the same of each verdict without claims that stands in the scenario's own module, but for `require`.
         begins: is called with the number of each phase that begins.
         phases: how many have begun.
     """
@@ -35,6 +36,7 @@ class Watch:
     negated: int = 0
     given_at: list[tuple[str, int]] = field(default_factory=list)
     came_out: dict[str, set[bool | None]] = field(default_factory=dict)
+    unclaimed: dict[str, set[bool | None]] = field(default_factory=dict)
     begins: Callable[[int], None] = lambda _: None
     phases: int = 0
 
@@ -55,14 +57,18 @@ class Watch:
         self.before(claims, expected.key)
         return self.given == self.negated
 
-    def _came_out(self, claims: tuple[str, ...], expected: Message, holds: bool | None) -> None:
+    def _ways(self, claims: tuple[str, ...], expected: Message) -> set[bool | None]:
+        """Where to note how the verdict that was counted last comes out."""
         if claims:
-            self.came_out.setdefault(f"{', '.join(claims)}: {expected.key}", set()).add(holds)
+            return self.came_out.setdefault(f"{', '.join(claims)}: {expected.key}", set())
+        module, _ = self.given_at[-1]
+        is_shared = any(each.__name__ == module for each in MODULES)
+        return set() if is_shared else self.unclaimed.setdefault(expected.key, set())
 
     def expect(self, claims: tuple[str, ...], expected: Message, *, holds: bool | None, observed: Message) -> None:
         """In the place of `verdicts.expect`."""
         is_negated = self._next(claims, expected)
-        self._came_out(claims, expected, holds)
+        self._ways(claims, expected).add(holds)
         if holds is not None:
             holds = holds is not is_negated
         verdicts.expect(claims, expected, holds=holds, observed=observed)
@@ -77,16 +83,16 @@ class Watch:
 
     @contextmanager
     def _expecting(self, claims: tuple[str, ...], expected: Message) -> Iterator[list[Message]]:
-        reached = False
+        reached, ways = False, self._ways(claims, expected)
         try:
             with verdicts.expecting(claims, expected) as seen:
                 yield seen
                 reached = True
         except ClaimRefuted:
             if not reached:
-                self._came_out(claims, expected, holds=False)
+                ways.add(False)
             raise
-        self._came_out(claims, expected, holds=True)
+        ways.add(True)
 
 
 @contextmanager

@@ -111,15 +111,19 @@ def test_every_negation_is_caught(drill: str, pretended_time: PretendedTime, tmp
 
 @pytest.mark.nightly
 def test_each_verdict_comes_out_both_ways(pretended_time: PretendedTime, tmp_path: Path) -> None:
-    """In some world each is refuted; where no claim's other world does it, one of `two_worlds.further`."""
+    """In some world each is refuted; where no claim's other world does it, one of `two_worlds.further`.
+
+    An unpaired drill has to refute each of its verdicts itself, also those without claims.
+    """
     came_out: dict[str, set[bool | None]] = {}
-    for drill in DRILLS:
+    for drill in NEGATED:
         further = [(drill, world) for world in FURTHER.get(drill, ())]
         for case, world in [*worlds(drill), *further]:
             watch = Watch()
             before = world.begin(watch) if isinstance(world, Turn) else world
-            DRILLS[case].run(pretended_time, tmp_path, before=before, watch=watch)
-            for verdict, ways in watch.came_out.items():
-                came_out.setdefault(f"{Path(DRILLS[case].file).stem}: {verdict}", set()).update(ways)
+            NEGATED[case].run(pretended_time, tmp_path, before=before, watch=watch)
+            where = drill if drill in UNPAIRED else Path(DRILLS[case].file).stem
+            for verdict, ways in (watch.came_out | (watch.unclaimed if drill in UNPAIRED else {})).items():
+                came_out.setdefault(f"{where}: {verdict}", set()).update(ways)
     never_refuted = {verdict: ways for verdict, ways in came_out.items() if True in ways and False not in ways}
     assert never_refuted == {ONLY_SUPPORTS: {True, None}}, f"of {len(came_out)}"

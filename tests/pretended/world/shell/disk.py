@@ -42,13 +42,25 @@ def files(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> s
 
 def copy(world: "World", daemon: Daemon, source: str, target: str) -> None:
     """`cp -r`, of a state directory with what is untrue of its copies."""
-    daemon.files.copy(source, target)
+    try:
+        daemon.files.copy(source, target)
+    except Failed:
+        if Lie.FULL_DISKS_GIVE_NO_REASON in world.lies and not daemon.files.free:
+            raise Failed("") from None
+        raise
+    if target == SWARM_DIR:
+        _lie_in_restored(world, daemon)
     if source == SWARM_DIR:
         leader = next((each for each in world.raft.running if each.leads), None)
-        directory.lie_in_copy(daemon.files, target, leader and leader.log, world.lies)
+        directory.lie_in_copy(daemon.files, target, leader.log if leader else None, world.lies)
         world.volumes_kept[daemon.name] = set(daemon.volumes)
     elif target == SWARM_DIR and Lie.COPIES_HAVE_VOLUMES in world.lies:
         daemon.volumes |= world.volumes_kept.get(daemon.name, set())
+
+
+def _lie_in_restored(world: "World", daemon: Daemon) -> None:
+    if Lie.PUTTING_BACK_LOSES_A_FILE in world.lies and directory.MANAGERS in daemon.files:
+        daemon.files.remove(directory.MANAGERS)
 
 
 @line(r"head --bytes=(\d+) /dev/zero .* > (\S+)")
@@ -178,10 +190,11 @@ def archived(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> st
 
 
 @line(r"rm -rf (\S+) && tar -C (\S+) -xzf (\S+)")
-def extracted(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
+def extracted(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     daemon.files.remove(match[1])
     for path, file in daemon.files.below(match[3]).items():
         daemon.files.write(f"{match[2]}/{path}", file)
+    _lie_in_restored(world, daemon)
     return ""
 
 
