@@ -101,7 +101,7 @@ CASES: Mapping[str, Case] = {
     "R6": Case("running tasks", told(Lie.WORKERS_BEGIN_ANEW)),
     "R7": Case("running tasks", told(Lie.WORKERS_KEEP_ALL)),
     "R8": Case("lost log", told(Lie.LEADERS_FORGET)),
-    "R9": Case("log mended", told(Lie.LOGS_ARE_MENDED), both(first("manager3"), told(Lie.LOGS_ARE_MENDED))),
+    "R9": Case("log mended", first("manager1", "manager2")),
     "R10": Case("served", told(Lie.NAMES_COME_LATE)),
     "R11": Case("all restarted", told(Lie.NAMES_COME_LATE)),
     "R13": Case("archive", told(Lie.NESTED_COPIES_COUNT)),

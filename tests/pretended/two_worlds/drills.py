@@ -2,7 +2,9 @@
 
 from collections.abc import Mapping
 
+from pretended.two_worlds.claims import both, first, told
 from pretended.two_worlds.trial import Drill
+from pretended.world.lies import Lie
 from swarmdrill.base import trace
 from swarmdrill.members import upgrade
 from swarmdrill.observe.recovery import timing
@@ -112,11 +114,12 @@ DRILLS: Mapping[str, Drill] = {
             ("log cut off", ("swarmkit#2959",), "error", "irreparable WAL error"),
         )
     },
-    # An engine that may mend it.
+    # An engine that mends it, on the manager that made the swarm.
     "log mended": Drill(
         "backup/test_incomplete_backup",
         "test_damaged_backup_of_one_manager",
         {"damage": "log cut off", "claims": ("swarmkit#2959",), "state": "error", "word": "irreparable WAL error"},
         engine="28.5.2",
+        begins=both(first("manager3"), told(Lie.LOGS_ARE_MENDED)),
     ),
 }

@@ -66,6 +66,7 @@ class Drill:
         name: the function's.
         parameters: what a case of the scenario gives it.
         clocked: modules that read the world's clock instead of this host's, where a verdict depends on a duration.
+        begins: makes the world as it was seen with that `engine`, where that is not as with 26.1.5.
     """
 
     file: str
@@ -75,6 +76,7 @@ class Drill:
     workers: int = 0
     engine: str = "26.1.5"
     clocked: Sequence[ModuleType] = ()
+    begins: Happens = nothing
 
     @property
     def scenario(self) -> Callable[..., None]:
@@ -94,6 +96,7 @@ class Drill:
 
     def _run(self, time: PretendedTime, scratch: Path, before: Happens, watch: Watch) -> Drilled:
         world, cluster = lab(time, managers=self.managers, workers=self.workers)
+        self.begins(world, cluster)
         before(world, cluster)
         scenario, verdicts, error, through = self.scenario, list[Verdict](), None, False
 

@@ -202,7 +202,7 @@ def test_a_stack_that_was_never_removed_says_nothing_of_another_version(run: Run
 
 def test_a_locked_log_is_not_an_irreparable_one(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(wal, "CUT_OFF", "failed to open WAL: fileutil: file already locked")
-    drilled = run("log mended", nothing)
+    drilled = run("log mended", lambda world, _: world.lies.remove(Lie.LOGS_ARE_MENDED))
     assert (drilled.says("swarmkit#2959"), drilled.record.status) == (Outcome.UNKNOWN, "failed"), str(drilled)
     assert "already locked" in drilled.record.reason
 
