@@ -120,7 +120,7 @@ def _tried(cell: Cell) -> bool:
 
 def _found(row: ClaimRow, cell: Cell) -> str:
     """A cell in words: "~ varies, held in 7 of 12", and the interval; its sign leads to the evidence."""
-    text = claim_link(row.claim.id, text=words.sign(row.claim.kind, cell.finding))
+    text = claim_link(row.claim.id, text=str(words.sign(row.claim.kind, cell.finding)))
     if cell.counts.seen:
         text += f", {words.tally(row.claim.kind, cell.counts)}"
     elif not cell.outdated.seen and (reason := words.short_reason(cell)):
