@@ -1,10 +1,11 @@
 """What a drill cost and what it lost: changes, seconds without service, seconds until all was back."""
 
+import math
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from swarmdrill.base import trace
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.backups.kept import TakenBackup
 from swarmdrill.certify.judging.reasons import Cause, Reason
 from swarmdrill.certify.judging.way_back import WayBack, last_change
@@ -81,24 +82,23 @@ def _outage(samples: Sequence[Sample], taken: Sequence[TakenBackup], struck: flo
 
 def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
     """The targets of the drill that were not met, each with by how much."""
-    took = found.rto if found.rto is not None else found.more_than
-    values = {
-        "rto": took,
-        "rpo": found.rpo,
-        "management_outage": found.management.longest if found.management else None,
-        "service_outage": found.services.longest if found.services else None,
-    }
-    for name, seconds in values.items():
+    for name, seconds, words in _figures(found):
         target = getattr(targets, name)
-        if target is None or seconds is None or seconds <= target:
-            continue
-        more = said("more than {seconds:.0f} s", seconds=seconds) if name == "rto" and found.rto is None else None
-        yield Reason(
-            Cause.TARGET_MISSED,
-            said(
-                "{target} is {seconds}, {wanted:g} s are wanted",
-                target=name,
-                seconds=more or said("{seconds:.1f} s", seconds=seconds),
-                wanted=target,
-            ),
-        )
+        if target is not None and seconds > target:
+            text = said("{target} is {seconds}, {wanted:g} s are wanted", target=name, seconds=words, wanted=target)
+            yield Reason(Cause.TARGET_MISSED, text)
+
+
+def _figures(found: Costs) -> Iterator[tuple[str, float, Message]]:
+    """What was measured, by the name of its target: in seconds, and in words."""
+    if found.rto is not None:
+        yield "rto", found.rto, said("{seconds:.1f} s", seconds=found.rto)
+    elif found.more_than is not None:
+        yield "rto", found.more_than, said("more than {seconds:.0f} s", seconds=found.more_than)
+    if found.rpo is not None:
+        yield "rpo", found.rpo, said("{seconds:.1f} s", seconds=found.rpo)
+    elif found.changes_lost:
+        yield "rpo", math.inf, said("without a limit (no change came back)")
+    for name, outage in (("management_outage", found.management), ("service_outage", found.services)):
+        if outage:
+            yield name, outage.longest, outage.in_words

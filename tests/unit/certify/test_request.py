@@ -162,3 +162,17 @@ class TestCompose:
     ) -> None:
         with pytest.raises(UsageProblem, match=said):
             compose(tmp_path, text)
+
+
+@pytest.mark.parametrize(
+    ("text", "filled"),
+    [
+        ("${PORT:?set it}", "8080"),
+        ("${PORT?}", "8080"),
+        ("${EMPTY:-80}", "80"),
+        ("${EMPTY-80}", ""),
+        ("${NO-80}", "80"),
+    ],
+)
+def test_variables_are_filled_in_as_docker_does(text: str, filled: str, tmp_path: Path) -> None:
+    assert compose(tmp_path, "services: {web: {image: nginx}}", PORT="8080", EMPTY="").filled(text) == filled

@@ -67,3 +67,14 @@ def test_what_is_expected_of_a_backup_has_a_form() -> None:
     with pytest.raises(UsageProblem, match="say stack=web"):
         expected(["web"], ())
     assert expected(["secret=tls"], ()) == {"secret=tls": False}
+
+
+def test_where_no_change_came_back_any_rpo_is_missed() -> None:
+    (reason,) = missed(Costs(changes=8, changes_lost=8), Targets(rpo=86400))
+    assert "no change came back" in str(reason.text)
+    assert not list(missed(Costs(), Targets(rpo=1)))
+
+
+def test_an_outage_without_an_end_is_no_plain_number() -> None:
+    (reason,) = missed(Costs(management=Outage(9.7, 9.7, ended=False)), Targets(management_outage=5))
+    assert "more than 9 s" in str(reason.text)

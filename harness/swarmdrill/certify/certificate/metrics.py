@@ -5,7 +5,7 @@ from pathlib import Path
 
 from prometheus_client import CollectorRegistry, Gauge, write_to_textfile
 
-from swarmdrill.certify.certificate.document import Certificate
+from swarmdrill.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill.certify.judging.reasons import DrillVerdict
 
 _PREFIX = "swarmdrill_certificate"
@@ -29,7 +29,7 @@ def write(found: Sequence[Certificate], good: Mapping[str, Certificate | None], 
         if newest is not None:
             success.labels(name).set(newest.issued.timestamp())
     for name in dict.fromkeys(each.name for each in found):
-        for result in [each for each in found if each.name == name][-1].disasters:
+        for result in _newest_results([each for each in found if each.name == name]):
             disaster = result.disaster.value
             restores.labels(name, disaster).set(result.verdict is DrillVerdict.RESTORES)
             measured = result.measured[-1] if result.measured else None
@@ -38,3 +38,9 @@ def write(found: Sequence[Certificate], good: Mapping[str, Certificate | None], 
             if measured and measured.rpo is not None:
                 rpo.labels(name, disaster).set(measured.rpo)
     write_to_textfile(str(file), registry)
+
+
+def _newest_results(found: Sequence[Certificate]) -> list[DisasterResult]:
+    """The newest result of each disaster that the drill still has: a run that leaves one out clears no alert."""
+    newest = {result.disaster: result for each in found for result in each.disasters}
+    return [*found[-1].disasters, *(newest[each] for each in found[-1].left_out if each in newest)]

@@ -13,8 +13,8 @@ from swarmdrill.base.documents.yaml_file import YamlFile, read_yaml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 
-# `${NAME}`, `${NAME:-default}` and `$NAME` (compose specification, interpolation); `$$` is a dollar.
-_VARIABLE = re.compile(r"\$(?:\$|\{(\w+)(?::?-([^}]*))?\}|(\w+))")
+# What `docker stack deploy` fills in: `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:?error}`. `$$` is a dollar.
+_VARIABLE = re.compile(r"\$(?:\$|\{(\w+)(?:(:?[-?])([^}]*))?\}|(\w+))")
 _SHORT_PORT = re.compile(r"(?:[\d.]+:|\[.*\]:)?(\d+)(?:-(\d+))?:(\d+)(?:-\d+)?(?:/(\w+))?")
 
 
@@ -66,7 +66,10 @@ class ComposeFile:
         def fill(found: re.Match[str]) -> str:
             if found[0] == "$$":
                 return "$"
-            return self._variables.get(found[1] or found[3], found[2] or "")
+            name, operator, default = found[1] or found[4], found[2], found[3]
+            if operator == ":-":
+                return self._variables.get(name) or default
+            return self._variables.get(name, default if operator == "-" else "")
 
         return _VARIABLE.sub(fill, str(value))
 

@@ -58,7 +58,7 @@ def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> Non
         ]
         device = machine.run("\n".join(lines), why=said("the backup's name and address, and no way out")).stdout.strip()
         install(machine)
-        told = {"known": [*lab, *addresses, gateway], "nowhere": NOWHERE, "device": device}
+        told = {"known": [*lab, *addresses], "gateway": gateway, "nowhere": NOWHERE, "device": device}
         start_watcher(machine, "watch-packets", json.dumps(told))
 
     with trace.phase("take every way out from {machines:,}", machines=list(members)):

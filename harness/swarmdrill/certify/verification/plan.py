@@ -39,7 +39,8 @@ class RestorePlan:
         members: those whose backups are put on machines.
         forced: whether a new cluster is forced from the only one, since they are too few to elect a leader.
         others: addresses of managers that nobody has a backup of.
-        engine: the version of Docker that they were made by, as far as it is known.
+        engine: the newest version of Docker among the managers whose backups these are; empty where none is known.
+        together: what all backups come to, also those that are not restored.
     """
 
     members: tuple[BackedUpManager, ...]
@@ -47,6 +48,7 @@ class RestorePlan:
     others: tuple[str, ...]
     engine: str
     locked: bool
+    together: BackupSet | None
 
     @property
     def objects(self) -> tuple[StoredObject, ...]:
@@ -64,14 +66,14 @@ def looked_into(files: Sequence[StateFiles], now: datetime, keys: Sequence[bytes
     return tuple(inspect(each, now, unlock_keys=keys) for each in files)
 
 
-def plan(files: Sequence[StateFiles], found: Sequence[Inspection]) -> RestorePlan:
-    """How these backups can be restored.
+def plan(files: Sequence[StateFiles], found: Sequence[Inspection], keys: Sequence[bytes]) -> RestorePlan:
+    """How these backups can be restored; `keys` are the unlock keys with which they were looked into.
 
     Raises:
         UsageProblem: they cannot: of a worker, of two swarms, twice of one manager, or none of them is good.
     """
     pairs = [(each, look) for each, look in zip(files, found, strict=True) if look.is_good]
-    all_ = together(list(zip(files, found, strict=True)))
+    all_ = together(list(zip(files, found, strict=True)), keys)
     _require(found, all_, bool(pairs))
     members = tuple(BackedUpManager(_host_name(look), _host(look), each, look) for each, look in pairs)
     elects = all_ is None or all_.elects
@@ -84,8 +86,9 @@ def plan(files: Sequence[StateFiles], found: Sequence[Inspection]) -> RestorePla
         chosen,
         not elects,
         tuple(address for address in others if address not in known),
-        _engine(newest),
+        max((_engine(member.inspection) for member in chosen), key=_numbers),
         any(look.locked for look in found),
+        all_,
     )
 
 
@@ -138,10 +141,21 @@ def _host_of(address: str) -> str:
     return address.rpartition(":")[0].strip("[]") or address
 
 
-def _engine(member: BackedUpManager) -> str:
-    objects = member.inspection.state.objects if member.inspection.state else ()
-    versions = [str(each.details["engine"]) for each in objects if each.kind is ObjectKind.NODE]
-    return next(iter(versions), "").partition("+")[0]
+def _engine(look: Inspection) -> str:
+    """The version of Docker that the manager itself ran; other nodes may have others."""
+    nodes = look.state.of_kind(ObjectKind.NODE) if look.state else ()
+    own = (each for each in nodes if look.identity and each.id == look.identity.node_id)
+    return next((str(each.details["engine"]).partition("+")[0] for each in own), "")
+
+
+def _numbers(version: str) -> tuple[int, ...]:
+    # Debian's has its own number behind it: 20.10.24+dfsg1.
+    return tuple(int(part) for part in version.partition("+")[0].split(".") if part.isdigit())
+
+
+def is_older(engine: str, other: str) -> bool:
+    """Whether an engine is of an older release than another; not where either has no version number."""
+    return () < _numbers(engine)[:2] < _numbers(other)[:2]
 
 
 def nearest(version: str, default: str) -> str:
@@ -149,15 +163,10 @@ def nearest(version: str, default: str) -> str:
 
     `default` for no version. The user's own engines (`engines.toml`) are among them.
     """
-
-    def number(text: str) -> tuple[int, ...]:
-        # Debian's has its own number behind it: 20.10.24+dfsg1.
-        return tuple(int(part) for part in text.partition("+")[0].split(".") if part.isdigit())
-
-    if not number(version):
+    if not _numbers(version):
         return default
-    known = sorted({**releases.releases(), **releases.own()}, key=number)
-    newer = [each for each in known if number(each) >= number(version)]
+    known = sorted({**releases.releases(), **releases.own()}, key=_numbers)
+    newer = [each for each in known if _numbers(each) >= _numbers(version)]
     return newer[0] if newer else known[-1]
 
 

@@ -41,20 +41,20 @@ _SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
 
 @dataclass
 class Asked:
-    """A backup that is to be restored, with its images and unlock key; `found` is there at the end."""
+    """A backup that is to be restored, with its images, and unlock keys by address; `found` is there at the end."""
 
     plan: RestorePlan
     images: tuple[Path, ...] = ()
-    unlock_key: str = field(default="", repr=False)
+    unlock_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
     found: "RestoredBackup | None" = None
 
 
 class RestoredBackup:
     """A backup that is restored on a lab's machines; `problems` and `notes` are what a reader should know."""
 
-    def __init__(self, plan: RestorePlan, cluster: Cluster, images: Sequence[Path], unlock_key: str) -> None:
-        self._plan, self._cluster, self._images, self._key = plan, cluster, images, unlock_key
-        self._members = dict(zip(cluster.managers, plan.members, strict=True))
+    def __init__(self, asked: Asked, cluster: Cluster) -> None:
+        self._plan, self._cluster, self._images, self._keys = asked.plan, cluster, asked.images, asked.unlock_keys
+        self._members = dict(zip(cluster.managers, asked.plan.members, strict=True))
         self.problems: list[Message] = []
         self.notes: list[Message] = []
         self.objects: list[Restored] = []
@@ -118,7 +118,8 @@ class RestoredBackup:
         """All at the same time: one that is unlocked answers when there is a majority."""
 
         def unlock(machine: Machine) -> Message:
-            reply = machine.engine.typed("swarm unlock", stdin=f"{self._key}\n", why=said("the backup is locked"))
+            key = self._keys[self._members[machine].address]
+            reply = machine.engine.typed("swarm unlock", stdin=f"{key}\n", why=said("the backup is locked"))
             if reply.done:
                 return UNSAID
             return said("{machine} cannot be unlocked: {why}", machine=machine, why=reply.text)
@@ -130,7 +131,6 @@ class RestoredBackup:
         address = shlex.quote(member.address)
         line = f"swarm init --force-new-cluster --advertise-addr {address}"
         reply = machine.engine.typed(line, why=said("too few managers to elect a leader"))
-        self.notes.append(said("a new cluster was forced from {member}: there are too few backups", member=member.name))
         if not reply.done:
             self.problems.append(said("no cluster can be forced from it: {why}", why=reply.text))
 

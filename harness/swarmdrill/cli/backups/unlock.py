@@ -4,9 +4,12 @@ import argparse
 import getpass
 import os
 import sys
+from contextlib import suppress
 from pathlib import Path
 
-from swarmdrill.backup.inspector.keys import NoUnlockKey, in_text, unlocking
+from swarmdrill.backup.inspector.identity import PRIVATE_KEY
+from swarmdrill.backup.inspector.keys import NoUnlockKey, in_text, read_keys, unlocking
+from swarmdrill.backup.inspector.state_files import StateFiles
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
@@ -25,12 +28,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--ask-unlock-key", action="store_true", help="ask for the unlock key on the terminal")
 
 
-def text(arguments: argparse.Namespace) -> str:
-    """The first key as it was given; empty if none was given.
+def opening(arguments: argparse.Namespace, files: StateFiles) -> str:
+    """The key that opens this backup, as it was given; empty if none does.
 
-    Raises UsageProblem when the key cannot be read from its file or from the terminal.
+    Raises UsageProblem when the keys cannot be read from their file or from the terminal.
     """
-    return next(iter(in_text(_given(arguments))), "")
+    for text in in_text(_given(arguments)):
+        with suppress(NoUnlockKey):
+            read_keys(files.contents.get(PRIVATE_KEY, b""), [unlocking(text)])
+            return text
+    return ""
 
 
 def read(arguments: argparse.Namespace) -> tuple[bytes, ...]:

@@ -2,17 +2,18 @@
 
 import argparse
 import dataclasses
+import os
 import secrets
 import sys
 import time
-from collections.abc import Sequence
-from contextlib import nullcontext, redirect_stdout
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager, nullcontext
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+from swarmdrill.backup.inspector.findings import Weight
 from swarmdrill.backup.inspector.inspection import Inspection
-from swarmdrill.backup.inspector.policy import breaches, read_policy
-from swarmdrill.backup.inspector.several import together
+from swarmdrill.backup.inspector.policy import MOST_HOURS, Policy, breaches, read_policy
 from swarmdrill.backup.inspector.source import read_backup
 from swarmdrill.backup.inspector.state_files import StateFiles
 from swarmdrill.base import places
@@ -24,6 +25,7 @@ from swarmdrill.certify.verification.plan import (
     Unrestorable,
     crowded,
     expected,
+    is_older,
     looked_into,
     nearest,
     plan,
@@ -50,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     unlock.add_arguments(parser)
     parser.add_argument("--offline", action="store_true", help="only look at the files, and boot nothing")
     parser.add_argument("--images", metavar="DIR", type=places.at_home, help="archives of the services' images")
-    parser.add_argument("--max-age", metavar="TIME", help="fail where the newest is older than that: 26h, 7d")
+    parser.add_argument("--max-age", metavar="TIME", help="fail where one is older than that: 26h, 7d")
     parser.add_argument(
         "--expect", metavar="KIND=NAME", action="append", default=[], help="fail without it: stack=web, secret=tls"
     )
@@ -68,13 +70,13 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     try:
         if not files:
             raise Unrestorable(said("no backup can be read"))
-        chosen = plan(files, looked)
+        chosen = plan(files, looked, keys)
     except Unrestorable as problem:
         why = tuple(str(of_error(each)) for each in (problem, *unread))
         _show(Verification(good=False, offline=True, looked=now, engine="", backups=described, problems=why), arguments)
         return ExitStatus.FAILED
-    problems = [*map(of_error, unread), *_demanded(arguments, files, looked, chosen, now)]
-    engine = settings.engine if arguments.engine else nearest(chosen.engine, settings.engine)
+    problems = [*map(of_error, unread), *_demanded(arguments, looked, chosen, now)]
+    engine = _engine(arguments, settings, chosen)
     found = Verification(
         good=not problems,
         offline=True,
@@ -82,7 +84,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         engine=engine,
         backups=described,
         problems=tuple(map(str, problems)),
-        notes=tuple(_noted(chosen, looked, now)),
+        notes=tuple(map(str, _noted(chosen, looked, engine, now))),
     )
     status = ExitStatus.GOOD
     if not arguments.offline:
@@ -90,6 +92,23 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     found = dataclasses.replace(found, seconds=round(time.monotonic() - began, 1))
     _show(found, arguments)
     return status or (ExitStatus.GOOD if found.good else ExitStatus.FAILED)
+
+
+def _engine(arguments: argparse.Namespace, settings: Settings, chosen: RestorePlan) -> str:
+    """The engine that restores them. Raises UsageProblem where one is asked for that is older than theirs."""
+    if not arguments.engine:
+        return nearest(chosen.engine, settings.engine)
+    if is_older(settings.engine, chosen.engine):
+        raise UsageProblem(said("{old}: name a newer one with --engine", old=_too_old(settings.engine, chosen)))
+    return settings.engine
+
+
+def _too_old(engine: str, chosen: RestorePlan) -> Message:
+    return said(
+        "Docker {engine} is older than the backup's {own}, and may drop what it does not know",
+        engine=engine,
+        own=chosen.engine,
+    )
 
 
 def _show(found: Verification, arguments: argparse.Namespace) -> None:
@@ -101,7 +120,7 @@ def _read(backups: Sequence[Path]) -> tuple[list[StateFiles], list[UsageProblem]
     files, unread = list[StateFiles](), list[UsageProblem]()
     for backup in backups:
         try:
-            files += read_backup(backup)
+            files += read_backup(backup, unread)
         except UsageProblem as problem:
             if not backup.exists():
                 raise
@@ -140,11 +159,11 @@ def _restore(
         registry=False,
         repeat=1,
     )
-    asked = Asked(chosen, images, unlock.text(arguments))
+    asked = Asked(chosen, images, {each.address: unlock.opening(arguments, each.files) for each in chosen.members})
     told = pytest_arguments(["-n0", "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
     ending = Ending()
     plugins = [ending, Registered(ASKED, asked)]
-    with redirect_stdout(sys.stderr) if arguments.json else nullcontext():
+    with _output_to_stderr() if arguments.json else nullcontext():
         status = ending.status(pytest.main(told, plugins=plugins))
     if asked.found is None or status:
         why = str(said("the lab broke before it was known: {reports} says why", reports=settings.reports_dir))
@@ -167,6 +186,20 @@ def _restore(
     return found, ExitStatus.LAB_BROKE if passed else ExitStatus.GOOD
 
 
+@contextmanager
+def _output_to_stderr() -> Iterator[None]:
+    """Redirect the file descriptor: progress lines are written to it, past `sys.stdout`."""
+    sys.stdout.flush()
+    kept = os.dup(1)
+    os.dup2(2, 1)
+    try:
+        yield
+    finally:
+        sys.stdout.flush()
+        os.dup2(kept, 1)
+        os.close(kept)
+
+
 def _subnet(settings: Settings, chosen: RestorePlan) -> str:
     """A free network for the lab in which no address of the backup lies; drawn, since others may look now too."""
     addresses = [member.address for member in chosen.members] + list(chosen.others)
@@ -178,21 +211,20 @@ def _subnet(settings: Settings, chosen: RestorePlan) -> str:
 
 def _demanded(
     arguments: argparse.Namespace,
-    files: Sequence[StateFiles],
     looked: Sequence[Inspection],
     chosen: RestorePlan,
     now: datetime,
 ) -> list[Message]:
     """What of the user's demands the backups do not meet, and what stands in the way of a restore."""
-    all_ = together(list(zip(files, looked, strict=True)))
+    all_ = chosen.together
     problems = [said("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in looked if each.fatal]
     if all_ and not all_.of_one_moment and not chosen.forced:
         problems.append(said("the backups are not of one moment: what they lead to is not certain"))
     if arguments.policy:
         problems += breaches(read_policy(Path(arguments.policy)), looked, all_, now)
-    newest = max(each.written for each in looked)
-    if arguments.max_age and now - newest > read_age(arguments.max_age, "mhd", "26h or 7d"):
-        problems.append(said("the newest is of {time}", time=f"{newest:%Y-%m-%d %H:%M}"))
+    if arguments.max_age:
+        hours = read_age(arguments.max_age, "mhd", "26h or 7d") / timedelta(hours=1)
+        problems += breaches(Policy.model_validate({"max-age-hours": min(hours, MOST_HOURS)}), looked, all_, now)
     wanted = expected(arguments.expect, chosen.objects)
     problems += [said("{name} is not in it", name=name) for name, there in wanted.items() if not there]
     return problems
@@ -203,10 +235,17 @@ def _described(each: Inspection) -> LookedAt:
     return LookedAt(each.name, each.node, each.address, each.written, each.hot, each.locked, objects)
 
 
-def _noted(chosen: RestorePlan, looked: Sequence[Inspection], now: datetime) -> list[str]:
-    """What a reader should know that is no fault of the backups."""
-    notes = [str(said("there is no backup of the manager at {address}", address=each)) for each in chosen.others]
+def _noted(chosen: RestorePlan, looked: Sequence[Inspection], engine: str, now: datetime) -> Iterator[Message]:
+    """What a reader should know that fails no backup."""
+    yield from (said("there is no backup of the manager at {address}", address=each) for each in chosen.others)
+    if chosen.forced:
+        yield said("too few to elect a leader: a new cluster is forced from {member}", member=chosen.members[0].name)
+    elif chosen.together and not chosen.together.of_one_moment:
+        yield said("the newest is {backup}", backup=chosen.together.newest)
+    if is_older(engine, chosen.engine):
+        yield _too_old(engine, chosen)
     for each in looked:
+        for found in (finding for finding in each.findings if finding.weight is Weight.TROUBLE):
+            yield said("{backup}: {what}", backup=each.name, what=found.what)
         if each.identity and now < each.identity.valid_until < now + timedelta(days=14):
-            notes.append(str(said("{backup}: its certificate ends soon", backup=each.name)))
-    return notes
+            yield said("{backup}: its certificate ends soon", backup=each.name)

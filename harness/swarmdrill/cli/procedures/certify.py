@@ -91,7 +91,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
         drilled,
         chosen,
         collector.outcomes,
-        _lab(settings),
+        _lab(settings, as_host=arguments.publish_as_host),
         trials=arguments.trials,
         repeat=_repeat(),
         previous=previous,
@@ -182,9 +182,10 @@ def _coded(drill: ReadDrill) -> Mapping[str, Path]:
     return {f"{made.__module__}:{made.__qualname__}": Path(inspect.getfile(made))}
 
 
-def _lab(settings: Settings) -> dict[str, str]:
+def _lab(settings: Settings, *, as_host: bool) -> dict[str, str]:
     names = ("provider", "engine", "managers", "workers")
-    return {name: str(getattr(settings, name)) for name in names}
+    rewritten = {"ports": "rewritten to mode: host (--publish-as-host)"} if as_host else {}
+    return {name: str(getattr(settings, name)) for name in names} | rewritten
 
 
 def _repeat() -> str:

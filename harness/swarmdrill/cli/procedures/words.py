@@ -59,8 +59,8 @@ def _details(found: Certificate, result: DisasterResult) -> Iterator[str]:
         elif measured.more_than is not None:
             yield f"{who} were not {passive} again within {measured.more_than:.0f} s"
         if measured.management:
-            yield f"during the backups nobody could manage the swarm for {measured.management.longest:.1f} s at a time"
+            yield f"during the backups nobody could manage the swarm for {measured.management.in_words} at a time"
         if measured.services:
-            yield f"and its services did not answer for {measured.services.longest:.1f} s at a time"
+            yield f"and its services did not answer for {measured.services.in_words} at a time"
         if measured.backup_bytes is not None:
             yield f"the second backup wrote {measured.backup_bytes / 1_000_000:.1f} MB"

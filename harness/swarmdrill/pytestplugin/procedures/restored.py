@@ -14,7 +14,7 @@ def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     asked = pytestconfig.pluginmanager.get_plugin(ASKED)
     assert isinstance(asked, Asked)
     cluster.lab.use_up()
-    restored = RestoredBackup(asked.plan, cluster, asked.images, asked.unlock_key)
+    restored = RestoredBackup(asked, cluster)
     restored.run()
     # Not sooner: what is found is believed.
     asked.found = restored

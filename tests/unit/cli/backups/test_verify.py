@@ -1,13 +1,33 @@
 """`swarmdrill verify --offline`: what a backup's files say before anything boots."""
 
+import argparse
 import json
+import os
+import tarfile
+import time
+from base64 import b64encode
+from io import BytesIO
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from pretended.logs.written_backup import CONTENT, DEK, SECRET, SERVICE, WrittenBackup, an_object
+from pretended.logs.written_backup import (
+    CONTENT,
+    CREATED,
+    DEK,
+    NODE,
+    SECRET,
+    SERVICE,
+    UNLOCK_KEY,
+    UPDATED,
+    WrittenBackup,
+    an_object,
+)
+from pretended.logs.written_log import message
+from swarmdrill.backup.inspector.source import read_backup
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.cli.backups import unlock
 from swarmdrill.cli.main import main
 
 
@@ -60,3 +80,80 @@ def test_one_that_cannot_be_read_is_no_good(capsys: pytest.CaptureFixture[str], 
     assert (status, found["good"], found["backups"]) == (ExitStatus.FAILED, False, [])
     assert str(cut_off) in found["problems"][1]
     assert main(["verify", "--offline", str(tmp_path / "nowhere")]) == ExitStatus.BAD_REQUEST
+
+
+def with_engines(directory: Path, manager: str, worker: str) -> Path:
+    """A backup in which a worker is stored before the manager itself."""
+    written = WrittenBackup(days=36500, first="a0")
+    for id_, version, change in (("a0", worker, UPDATED), ("n1", manager, CREATED)):
+        described = message({1: id_.encode(), 4: message({1: version.encode()})})
+        written.change(NODE, an_object(id_, "", 5) + message({4: described}), change)
+    return written.put(directory)
+
+
+def test_the_engine_is_the_manager_s_own(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    _, found = verified(capsys, with_engines(tmp_path / "backup", manager="28.5.2", worker="20.10.24"))
+    assert (found["engine"], found["notes"]) == ("28.5.2", [])
+
+
+def test_an_engine_that_is_too_old_is_named(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    backup = with_engines(tmp_path / "backup", manager="99.0.1", worker="99.0.1")
+    assert "28.5.2 is older than the backup's 99.0.1" in verified(capsys, backup)[1]["notes"][0]
+    assert main(["verify", "--offline", "--engine=26.1.5", str(backup)]) == ExitStatus.BAD_REQUEST
+    assert "26.1.5 is older than the backup's 99.0.1" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("hours", "words"), [(-30, "hours old, not 26 at most"), (30, "still to come")])
+def test_one_of_another_time_fails(hours: int, words: str, capsys: pytest.CaptureFixture[str], backup: Path) -> None:
+    for file in backup.rglob("*"):
+        os.utime(file, (time.time() + 3600 * hours,) * 2)
+    status, found = verified(capsys, backup, "--max-age=26h")
+    assert status == ExitStatus.FAILED
+    assert words in found["problems"][0]
+
+
+def test_one_that_is_cut_off_hides_no_other(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    archive = tmp_path / "all" / "manager1.tar.gz"
+    archive.parent.mkdir()
+    with tarfile.open(archive, "w:gz") as packed:
+        for name, content in WrittenBackup(days=36500).all().items():
+            about = tarfile.TarInfo(name)
+            about.size = len(content)
+            packed.addfile(about, BytesIO(content))
+    archive.with_name("manager2.tar.gz").write_bytes(archive.read_bytes()[:100])
+    status, found = verified(capsys, archive.parent)
+    assert (status, len(found["backups"])) == (ExitStatus.FAILED, 1)
+    assert "manager2.tar.gz" in found["problems"][0]
+
+
+def test_a_copy_within_the_copy_is_told(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
+    WrittenBackup(days=36500).put(backup / "swarm")
+    assert any("swarm" in note.removeprefix(str(backup)) for note in verified(capsys, backup)[1]["notes"])
+
+
+def test_locked_ones_that_hold_different_things_fail(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Their logs are alike but for what is sealed, and are compared at an entry before the last."""
+    monkeypatch.setenv(unlock.VARIABLE, UNLOCK_KEY)
+    for node, name in (("n1", "one"), ("n2", "two")):
+        written = WrittenBackup(node, days=36500, locked=True, first="n1")
+        written.change(SERVICE, an_object(name, name, 3))
+        if node == "n1":
+            written.change(SECRET, an_object("x1", "later", 4))
+        written.put(tmp_path / node, committed=written.last)
+    status, found = verified(capsys, tmp_path / "n1", tmp_path / "n2")
+    assert status == ExitStatus.FAILED
+    assert "not of one moment" in found["problems"][0]
+
+
+def test_of_several_keys_the_one_that_opens_it_is_typed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(unlock.VARIABLE, f"SWMKEY-1-{b64encode(bytes(32)).decode().rstrip('=')} {UNLOCK_KEY}")
+    (files,) = read_backup(WrittenBackup(locked=True).put(tmp_path / "backup"))
+    assert unlock.opening(argparse.Namespace(unlock_key_file=None, ask_unlock_key=False), files) == UNLOCK_KEY
+
+
+def test_a_locked_one_needs_its_key(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    backup = WrittenBackup(days=36500, locked=True).put(tmp_path / "backup")
+    assert main(["verify", "--offline", str(backup)]) == ExitStatus.BAD_REQUEST
+    assert "give its unlock key" in capsys.readouterr().err

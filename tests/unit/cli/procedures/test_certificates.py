@@ -160,6 +160,14 @@ def test_monitoring_gets_them_as_metrics() -> None:
     assert float(last.split()[-1]) == (NOW - timedelta(days=2)).timestamp()
 
 
+def test_a_run_that_leaves_a_disaster_out_clears_no_alert() -> None:
+    write(certificate(2, DrillVerdict.DOES_NOT), certificate(1, disasters=BOTH[:1], left_out=BOTH[1:]))
+    main(["certificates", "--metrics=drill.prom", KEY])
+    text = Path("drill.prom").read_text(encoding="utf-8")
+    assert 'restores{disaster="stack-removed",drill="tar"} 1.0' in text
+    assert 'restores{disaster="all-managers-lost",drill="tar"} 0.0' in text
+
+
 def test_the_page_shows_what_others_wrote_as_text() -> None:
     write(certificate(1))
     page = Path("reports/certificate.html").read_text(encoding="utf-8")
