@@ -53,7 +53,7 @@ class Outage:
         """The longest one; one without an end is never a plain number."""
         if self.ended:
             return said("{seconds:.1f} s", seconds=self.longest)
-        return said("more than {seconds:.0f} s", seconds=int(self.longest))
+        return said("more than {seconds:.1f} s", seconds=self.longest)
 
 
 @dataclass(frozen=True, config=_STRICT)

@@ -3,7 +3,8 @@
 import json
 import subprocess
 from base64 import b64decode, b64encode
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import pytest
@@ -58,10 +59,10 @@ def backed_up(product: Product, machines: tuple[str, ...]) -> list[Path]:
     return archives
 
 
-def routes() -> str:
-    """Those of this host to anything but a lab, which other tests make and remove meanwhile."""
-    table = subprocess.run(["ip", "route"], capture_output=True, text=True, check=True).stdout
-    return "".join(line for line in table.splitlines() if "proto kernel" not in line)
+def routes(addresses: Sequence[str]) -> tuple[str, ...]:
+    """How this host gets to each address; nothing is sent."""
+    asked = (["ip", "route", "get", address] for address in addresses)
+    return tuple(subprocess.run(each, capture_output=True, text=True, check=True).stdout for each in asked)
 
 
 @pytest.mark.parametrize("restored", [1, 2], ids=["one, forced", "two, locked"])
@@ -70,18 +71,25 @@ def test_it_comes_back_and_reaches_nobody(swarm: Product, restored: int) -> None
     if restored > 1:
         on(swarm, "manager1", "docker swarm update --autolock")
         key = on(swarm, "manager1", "docker swarm unlock-key --quiet")
-    peer = on(swarm, "manager1", "docker node inspect --format '{{.Status.Addr}}' manager3")
-    archives, before, reports = backed_up(swarm, MANAGERS[:restored]), routes(), swarm.tmp_path / "reports"
+    listed = on(swarm, "manager1", "docker node inspect --format '{{.ManagerStatus.Addr}}' " + " ".join(MANAGERS))
+    addresses = [each.partition(":")[0] for each in listed.split()]
+    archives, reports = backed_up(swarm, MANAGERS[:restored]), swarm.tmp_path / "reports"
 
     asked = ("verify", "--json", f"--reports-dir={reports}", *map(str, archives))
-    done = swarm.swarmdrill(*asked, SWARMDRILL_UNLOCK_KEY=f"{WRONG_KEY} {key}")
+    seen = {routes(addresses)}
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(swarm.swarmdrill, *asked, SWARMDRILL_UNLOCK_KEY=f"{WRONG_KEY} {key}")
+        while not wait([running], timeout=1).done:
+            seen.add(routes(addresses))
+    done = running.result()
+    assert len(seen) == 1, "the host's routes to the backup's addresses have changed"
     found = json.loads(done.stdout)
     assert (done.returncode, found["problems"]) == (0, []), done.stderr
     back = {(each["kind"], each["name"]): each["problem"] for each in found["objects"]}
     assert back == {("secret", "password"): "", ("service", "web"): "", ("network", "ingress"): ""}
     assert any("another image runs under the name: shop" in note for note in found["notes"])
     assert any("a new cluster is forced" in note for note in found["notes"]) == (restored == 1)
-    assert peer in found["tried"]
-    assert (found["passed"], routes()) == (0, before)
+    assert addresses[-1] in found["tried"]
+    assert found["passed"] == 0
     written = [done.stdout.encode(), done.stderr.encode(), *(f.read_bytes() for f in reports.rglob("*") if f.is_file())]
     assert not [secret for secret in (CONTENT, key) if secret and any(secret.encode() in each for each in written)]

@@ -77,4 +77,4 @@ def test_where_no_change_came_back_any_rpo_is_missed() -> None:
 
 def test_an_outage_without_an_end_is_no_plain_number() -> None:
     (reason,) = missed(Costs(management=Outage(9.7, 9.7, ended=False)), Targets(management_outage=5))
-    assert "more than 9 s" in str(reason.text)
+    assert "more than 9.7 s" in str(reason.text)

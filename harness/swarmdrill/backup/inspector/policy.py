@@ -18,7 +18,6 @@ from swarmdrill.base.messages import Message, said
 # So much may two computers' clocks differ.
 _SKEW = timedelta(minutes=10)
 # A century of hours.
-# A hundred years.
 MOST_HOURS = 876_600
 Limit = Annotated[float, Field(ge=0, le=MOST_HOURS, allow_inf_nan=False)]
 

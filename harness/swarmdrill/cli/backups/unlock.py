@@ -52,13 +52,18 @@ def read(arguments: argparse.Namespace) -> tuple[bytes, ...]:
 
 
 def _given(arguments: argparse.Namespace) -> str:
-    """What stands in the file, in the environment, or is typed; asked for once."""
+    """What stands in the file, in the environment, or is typed. It is read once: the file can be a pipe."""
+    if not hasattr(arguments, "given_keys"):
+        arguments.given_keys = _fetched(arguments)
+    return str(arguments.given_keys)
+
+
+def _fetched(arguments: argparse.Namespace) -> str:
     try:
         if arguments.unlock_key_file:
             return Path(arguments.unlock_key_file).read_text(encoding="utf-8")
         if arguments.ask_unlock_key:
-            arguments.typed_key = getattr(arguments, "typed_key", None) or getpass.getpass("unlock key: ", sys.stderr)
-            return str(arguments.typed_key)
+            return getpass.getpass("unlock key: ", sys.stderr)
         return os.environ.get(VARIABLE, "")
     except (OSError, EOFError, UnicodeDecodeError) as problem:
         reason = str(problem) or said("nobody typed one")

@@ -139,9 +139,8 @@ def test_locked_ones_that_hold_different_things_fail(
     for node, name in (("n1", "one"), ("n2", "two")):
         written = WrittenBackup(node, days=36500, locked=True, first="n1")
         written.change(SERVICE, an_object(name, name, 3))
-        if node == "n1":
-            written.change(SECRET, an_object("x1", "later", 4))
-        written.put(tmp_path / node, committed=written.last)
+        written.change(SECRET, an_object("x1", "later", 4))
+        written.put(tmp_path / node, committed=written.last - (node == "n2"))
     status, found = verified(capsys, tmp_path / "n1", tmp_path / "n2")
     assert status == ExitStatus.FAILED
     assert "not of one moment" in found["problems"][0]
@@ -151,6 +150,15 @@ def test_of_several_keys_the_one_that_opens_it_is_typed(tmp_path: Path, monkeypa
     monkeypatch.setenv(unlock.VARIABLE, f"SWMKEY-1-{b64encode(bytes(32)).decode().rstrip('=')} {UNLOCK_KEY}")
     (files,) = read_backup(WrittenBackup(locked=True).put(tmp_path / "backup"))
     assert unlock.opening(argparse.Namespace(unlock_key_file=None, ask_unlock_key=False), files) == UNLOCK_KEY
+
+
+def test_a_key_file_is_read_once_as_a_pipe_can_be(tmp_path: Path) -> None:
+    (file := tmp_path / "key").write_text(UNLOCK_KEY, encoding="utf-8")
+    arguments = argparse.Namespace(unlock_key_file=file, ask_unlock_key=False)
+    (files,) = read_backup(WrittenBackup(locked=True).put(tmp_path / "backup"))
+    unlock.read(arguments)
+    file.write_text("", encoding="utf-8")
+    assert unlock.opening(arguments, files) == UNLOCK_KEY
 
 
 def test_a_locked_one_needs_its_key(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
