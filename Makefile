@@ -107,6 +107,7 @@ translations: setup  ## compile the translations anew, after a change of a .po f
 schemas: setup  ## write the schemas of stored files anew, after a change of what is stored
 	@.venv/bin/python -m swarmdrill.report.schemas
 	@.venv/bin/python -m swarmdrill.backup.inspector.schemas
+	@.venv/bin/python -m swarmdrill.certify.schema
 	@.venv/bin/python -m nightly.schemas
 	@.venv/bin/python -m swarmdrill.fleet.history.schemas
 

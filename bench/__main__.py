@@ -1,4 +1,4 @@
-"""`python -m bench [--base COMMIT] [--rounds N] [--docs | --parallel]`: how long things take.
+"""`python -m bench [--base COMMIT] [--rounds N] [--docs] [--parallel | --procedures]`: how long things take.
 
 With a base, HEAD and that commit are measured in one run, in turns: each round boots a lab of either, the one that was
 second before first, so that what else the computer does falls on both. The exit status is 1 where a median is above its
@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from bench import figures, page
-from bench.sides import ROOT, Side, before, here, sides
+from bench.sides import ROOT, Checkout, Side, before, here, sides
 from nightly.sabotage import record as judge
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 
@@ -52,6 +52,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--rounds", type=int, default=3, help="how often each thing is measured (default 3)")
     parser.add_argument("--docs", action="store_true", help="write docs/measured/bench.json and docs/performance.md")
     parser.add_argument("--parallel", action="store_true", help="only the main scenarios, serially and with -n 4")
+    parser.add_argument("--procedures", action="store_true", help="only `certify` and `verify`, of HEAD")
     options = parser.parse_args(arguments)
     if options.rounds < 1:
         parser.error("--rounds: at least 1")
@@ -59,6 +60,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if options.parallel:
             parallel()
             return ExitStatus.GOOD
+        if options.procedures:
+            return of_procedures(options.rounds, docs=options.docs)
         return compare(options.base, options.rounds, docs=options.docs)
     except UsageProblem as problem:
         print(f"make bench: {problem}", file=sys.stderr)
@@ -75,11 +78,25 @@ def compare(base: str, rounds: int, *, docs: bool) -> int:
         for side in measured_sides:
             side.ask("prepare")
         measured = measure(measured_sides, rounds)
+    return _tell(checkouts, rounds, measured, page.FLOW if docs else None)
+
+
+def of_procedures(rounds: int, *, docs: bool) -> int:
+    """Measure `certify` and `verify`."""
+    from bench import procedures  # noqa: PLC0415  (it loads the product, which the other sides do for themselves)
+
+    head = here()
+    return _tell([head], rounds, {head.name: procedures.measure(rounds)}, page.PROCEDURES if docs else None)
+
+
+def _tell(checkouts: Sequence[Checkout], rounds: int, measured: figures.Measured, table: page.Table | None) -> int:
+    """Print what was measured, and store it as that `table` of the page, if there is one."""
     names = [each.name for each in checkouts]
     print(figures.table(measured, names), flush=True)
     print("the judge of `certify`, at the last drill of each case:", *judge.rates(judge.kept()), sep="\n")
-    if docs:
-        page.write(page.Bench.of(checkouts, rounds, measured))
+    print(*judge.history(judge.kept()), sep="\n")
+    if table:
+        page.write(page.Bench.of(checkouts, rounds, measured), table)
     exceeded = figures.over(measured, names)
     for reason in exceeded:
         print(f"above its limit: {reason}")

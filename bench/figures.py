@@ -46,6 +46,13 @@ FIGURES = (
     Figure("plugin", "import of the plugin with a lab", most=0.3, unit="ms"),
     Figure("entry", "import of what pytest loads in every session", most=0.05, unit="ms"),
     Figure("setup", "second `make setup`", most=2),
+    Figure("certify", "`swarmdrill certify` of the document's procedure, one disaster", most=110),
+    Figure("certify, own", "of that the harness's own", most=10),
+    Figure("certify, discovery", "of that the wait until tasks find each other again"),
+    Figure("certify, four", "four disasters side by side", most=240),
+    Figure("verify", "`swarmdrill verify` of three managers' tars", most=180),
+    Figure("verify, offline", "the same with `--offline`", most=2),
+    Figure("probes", "share of a core for 20 pages a second", most=0.05, unit="%"),
     PACE,
 )
 
@@ -121,8 +128,8 @@ def _ratios(base: Sequence[float], head: Sequence[float]) -> str:
 
 
 def _unit(seconds: float, figure: Figure) -> str:
-    if figure.unit == "MB":
-        return f"{seconds:.0f} MB"
+    if figure.unit in ("MB", "%"):
+        return f"{seconds:.0f} MB" if figure.unit == "MB" else f"{100 * seconds:.0f} %"
     return (
         f"{1000 * seconds:.0f} ms" if figure.unit == "ms" else f"{seconds:g} s" if seconds >= 10 else f"{seconds:.3g} s"
     )

@@ -1,9 +1,9 @@
-"""The stored measurement, `docs/measured/bench.json`, and the table that `docs/performance.md` has of it."""
+"""The stored measurements, in `docs/measured`, and the tables that `docs/performance.md` has of them."""
 
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Literal, NamedTuple
 
 from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
@@ -18,12 +18,33 @@ from swarmdrill.host import facts
 from swarmdrill.host.host import this_host
 from swarmdrill.results.records import HostRecord
 
-MEASURED = ROOT / "docs" / "measured" / "bench.json"
 PAGE = ROOT / "docs" / "performance.md"
-BEGIN = "<!-- bench: what follows is written by `make bench ARGS=--docs` -->"
-END = "<!-- bench: end -->"
 NEVER = "Not measured since this page is written by it."
 Seconds = Annotated[float, Field(ge=0)]
+
+
+class Table(NamedTuple):
+    """A table of the page: the name of its marks and of its stored run, and the `option` that measures it."""
+
+    name: str
+    option: str = ""
+
+    @property
+    def file(self) -> Path:
+        """Where its run is stored."""
+        return ROOT / "docs" / "measured" / f"{self.name}.json"
+
+    @property
+    def marks(self) -> tuple[str, str]:
+        """The lines between which it stands."""
+        options = f'"{self.option} --docs"' if self.option else "--docs"
+        return (
+            f"<!-- {self.name}: what follows is written by `make bench ARGS={options}` -->",
+            f"<!-- {self.name}: end -->",
+        )
+
+
+FLOW, PROCEDURES = Table("bench"), Table("procedures", "--procedures")
 
 
 @dataclass(frozen=True, config=CLOSED)
@@ -63,40 +84,41 @@ class Bench:
 STORED = TypeAdapter(Bench)
 
 
-def write(bench: Bench) -> None:
+def write(bench: Bench, table: Table = FLOW) -> None:
     """Store the run and write its table into the page. Raises UsageProblem for what is not committed."""
     if any(side.endswith("-dirty") for side in bench.sides):
         raise UsageProblem(said("what is measured for the documentation has to be committed first"))
-    MEASURED.parent.mkdir(exist_ok=True)
-    MEASURED.write_bytes(STORED.dump_json(bench, indent=2) + b"\n")
-    PAGE.write_text(with_table(PAGE.read_text(encoding="utf-8"), bench), encoding="utf-8")
+    table.file.parent.mkdir(exist_ok=True)
+    table.file.write_bytes(STORED.dump_json(bench, indent=2) + b"\n")
+    PAGE.write_text(with_table(PAGE.read_text(encoding="utf-8"), bench, table), encoding="utf-8")
 
 
-def with_table(page: str, bench: Bench | None) -> str:
+def with_table(page: str, bench: Bench | None, table: Table = FLOW) -> str:
     """The page with the table of that run, or with the sentence that there is none."""
-    return between(page, BEGIN, END, section(bench) if bench else NEVER)
+    return between(page, *table.marks, section(bench, table) if bench else NEVER)
 
 
-def section(bench: Bench) -> str:
+def section(bench: Bench, table: Table) -> str:
     """A run as the page has it."""
     base, head = bench.sides[:-1], bench.sides[-1]
     against = f" BASE={base[0]}" if base else ""
+    against += f" ARGS={table.option}" if table.option else ""
     # As in the table itself: what is not the base is HEAD.
     measured = {**{name: bench.seconds[name] for name in base}, "HEAD": bench.seconds[head]}
     return (
         f"`make bench{against} N={bench.rounds}` of {head} on {bench.started[:10]}, {bench.host.cores} cores, "
         f"{bench.host.memory_gib:.0f} GiB, {bench.host.system}, Docker Engine {bench.host.engine} on the host "
-        f"([values](measured/{MEASURED.name})). Medians, with the lowest and the highest.\n\n"
+        f"([values](measured/{table.file.name})). Medians, with the lowest and the highest.\n\n"
         + figures.table(measured, [*base, "HEAD"])
     )
 
 
-def stored(path: Path = MEASURED) -> Bench | None:
+def stored(path: Path) -> Bench | None:
     """The run that is stored; None where there is none."""
     return STORED.validate_json(path.read_bytes()) if path.is_file() else None
 
 
 def check() -> bool:
-    """Whether the page has the table of the run that is stored."""
+    """Whether the page has the tables of the runs that are stored."""
     page = PAGE.read_text(encoding="utf-8")
-    return page == with_table(page, stored())
+    return all(page == with_table(page, stored(table.file), table) for table in (FLOW, PROCEDURES))

@@ -5,17 +5,18 @@ Records are only added. So a case that was once judged wrongly stays in the file
 
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
+from statistics import median
 from typing import Annotated, Any
 
 from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
+from nightly.sabotage.cases import GOOD, ROOT, cases
 from swarmdrill.base import places
 from swarmdrill.base.stored import OPEN, Text
 from swarmdrill.base.text import between
 from swarmdrill.host import facts
 
-ROOT = Path(__file__).resolve().parents[2]
 KEPT = ROOT / "docs" / "measured" / "judge.json"
 PAGE = ROOT / "docs" / "certify.md"
 BEGIN = "<!-- judge: what follows is written by `python -m nightly.sabotage --docs` -->"
@@ -38,6 +39,7 @@ class JudgedCase:
     problem: Annotated[Text, Field(description="why the judge was wrong; empty where it was right")]
     costs: Annotated[Mapping[str, Any], Field(description="as in certificate.json")]
     of: Annotated[Text, Field(description="the procedure of examples/procedures")] = ""
+    docker: Annotated[tuple[Text, ...], Field(description="lines of engines that say that Docker itself failed")] = ()
 
     @property
     def decided(self) -> bool:
@@ -73,16 +75,37 @@ def last_of_each(records: Sequence[JudgedCase]) -> Sequence[JudgedCase]:
 
 
 def rates(records: Sequence[JudgedCase]) -> Sequence[str]:
-    """Sensitivity and specificity, as lines."""
+    """Sensitivity and specificity by the last drill of each case, and what is not in them, as lines."""
     every = last_of_each(records)
     last = [each for each in every if each.decided]
     right = {good: [each.problem == "" for each in last if each.good is good] for good in (True, False)}
+    apart = {
+        "not judged, since Docker itself failed": [each for each in every if not each.decided and each.docker],
+        "not judged, since the lab broke": [each for each in every if not each.decided and not each.docker],
+    }
     return (
         f"sensitivity: {sum(right[False])} of {len(right[False])} bad procedures caught with the right reason and no "
         "wrong one",
-        f"specificity: {sum(right[True])} of {len(right[True])} good ones not refused",
-        *([f"not judged, since the lab broke: {len(every) - len(last)}"] if len(last) < len(every) else []),
+        f"specificity: {sum(right[True])} of {len(right[True])} drills of good ones not refused",
+        *(f"{why}: {len(found)}" for why, found in apart.items() if found),
     )
+
+
+def history(records: Sequence[JudgedCase]) -> Iterable[str]:
+    """What the rates of the last drills leave out: earlier drills, widened expectations, cases without a drill."""
+    decided = [each for each in records if each.decided]
+    yield (
+        f"of all {len(records)} recorded drills {sum(bool(each.problem) for each in decided)} did not come out as was "
+        f"expected then, and {len(records) - len(decided)} were not judged"
+    )
+    known, drilled = [*cases()], {each.case for each in records}
+    named = {
+        "expectations that were widened after a drill": [each.name for each in known if each.widened],
+        "never drilled": [each.name for each in known if each.name not in drilled],
+    }
+    for what, names in named.items():
+        if names:
+            yield f"{what}, {len(names)} of {len(known)} cases: {', '.join(f'`{name}`' for name in names)}"
 
 
 def with_judge(page: str, records: Sequence[JudgedCase]) -> str:
@@ -98,28 +121,40 @@ def check() -> bool:
 
 def _lines(records: Sequence[JudgedCase]) -> Iterable[str]:
     last = last_of_each(records)
-    yield "| procedure | drilled | no management | no service | a backup writes | served again after |"
-    yield "|---|---|---|---|---|---|"
-    for each in last:
-        if each.good:
-            yield f"| {' | '.join(_cells(each))} |"
+    yield "| procedure | use it where | it loses | came back after | no management | no service | writes | restore |"
+    yield "|---|---|---|---|---|---|---|---|"
+    for file in sorted(GOOD.glob("*/drill.yaml")):
+        drills = [each for each in last if each.good and (each.of or each.case) == file.parent.name]
+        yield f"| {' | '.join(_cells(file, [each for each in drills if not each.problem]))} |"
     yield ""
-    yield from (f"- {line}" for line in rates(records))
+    yield from (f"- {line}" for line in (*rates(records), *history(records)))
     for each in last:
         if each.problem:
-            yield f"- judged wrongly when it was last drilled ({each.when[:10]}): `{each.case}`: {each.problem}"
+            yield f"- `{each.case}` at its last drill ({each.when[:10]}): {'; '.join((each.problem, *each.docker))}"
 
 
-def _cells(each: JudgedCase) -> Iterable[str]:
-    file = ROOT / "examples" / "procedures" / (each.of or each.case) / "drill.yaml"
-    yield f"[{each.case}](../{file.relative_to(ROOT)})"
-    yield f"{each.when[:10]}, {each.disaster}"
+def about(file: Path, words: str) -> str:
+    """What a good procedure says of itself, in the comment that begins with these words. Raises KeyError without it."""
+    comments = (line.removeprefix("# ").partition(": ") for line in file.read_text(encoding="utf-8").splitlines())
+    return {key: text for key, _, text in comments}[words]
+
+
+def _cells(file: Path, drills: Sequence[JudgedCase]) -> Iterable[str]:
+    """A procedure's row, by its drills that went well."""
+    yield f"[{file.parent.name}](../{file.relative_to(ROOT)})"
+    yield from (about(file, words) for words in ("Use it where", "It loses"))
+    yield ", ".join(each.disaster for each in drills) or "not drilled"
+    costs = [each.costs for each in drills]
     for outage in ("management", "services"):
-        yield _seconds((each.costs.get(outage) or {}).get("longest"))
-    size = each.costs.get("backup_bytes")
-    yield NOTHING if size is None else f"{size / MEGABYTE:.1f} MB"
-    yield _seconds(each.costs.get("rto"))
+        yield _spread([(each.get(outage) or {}).get("longest") for each in costs], "{:.0f}", "s")
+    yield _spread([size / MEGABYTE for each in costs if (size := each.get("backup_bytes"))], "{:.2f}", "MB")
+    yield _spread([each.get("rto") for each in costs], "{:.0f}", "s")
 
 
-def _seconds(value: float | None) -> str:
-    return NOTHING if value is None else f"{value:.0f} s"
+def _spread(values: Sequence[float | None], form: str, unit: str) -> str:
+    """The median, with the range where the values differ."""
+    known = [each for each in values if each is not None]
+    if not known:
+        return NOTHING
+    middle, least, most = (form.format(each) for each in (median(known), min(known), max(known)))
+    return f"{middle} {unit}" + (f" ({least} to {most})" if least != most else "")

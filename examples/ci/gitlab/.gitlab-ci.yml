@@ -1,4 +1,5 @@
 # Drills backup and restore of a Docker Swarm. Copy it to a repository that has ci/swarmdrill/, as docs/ci.md says.
+# To certify your own procedure, include certify.yml.
 #
 # Runners that the jobs need, by tag:
 #   swarmdrill-privileged  Docker executor with `privileged = true`
@@ -56,14 +57,6 @@ put the parts together:
       when: always # also where a part failed or is missing: then this job is red too, and says what is not there
   script:
     - '"$RUN" sh -c "swarmdrill merge reports/part-*"'
-
-certify the backup:
-  tags: [swarmdrill-privileged]
-  rules:
-    - if: $CI_PIPELINE_SOURCE =~ /^(schedule|web)$/
-      exists: [drill.yaml]
-  script:
-    - '"$RUN" swarmdrill certify drill.yaml'
 
 drill on machines:
   tags: [swarmdrill-kvm]

@@ -1,5 +1,7 @@
 # Every manager is stopped, copied, and started again: the swarm cannot be managed meanwhile, and its services pause.
-# Nothing that was there at the backup is lost, also where all managers are. Use it where a minute at night is yours.
+# Nothing that was there at the backup is lost, also where all managers are.
+# Use it where: The swarm may pause for a minute at night.
+# It loses: What changed after the backup.
 version: 1
 name: the document's procedure
 stack: ../stack/compose.yaml
@@ -12,7 +14,7 @@ restore:
   - run: systemctl stop docker.socket docker
   - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm
   - run: systemctl start docker
-disasters: [stack-removed, all-managers-lost]
+disasters: [stack-removed, all-managers-lost, one-manager-lost, secrets-removed, bad-update, swarm-left]
 probes:
   - http: "http://{node}:8080/"
     contains: hello

@@ -1,5 +1,7 @@
 # The files are the backup: nothing of the swarm's own state is kept, and a new one gets the same stack. Its objects have
 # other ids, and what nobody wrote into a file is lost.
+# Use it where: Everything is deployed from files that you keep.
+# It loses: Ids, and all that nobody wrote into a file.
 version: 1
 name: deployed again from its files
 stack: ../stack/compose.yaml

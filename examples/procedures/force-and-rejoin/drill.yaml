@@ -1,5 +1,7 @@
 # Only one manager is stopped, so the swarm can be managed and its services run on: the cheapest backup. What changes
 # after it is lost, and the other managers get new ids, and lose their labels.
+# Use it where: One manager may pause, and the swarm must not.
+# It loses: What changed after the backup. The other managers get new ids and lose their labels.
 version: 1
 name: one backup, a new cluster forced from it
 stack: ../stack/compose.yaml

@@ -1,6 +1,8 @@
 # A machine outside of the swarm fetches the state of each manager in turn, and waits for it before the next one. With
 # three managers two always run, so the swarm can be managed all the while. The copies are of different moments: restore
 # one, and let the others join.
+# Use it where: No backup may stay on a manager, and the swarm must not pause.
+# It loses: What changed after the backup. The other managers get new ids and lose their labels.
 version: 1
 name: ssh from outside, one manager after another
 stack: ../stack/compose.yaml

@@ -1,6 +1,8 @@
 # Docker runs on, so nobody notices the backup. A copy is good where nothing was written meanwhile, so it is made again
 # until two in a row are alike; a swarm that changes all the time may never come to that. One manager's is restored, and the
 # others join it: hot copies of several are never of one moment.
+# Use it where: No engine may ever stop, and the swarm changes seldom.
+# It loses: What changed after the backup. The other managers get new ids and lose their labels.
 version: 1
 name: copied again until it stays the same
 stack: ../stack/compose.yaml

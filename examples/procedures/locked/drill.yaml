@@ -1,5 +1,7 @@
 # With auto-lock a stolen backup opens nothing without the unlock key. So the key is part of what has to be kept, apart
 # from the copies, and each manager asks for it after every restart.
+# Use it where: A stolen disk or backup must open nothing.
+# It loses: What changed after the backup. Everything, without the unlock key.
 version: 1
 name: a locked swarm
 stack: ../stack/compose.yaml

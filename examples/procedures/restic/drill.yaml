@@ -1,5 +1,7 @@
 # A restic repository on a machine outside of the swarm: encrypted, and each backup takes only what changed, so that a year of
 # them is small. The managers are stopped until all three are read.
+# Use it where: You keep many backups, and for a long time.
+# It loses: What changed after the backup. Everything, without the repository's password.
 version: 1
 name: a restic repository
 stack: ../stack/compose.yaml

@@ -1,5 +1,7 @@
 # One manager after another, each when the one before is back: the swarm can be managed all the while. The copies are of
-# different moments, so only one is restored, the newest, and the others join it. Use it where nobody may be locked out.
+# different moments, so only one is restored, the newest, and the others join it.
+# Use it where: Every manager should have a copy, and the swarm must not pause.
+# It loses: What changed after the backup. The other managers get new ids and lose their labels.
 version: 1
 name: a rolling backup, the newest copy forced
 stack: ../stack/compose.yaml

@@ -1,6 +1,8 @@
 # As the document's, in one archive for each manager, which is checked before anything is deleted.
 # Docker is stopped on every manager before anything is copied, so that the copies are of one moment, and before it starts on
 # any: who still runs has the newer state, which wins.
+# Use it where: Backups travel, and may be damaged on the way.
+# It loses: What changed after the backup.
 version: 1
 name: tar with checksums
 stack: ../stack/compose.yaml

@@ -7,9 +7,12 @@ from swarmdrill.certify.backups import flaws
 from swarmdrill.certify.course import RUNNING_SECONDS, Course
 from swarmdrill.certify.judging.killed import require_none
 from swarmdrill.certify.judging.way_back import active
-from swarmdrill.certify.stage import furnishing
+from swarmdrill.certify.stage import furnishing, logins
 from swarmdrill.certify.watch import serving
-from swarmdrill.workload.probes import Probed
+from swarmdrill.certify.watch.canary import CANARY, DrawnCanaries
+from swarmdrill.certify.watch.pulse import LABEL
+from swarmdrill.workload import services
+from swarmdrill.workload.objects import create_network
 
 
 def begin(course: Course) -> None:
@@ -26,7 +29,8 @@ def begin(course: Course) -> None:
         raise LabBroken(said("{machines:,} cannot be reached", machines=cut_off))
     if failed := [run for run in prepared if not run.done and not run.step.allow_failure]:
         raise UsageProblem(next(flaws.of_steps(failed)).text)
-    Probed.create(cast.cluster, course.service.name, course.service.network, published=False)
+    logins.log_in(order.drill, cast)
+    _create_own(course)
     furnishing.deploy(drill, order.stacks, cast, as_host=order.as_host)
     course.pulse.begin()
     with trace.phase("wait until the stack serves"):
@@ -36,6 +40,7 @@ def begin(course: Course) -> None:
             course.expected = serving.expected_good(
                 cast.cluster, course.pulse.names, order.stacks, running, as_host=order.as_host
             )
+            course.images = serving.images(cast.cluster, running)
             course.wait_good()
             course.expected = serving.at_least(course.pulse.samples(), course.expected)
         except ConditionNotMet as problem:
@@ -48,3 +53,22 @@ def begin(course: Course) -> None:
         except ConditionNotMet as problem:
             # The service is the harness's own, and nothing was done to the swarm.
             raise LabBroken(first_line_of(problem)) from problem
+
+
+def _create_own(course: Course) -> None:
+    """Create the harness's own service, with a task on every machine, and the canaries that it reads."""
+    first, service = course.cast.cluster.managers[0], course.service
+    if course.same_ids:
+        course.canaries = DrawnCanaries()
+        course.canaries.plant(first)
+    mounted = [CANARY] if course.canaries else []
+    create_network(first.engine, service.network)
+    services.create(
+        first,
+        service.name,
+        everywhere=True,
+        networks=[service.network],
+        secrets=mounted,
+        configs=mounted,
+        labels={LABEL: "probe"},
+    )

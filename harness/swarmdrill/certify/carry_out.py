@@ -2,14 +2,15 @@
 
 import hashlib
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
-from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify import measuring
 from swarmdrill.certify.beginning import begin
 from swarmdrill.certify.course import Course, Order
-from swarmdrill.certify.judging.judge import failed_by_docker
+from swarmdrill.certify.evidence import Evidence
+from swarmdrill.certify.judging import by_docker
 from swarmdrill.certify.judging.killed import killed
 from swarmdrill.certify.judging.reasons import Cause, DrillVerdict, Reason, Severity, verdict
 from swarmdrill.certify.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
@@ -24,8 +25,6 @@ from swarmdrill.swarm.machine import Machine
 STILL_SECONDS = 30
 # After these the managers still have a state: the wrong one.
 _STATE_GOES_ON = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOVED, Disaster.BAD_UPDATE)
-# What an engine that cannot make its networks can bring about.
-_BY_DOCKER = {Cause.NOT_SERVING, Cause.DISCOVERY_SPLIT}
 # What no engine brings about by being killed.
 _BY_NO_KILL = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
 
@@ -104,23 +103,24 @@ def _is_certain(course: Course, measured: Costs) -> bool:
     return any(True for _ in measuring.missed(measured, targets.model_copy(update=eased)))
 
 
-def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float) -> DrillOutcome:
-    way_back = course.way_back
-    # An interface that was in the way is removed within seconds: what still fails is not its fault, unless it is back.
-    docker, still = failed_by_docker(course.cast.cluster, time.time() - STILL_SECONDS)
-    result = verdict(course.found)
+def _doubts(course: Course, measured: Costs, docker: Sequence[by_docker.DockerFailure]) -> Iterator[Message]:
+    """Why this run cannot say whether the procedure is good; nothing where it can."""
     blamed = {each.cause for each in course.found if each.severity is not Severity.WARNING}
-    remarks = [str(each) for each in course.steps.remarks]
-    if still and blamed & _BY_DOCKER and blamed <= {*_BY_DOCKER, Cause.TARGET_MISSED}:
-        result = DrillVerdict.UNKNOWN
-        remarks.append(str(said("Docker itself failed, so this run cannot say whether the procedure is good")))
+    if by_docker.explained(blamed, docker):
+        yield said("Docker itself failed, so this run cannot say whether the procedure is good")
     if blamed and not blamed & _BY_NO_KILL and (names := killed(course.cast.cluster)):
-        result = DrillVerdict.UNKNOWN
-        why = said("the engines of {machines:,} were killed, by this host or by the procedure", machines=names)
-        remarks.append(str(why))
+        yield said("the engines of {machines:,} were killed, by this host or by the procedure", machines=names)
     if blamed == {Cause.TARGET_MISSED} and not _is_certain(course, measured):
-        result = DrillVerdict.UNKNOWN
-        remarks.append(str(said("this host was too busy to ask in time, so nobody knows whether a target was missed")))
+        yield said("this host was too busy to ask in time, so nobody knows whether a target was missed")
+    if not blamed:
+        yield from measuring.undecided(measured, course.drill.targets)
+
+
+def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float) -> DrillOutcome:
+    way_back, logs = course.way_back, by_docker.engine_logs(course.cast.cluster)
+    # An interface that was in the way is removed within seconds: what still fails is not its fault, unless it is back.
+    docker = [*by_docker.in_logs(logs, time.time() - STILL_SECONDS), *by_docker.in_steps(course.steps.runs)]
+    doubts, evidence = [*_doubts(course, measured, docker)], Evidence(course, logs)
     began, artifacts = way_back.began if way_back else 0.0, {}
     for name, copy in (course.backups[-1].copies if course.backups else {}).items():
         if copy.archive:
@@ -128,8 +128,8 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
                 artifacts[name] = hashlib.file_digest(archive, "sha256").hexdigest()
     return DrillOutcome(
         disaster,
-        result,
-        tuple(StoredReason.of(each, disaster) for each in course.found),
+        DrillVerdict.UNKNOWN if doubts else verdict(course.found),
+        tuple(StoredReason.of(each, disaster, evidence.of(each)) for each in course.found),
         measured,
         tuple(
             StoredPhase(str(span.what), round(span.began - began, 2), round(span.ended - began, 2))
@@ -139,8 +139,9 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
             StoredStep(run.phase, run.machine, run.step.run, run.result.status, round(run.ended - run.began, 2))
             for run in course.steps.runs
         ),
-        tuple(map(str, docker)),
-        tuple(remarks),
+        tuple(str(each.line) for each in docker),
+        tuple(map(str, (*course.steps.remarks, *doubts))),
         artifacts or None,
         round(seconds, 1),
+        images=dict(course.images) or None,
     )

@@ -14,6 +14,7 @@ from swarmdrill.certify.stage.cast import Cast
 from swarmdrill.certify.stage.procedure import CodedBackup, DrilledProcedure, drilled
 from swarmdrill.certify.stage.steps import StepRunner
 from swarmdrill.certify.watch import serving
+from swarmdrill.certify.watch.canary import DrawnCanaries
 from swarmdrill.certify.watch.pulse import OWN, Pulse
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
@@ -39,6 +40,8 @@ class Course:
     Args:
         cast: which machine plays which part; it changes when backups begin and machines are lost.
         service: the harness's own, with a task on every machine: whether tasks find each other is asked there.
+        canaries: what that service reads; None where the procedure makes objects anew, since it knows only the user's.
+        images: the ids of the images that the user's services ran before the backup, by name.
         expected: how many answers of each probe have to be good.
         struck: whether the disaster has begun.
         found: the reasons so far.
@@ -51,6 +54,8 @@ class Course:
     procedure: DrilledProcedure
     pulse: Pulse
     service: Probed = field(default_factory=lambda: Probed(f"{OWN}probe", f"{OWN}probe"))
+    canaries: DrawnCanaries | None = None
+    images: Mapping[str, str] = field(default_factory=dict)
     backups: list[TakenBackup] = field(default_factory=list)
     watched: Watched = field(default_factory=dict)
     expected: Mapping[str, int] = field(default_factory=dict)

@@ -89,6 +89,13 @@ def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
             yield Reason(Cause.TARGET_MISSED, text)
 
 
+def undecided(found: Costs, targets: Targets) -> Iterator[Message]:
+    """The targets of outages that had no end before the disaster: nobody knows whether they would have been met."""
+    for name, outage in (("management_outage", found.management), ("service_outage", found.services)):
+        if outage and not outage.ended and getattr(targets, name) is not None:
+            yield said("{target} is {seconds} and had no end, so nobody knows it", target=name, seconds=outage.in_words)
+
+
 def _figures(found: Costs) -> Iterator[tuple[str, float, Message]]:
     """What was measured, by the name of its target: in seconds, and in words."""
     if found.rto is not None:

@@ -1,6 +1,7 @@
 """What one drill found, as it travels from the process that drilled to the one that certifies, and as JSON has it."""
 
 from collections.abc import Sequence
+from dataclasses import field
 
 from pydantic import ConfigDict, TypeAdapter
 from pydantic.dataclasses import dataclass
@@ -17,18 +18,23 @@ _STRICT = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
 @dataclass(frozen=True, config=_STRICT)
 class StoredReason:
-    """A reason by its id in the public format; `machine` is empty where it is of the whole swarm."""
+    """A reason by its id in the public format; `machine` is empty where it is of the whole swarm.
+
+    `evidence` has lines of what was seen: the output of a step, the files that were kept, what each manager says.
+    Two trials that found the same reason have found one, whatever their evidence.
+    """
 
     id: str
     severity: Severity
     disaster: Disaster
     machine: str
     text: ShownText
+    evidence: Sequence[ShownText] = field(default=(), compare=False)
 
     @classmethod
-    def of(cls, reason: Reason, disaster: Disaster) -> "StoredReason":
+    def of(cls, reason: Reason, disaster: Disaster, evidence: Sequence[str] = ()) -> "StoredReason":
         """The same as it is stored."""
-        return cls(reason.cause.value, reason.severity, disaster, reason.machine, str(reason.text))
+        return cls(reason.cause.value, reason.severity, disaster, reason.machine, str(reason.text), tuple(evidence))
 
 
 @dataclass(frozen=True, config=_STRICT)
@@ -99,6 +105,7 @@ class DrillOutcome:
         docker: lines of engines that say that Docker itself failed; what they explain is no reason.
         remarks: what else a reader should know, such as why the verdict is unknown.
         artifacts: digests of what the second backup left, by machine.
+        images: the ids (digests of their configurations) of the images that the user's services ran, by name.
     """
 
     disaster: Disaster
@@ -112,6 +119,7 @@ class DrillOutcome:
     artifacts: dict[str, str] | None = None
     seconds: float = 0.0
     bad_request: ShownText = ""
+    images: dict[str, str] | None = None
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

@@ -27,6 +27,7 @@ def known(course: Course) -> Before:
         node_ids(cluster),
         newest,
         course.expected,
+        course.canaries,
     )
 
 

@@ -1,12 +1,15 @@
 """The JSON Schema of `drill.yaml`, which editors complete it by, and that of `certificate.json`."""
 
 import json
+from collections.abc import Mapping
+from pathlib import Path
 from typing import Any
 
 from pydantic import TypeAdapter
 
 from swarmdrill.certify.certificate.document import Certificate
 from swarmdrill.certify.request.drill_file import Drill
+from swarmdrill.results.schema import write
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
 
@@ -16,6 +19,11 @@ def text(model: Any = Drill) -> str:
     return json.dumps({"$schema": DIALECT, **TypeAdapter(model).json_schema()}, indent=2, ensure_ascii=False) + "\n"
 
 
-def of_certificates() -> str:
-    """The schema of `certificate.json`."""
-    return text(Certificate)
+def schemas() -> Mapping[Path, dict[str, Any]]:
+    """Each published schema, by the file that has it; `make schemas` writes them anew."""
+    models = {"drill.schema.json": Drill, "certificate.schema.json": Certificate}
+    return {Path(__file__).with_name(name): json.loads(text(model)) for name, model in models.items()}
+
+
+if __name__ == "__main__":
+    write(schemas())

@@ -76,9 +76,14 @@ def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None) ->
 
 def write_page(records: Sequence[ScenarioRecord], report: Path | str | None) -> None:
     """Add the summary to the page that GitHub shows of a job, where this is one."""
+    add_to_page(as_markdown(records, report))
+
+
+def add_to_page(markdown: str) -> None:
+    """Add any text to that page; nothing happens outside of such a job."""
     if page := variables().get("GITHUB_STEP_SUMMARY"):
         with Path(page).open("a", encoding="utf-8") as file:
-            file.write(as_markdown(records, report))
+            file.write(markdown)
 
 
 def _line(case: ScenarioTrials, width: int) -> str:

@@ -36,6 +36,7 @@ def create(
     restarted: bool = True,
     restart_delay: int | None = None,
     oom_score: int | None = None,
+    labels: Mapping[str, str] | None = None,
 ) -> None:
     """`docker service create` of nginx.
 
@@ -52,6 +53,7 @@ def create(
         *options.each("constraint", constraints),
         *options.each("publish", [] if port is None else [f"{port}:80"]),
         *options.variables("env", environment),
+        *options.variables("label", labels),
         *options.each("restart-condition", [] if restarted else ["none"]),
         *options.each("restart-delay", [] if restart_delay is None else [f"{restart_delay}s"]),
         *options.each("oom-score-adj", [] if oom_score is None else [oom_score]),

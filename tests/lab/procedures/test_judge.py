@@ -5,7 +5,8 @@ The cases are those of `python -m nightly.sabotage`. A change has to pass a few;
 
 import pytest
 
-from nightly.sabotage.__main__ import Case, cases, drill
+from nightly.sabotage.__main__ import drill
+from nightly.sabotage.cases import Case, cases
 from product.checkout import PROVIDER
 
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="its stacks publish ports of machines that are containers")
@@ -18,4 +19,6 @@ CHOSEN = ("tar", "document-into-what-is-there")
     [pytest.param(case, id=case.name, marks=() if case.name in CHOSEN else pytest.mark.nightly) for case in cases([])],
 )
 def test_it_says_what_is_wrong_and_nothing_else(case: Case) -> None:
+    if why := case.lacking():
+        pytest.skip(why)
     assert not drill(case).problem

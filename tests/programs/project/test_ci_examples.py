@@ -21,10 +21,13 @@ from swarmdrill.machines.build import releases
 
 CI = ROOT / "examples" / "ci"
 EXAMPLES = [str(path.relative_to(ROOT)) for path in sorted(CI.rglob("*.yml"))]
+# These need no scripts in the user's repository; test_certify_examples.py runs them.
+CERTIFYING = ["examples/ci/github/certify.yml", "examples/ci/gitlab/certify.yml"]
+DRILLING = [each for each in EXAMPLES if each not in CERTIFYING]
 JUNIT = "reports/junit/scenarios.xml"
 GITLAB_KEYWORDS = {"default", "variables"}
 # What a job takes from elsewhere: an action, an image; both can be changed under their names.
-TAKEN = re.compile(r"^\s*(?:- )?(?:uses: |image: |image=)(\S+)", re.M)
+TAKEN = re.compile(r"^\s*(?:- )?(?:uses: |image: |image=)(?!OWNER/swarmdrill@COMMIT$)(\S+)", re.M)
 PINNED = re.compile(r"@(?:sha256:[0-9a-f]{64}|[0-9a-f]{40})$")
 
 
@@ -100,7 +103,7 @@ def versions(content: Any) -> set[str]:
 def test_lint_validates_every_example() -> None:
     assert len(EXAMPLES) >= 4
     validated = {path for command in VALIDATIONS for path in command if path.endswith(".yml")}
-    assert {path for path in validated if not path.startswith(".github/")} == set(EXAMPLES)
+    assert {path for path in validated if not path.startswith(".github/")} == {*EXAMPLES, "action.yml"}
     assert complaints(ROOT) == ""
 
 
@@ -120,10 +123,10 @@ def test_no_job_is_hidden_from_the_schema(example: str) -> None:
     assert [name for name in jobs(read(example)) if name.startswith(".")] == []
 
 
-@pytest.mark.parametrize("example", EXAMPLES)
+@pytest.mark.parametrize("example", [*DRILLING, "examples/ci/gitlab/certify.yml", "action.yml"])
 def test_shell_is_shell(example: str) -> None:
     found = list(snippets(read(example)))
-    assert any("swarmdrill drill" in each or "swarmdrill certify" in each for each in found)
+    assert any("swarmdrill drill" in each or "certify" in each for each in found)
     assert [problem for each in found if (problem := shell_problem(each))] == []
 
 
@@ -135,7 +138,7 @@ def test_what_is_no_shell_is_found(planted: dict[str, Any]) -> None:
     assert [shell_problem(each) != "" for each in snippets({"jobs": [planted]})] == [True]
 
 
-@pytest.mark.parametrize("file", ["examples/ci/in-debian", ".github/workflows/check.yml", *EXAMPLES])
+@pytest.mark.parametrize("file", ["examples/ci/in-debian", ".github/workflows/check.yml", "action.yml", *EXAMPLES])
 def test_what_is_taken_from_elsewhere_is_pinned_by_its_digest(file: str) -> None:
     taken = TAKEN.findall((ROOT / file).read_text(encoding="utf-8"))
     assert taken
@@ -150,7 +153,7 @@ def test_what_is_pinned_by_a_name_is_found(planted: str) -> None:
     assert [each for each in TAKEN.findall(planted) if not PINNED.search(each)]
 
 
-@pytest.mark.parametrize("example", EXAMPLES)
+@pytest.mark.parametrize("example", [*DRILLING, "examples/ci/github/certify.yml"])
 def test_engines_are_those_that_machines_can_have(example: str) -> None:
     named = versions(read(example))
     assert named
@@ -159,10 +162,10 @@ def test_engines_are_those_that_machines_can_have(example: str) -> None:
 
 def test_an_upgrade_is_a_matrix() -> None:
     content = [read(example) for example in EXAMPLES]
-    assert sorted(len(versions(each)) for each in content) == [1, 1, 1, 1, 3, 3]
+    assert sorted(len(versions(each)) for each in content) == [0, 1, 1, 1, 1, 3, 3]
 
 
-@pytest.mark.parametrize("example", EXAMPLES)
+@pytest.mark.parametrize("example", DRILLING)
 def test_results_and_boxes_are_looked_for_where_they_are(example: str) -> None:
     text = (ROOT / example).read_text(encoding="utf-8")
     assert any(f"--junitxml={JUNIT}" in command for command in tox("scenarios"))
@@ -171,7 +174,7 @@ def test_results_and_boxes_are_looked_for_where_they_are(example: str) -> None:
     assert paths == ({str(places.boxes().relative_to(ROOT))} if "PROVIDER: libvirt" in text else set())
 
 
-@pytest.mark.parametrize("example", EXAMPLES)
+@pytest.mark.parametrize("example", DRILLING)
 def test_the_settings_are_this_projects_and_nothing_is_taken_from_a_checkout(example: str) -> None:
     text = (ROOT / example).read_text(encoding="utf-8")
     assert set(re.findall(r"\bSWARMDRILL_[A-Z_]+", text)) <= {option.variable for option in OPTIONS}
@@ -186,7 +189,7 @@ def test_the_projects_own_workflow_says_what_to_install_and_gets_make() -> None:
     assert "install --quiet --yes --no-install-recommends make && .ci/run" in check["run"]
 
 
-@pytest.mark.parametrize("example", [each for each in EXAMPLES if "github" in each])
+@pytest.mark.parametrize("example", [each for each in DRILLING if "github" in each])
 def test_reports_are_kept_whatever_happens_on_github(example: str) -> None:
     for job in jobs(read(example)).values():
         drill, keep = job["steps"][-2:]

@@ -103,17 +103,18 @@ class TestPage:
         assert page.check()
 
     def test_the_table_stands_between_its_marks_and_the_rest_stays(self) -> None:
-        text = f"# A\n{page.BEGIN}\nold\n{page.END}\nrest\n"
+        begin, end = page.FLOW.marks
+        text = f"# A\n{begin}\nold\n{end}\nrest\n"
         made = page.with_table(text, self.bench("decbe5f", "abcdef0"))
         assert "old" not in made
         assert made.startswith("# A\n")
-        assert made.endswith(f"{page.END}\nrest\n")
+        assert made.endswith(f"{end}\nrest\n")
         assert "`make bench BASE=decbe5f N=2` of abcdef0 on 2026-11-25, 2 cores" in made
         assert "| what | decbe5f | HEAD | ratio | limit |" in made
         assert page.with_table(made, self.bench("decbe5f", "abcdef0")) == made
 
     def test_a_page_with_another_table_is_seen(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(page, "stored", lambda: self.bench("decbe5f", "1234567"))
+        monkeypatch.setattr(page, "stored", lambda _: self.bench("decbe5f", "1234567"))
         assert not page.check()
 
     def test_what_is_not_committed_is_not_stored(self) -> None:

@@ -1,16 +1,17 @@
 """The suite that tries to fool the judge: its cases are what they say, and what is kept of them is added up truly."""
 
 from collections import Counter
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from nightly.sabotage import record
-from nightly.sabotage.__main__ import Case, cases
+from nightly.sabotage.cases import Case, cases
 from nightly.sabotage.record import JudgedCase
 from swarmdrill.certify.judging.reasons import Cause
-from swarmdrill.certify.request.drill_file import read_drill
+from swarmdrill.certify.request.drill_file import Disaster, read_drill
 
 ALL = tuple(cases([]))
 
@@ -19,20 +20,26 @@ ALL = tuple(cases([]))
 def test_each_can_be_drilled(tmp_path: Path, case: Case) -> None:
     drill = read_drill(case.write(tmp_path)).drill
     assert case.disaster in list(drill.disasters), "it would be refused"
-    assert {*case.expect, *case.absent, *case.also} <= {each.value for each in Cause}
+    assert {*case.expect, *case.absent, *case.also, *case.widened} <= {each.value for each in Cause}
     assert not {*case.expect, *case.also} & set(case.absent)
     assert bool(case.change) == bool(case.expect)
 
 
 def test_there_are_enough_of_each_kind() -> None:
-    assert sum(not case.change for case in ALL) >= 12
+    good = [case for case in ALL if not case.change]
+    assert len({case.of for case in good}) >= 12
+    assert {case.disaster for case in good} == {each.value for each in Disaster}
+    assert len({case.shape for case in ALL if case.shape}) == 8
+    assert len({case.name for case in ALL}) == len(ALL)
     assert sum(bool(case.change) for case in ALL) >= 50
     expected = Counter(cause for case in ALL for cause in case.expect)
     assert [each.value for each in Cause if expected[each.value] < 2] == []
 
 
 def certificate(verdict: str, **reasons: str) -> dict[str, Any]:
-    found = [{"id": id_.replace("_", "-"), "severity": severity} for id_, severity in reasons.items()]
+    found = [
+        {"id": id_.replace("_", "-"), "severity": severity, "evidence": ["seen"]} for id_, severity in reasons.items()
+    ]
     return {"verdict": verdict, "reasons": found, "disasters": [{"remarks": ["the lab broke"]}]}
 
 
@@ -48,13 +55,32 @@ LOSS, WARNING = "restores-with-losses", "warning"
         (certificate("restores"), "not caught: objects-lost; found nothing"),
         (certificate(LOSS, objects_lost=LOSS, target_missed=LOSS), "wrongly said: target-missed"),
         (certificate(LOSS, objects_lost=LOSS, stale_backup=WARNING), "wrongly said: stale-backup"),
-        (certificate("unknown", objects_lost=LOSS), "unknown: ['the lab broke']"),
+        (certificate("unknown", objects_lost=LOSS), "unknown: the lab broke"),
+        (
+            certificate("restores", objects_lost=LOSS),
+            "its reasons come to restores-with-losses, and it says restores with exit status 1",
+        ),
     ],
 )
 def test_the_judge_is_right_only_with_the_right_reason_and_no_wrong_one(found: dict[str, Any], problem: str) -> None:
     case = Case("x", "tar", change=[["a", "b", "c"]], expect=["objects-lost"], absent=["stale-backup"])
-    object.__setattr__(case, "also", ["not-serving"])
-    assert case.problem(found) == problem
+    assert replace(case, also=["not-serving"]).problem(found, 1) == problem
+
+
+def test_a_wrong_exit_status_and_a_reason_without_evidence_are_wrong() -> None:
+    case, found = Case("x", "tar", expect=["objects-lost"]), certificate(LOSS, objects_lost=LOSS)
+    assert case.problem(found, 0).endswith("with exit status 0")
+    found["reasons"][0]["evidence"] = []
+    assert case.problem(found, 1) == "without evidence: objects-lost"
+
+
+def test_docker_s_failures_are_counted_apart_from_the_lab_s() -> None:
+    broken = replace(judged("tar", good=True, problem="unknown"), verdict="unknown")
+    assert record.rates([broken, replace(broken, case="gpg", docker=("file exists",))])[1:] == (
+        "specificity: 0 of 0 drills of good ones not refused",
+        "not judged, since Docker itself failed: 1",
+        "not judged, since the lab broke: 1",
+    )
 
 
 def judged(name: str, *, good: bool = False, problem: str = "") -> JudgedCase:
@@ -70,10 +96,12 @@ def test_the_last_drill_of_each_counts_and_none_is_lost(tmp_path: Path, monkeypa
     record.keep([judged("x"), judged("y", problem="wrongly said: nodes-lost")], kept)
     assert len(record.kept(kept)) == 5
     page = record.PAGE.read_text(encoding="utf-8")
-    assert "| 2026-12-20, stack-removed | 12 s | not measured | 2.3 MB | 31 s |" in page
+    assert "| stack-removed | 12 s | not measured | 2.34 MB | 31 s |" in page
     assert "- sensitivity: 1 of 2 bad procedures" in page
-    assert "- specificity: 1 of 1 good ones" in page
-    assert "`y`: wrongly said: nodes-lost" in page
+    assert "- specificity: 1 of 1 drills of good ones" in page
+    assert "- of all 5 recorded drills 2 did not come out as was expected" in page
+    assert "- never drilled, " in page
+    assert "`y` at its last drill (2026-12-20): wrongly said: nodes-lost" in page
     assert "hot-copy" not in page
 
 

@@ -8,10 +8,11 @@ import pytest
 from jsonschema import Draft202012Validator
 
 from swarmdrill.backup.inspector import schemas as of_backups
+from swarmdrill.certify import schema as of_drills
 from swarmdrill.report import schemas
 from swarmdrill.results.schema import as_text, write
 
-ALL = {**schemas.schemas(), **of_backups.schemas()}
+ALL = {**schemas.schemas(), **of_backups.schemas(), **of_drills.schemas()}
 
 
 @pytest.mark.parametrize(("path", "schema"), ALL.items(), ids=lambda each: getattr(each, "name", ""))

@@ -13,6 +13,7 @@ from swarmdrill.swarm.cluster import Cluster
 
 # A manager's keys and certificates alone have more, however they are packed.
 LEAST_BYTES = 1000
+_OUTPUT_LINES = 10
 # The findings of `inspect` that mean a missing part. Its other findings concern the restore.
 _MISSING = (
     "{path} is missing",
@@ -41,14 +42,15 @@ def of_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
     for run in runs:
         if run.done:
             continue
-        line, last = run.step.run.strip().splitlines()[0], run.result.output.strip().splitlines()[-1:]
+        line, last = run.step.run.strip().splitlines()[0], run.result.output.strip().splitlines()[-_OUTPUT_LINES:]
+        seen = (f"$ {run.step.run.strip()}", *last)
         if run.result.status is None:
             text = said("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.problem)
-            yield Reason(Cause.STEP_TIMED_OUT, text, run.machine, run.step.allow_failure)
+            yield Reason(Cause.STEP_TIMED_OUT, text, run.machine, run.step.allow_failure, seen)
         else:
             text = said("{phase}: `{line}`: exit status {status}", phase=run.phase, line=line, status=run.result.status)
-            text = said("{text}: {words}", text=text, words=last[0]) if last else text
-            yield Reason(Cause.STEP_FAILED, text, run.machine, run.step.allow_failure)
+            text = said("{text}: {words}", text=text, words=last[-1]) if last else text
+            yield Reason(Cause.STEP_FAILED, text, run.machine, run.step.allow_failure, seen)
 
 
 def of_engines(watched: Watched, managers: Sequence[str], began: float, ended: float) -> Iterator[Reason]:

@@ -4,7 +4,6 @@ import hashlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
-from statistics import median
 
 from pydantic import ConfigDict, TypeAdapter
 from pydantic.dataclasses import dataclass
@@ -38,10 +37,26 @@ DOES_NOT_PROVE = (
 
 
 @dataclass(frozen=True, config=_CLOSED)
+class CertifiedTrial:
+    """One trial of a disaster.
+
+    Args:
+        artifacts: the SHA-256 of what the second backup left, by machine.
+        images: the ids of the images that the services ran, by name.
+    """
+
+    verdict: DrillVerdict
+    phases: Sequence[StoredPhase]
+    artifacts: dict[str, str]
+    images: dict[str, str]
+
+
+@dataclass(frozen=True, config=_CLOSED)
 class DisasterResult:
     """All trials of one disaster; the measured figures are those of each.
 
-    `restored` is in how many of them all came back.
+    `restored` is in how many of them all came back. `phases`, `steps` and `artifacts` are of the last trial.
+    `each_trial` is in the order of `measured`; older certificates do not have it.
     """
 
     disaster: Disaster
@@ -54,22 +69,12 @@ class DisasterResult:
     remarks: Sequence[Text]
     artifacts: dict[str, str]
     restored: int = 0
+    each_trial: Sequence[CertifiedTrial] = ()
 
     @property
     def share(self) -> tuple[float, float]:
         """Where the share of restores that bring all back lies, at 95 %."""
         return wilson(self.restored, self.trials)
-
-    @property
-    def served(self) -> tuple[float, float, float] | None:
-        """After how many seconds that was so again: median, lowest, highest. None where a trial did not come to it."""
-        seconds = [each.rto for each in self.measured if each.rto is not None]
-        return (median(seconds), min(seconds), max(seconds)) if seconds and len(seconds) == self.trials else None
-
-    @property
-    def who(self) -> str:
-        """What was waited for: without a probe nobody asks for users."""
-        return "users were served" if any(each.services for each in self.measured) else "services were running"
 
 
 @dataclass(frozen=True, config=_CLOSED)
@@ -162,6 +167,7 @@ def _result(disaster: Disaster, outcomes: Sequence[DrillOutcome], trials: int) -
         tuple(dict.fromkeys(line for each in (found or [last]) for line in each.remarks)),
         last.artifacts or {},
         sum(each.verdict is DrillVerdict.RESTORES for each in found),
+        tuple(CertifiedTrial(each.verdict, each.phases, each.artifacts or {}, each.images or {}) for each in found),
     )
 
 

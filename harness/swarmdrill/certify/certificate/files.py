@@ -12,7 +12,7 @@ from pydantic import ValidationError
 
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.stored import problem
-from swarmdrill.certify.certificate import page, signature
+from swarmdrill.certify.certificate import chain, page, signature
 from swarmdrill.certify.certificate.document import STORED, Certificate
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.request.drill_file import Disaster
@@ -36,11 +36,11 @@ def remove(directory: Path) -> None:
     last_run.remove_documents(directory, (NAME, ENVELOPE, PAGE, BADGE))
 
 
-def write(found: Certificate, directory: Path, key: Path) -> Path:
+def write(found: Certificate, directory: Path, key: Path, language: str = "en") -> Path:
     """Write a certificate as JSON, signed, as a page and as a badge; keep it with the earlier ones; return the page."""
     directory.mkdir(parents=True, exist_ok=True)
     content = STORED.dump_json(found, indent=2) + b"\n"
-    parts = {NAME: content, PAGE: page.render(found).encode(), BADGE: page.badge(found).encode()}
+    parts = {NAME: content, PAGE: page.render(found, language).encode(), BADGE: page.badge(found).encode()}
     envelope = signature.sealed(json.loads(content), parts, signature.read_private_key(key))
     for name, part in (*parts.items(), (ENVELOPE, envelope)):
         (directory / name).write_bytes(part)
@@ -57,19 +57,32 @@ def earlier(
 ) -> tuple[Sequence[Certificate], Sequence[Message], Sequence[Message]]:
     """Every certificate that was kept and that the owner of `key` signed, the oldest first; and why others are none.
 
-    The last are of other keys: they count for nothing, and nothing is wrong with them.
+    The second says what is wrong: a certificate was changed, or is missing between two others. The last are of other
+    keys: they count for nothing, and nothing is wrong with them.
     """
-    found, refused, others = [], [], []
+    found, refused, others, digests = [], [], [], set()
     for path in sorted((directory / EARLIER).glob(f"*{SIGNED}")):
+        plain = path.with_name(f"{path.name.removesuffix(SIGNED)}.json")
+        beside = hashlib.sha256(plain.read_bytes()).hexdigest() if plain.exists() else None
         try:
-            found.append(STORED.validate_python(signature.opened(path.read_bytes(), key).certificate))
+            statement = signature.opened(path.read_bytes(), key)
+            found.append(STORED.validate_python(statement.certificate))
         except signature.AnotherKey as why:
             others.append(said("{file}: {why}", file=path, why=first_line_of(why)))
+            digests.add(beside or "")
         except signature.NotAuthentic as why:
             refused.append(said("{file}: {why}", file=path, why=first_line_of(why)))
         except ValidationError as wrong:
             refused.append(said("{file} is no certificate: {problem}", file=path, problem=problem(wrong)))
-    return found, refused, others
+        else:
+            digests.add(statement.digests.get(NAME, ""))
+            if beside not in (None, statement.digests.get(NAME)):
+                refused.append(said("{file} is not what was signed", file=plain))
+    unsigned = [path for path in _kept(directory) if not path.with_suffix(SIGNED).exists()]
+    refused += [said("{file} has no signature beside it", file=path) for path in unsigned]
+    # By what was signed: anybody can rename a file.
+    found.sort(key=lambda each: each.issued)
+    return found, [*refused, *chain.gaps(found, digests)], others
 
 
 def digest_of_last(directory: Path) -> str:

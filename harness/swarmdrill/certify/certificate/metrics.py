@@ -11,8 +11,11 @@ from swarmdrill.certify.judging.reasons import DrillVerdict
 _PREFIX = "swarmdrill_certificate"
 
 
-def write(found: Sequence[Certificate], good: Mapping[str, Certificate | None], file: Path) -> None:
-    """Write the newest verdict of each drill, when it was, when it was `good` last, and what it cost."""
+def write(found: Sequence[Certificate], good: Mapping[str, Certificate | None], file: Path, *, problems: int) -> None:
+    """Write the newest verdict of each drill, when it was, when it was `good` last, and what it cost.
+
+    `problems` is how many certificates were changed or are missing.
+    """
     registry = CollectorRegistry()
 
     def gauge(name: str, what: str, *labels: str) -> Gauge:
@@ -20,11 +23,16 @@ def write(found: Sequence[Certificate], good: Mapping[str, Certificate | None], 
 
     last = gauge("last_run_timestamp_seconds", "When it was drilled last")
     success = gauge("last_success_timestamp_seconds", "When everything was restored last")
-    restores = gauge("restores", "Whether the last drill restored everything", "disaster")
+    restores = gauge("restores", "Whether the last drill restored everything; 0 also where that is unknown", "disaster")
+    verdict = gauge("verdict", "1 for the last verdict, 0 for the others", "verdict")
+    of_disaster = gauge("disaster_verdict", "The same for each disaster", "disaster", "verdict")
     rto = gauge("rto_seconds", "From the first step of the restore until users were served", "disaster")
     rpo = gauge("rpo_seconds", "How old the last change was that came back", "disaster")
+    Gauge(f"{_PREFIX}_problems", "Certificates that were changed or are missing", registry=registry).set(problems)
     for each in found:
         last.labels(each.name).set(each.issued.timestamp())
+        for possible in DrillVerdict:
+            verdict.labels(each.name, possible.value).set(each.verdict is possible)
     for name, newest in good.items():
         if newest is not None:
             success.labels(name).set(newest.issued.timestamp())
@@ -32,6 +40,8 @@ def write(found: Sequence[Certificate], good: Mapping[str, Certificate | None], 
         for result in _newest_results([each for each in found if each.name == name]):
             disaster = result.disaster.value
             restores.labels(name, disaster).set(result.verdict is DrillVerdict.RESTORES)
+            for possible in DrillVerdict:
+                of_disaster.labels(name, disaster, possible.value).set(result.verdict is possible)
             measured = result.measured[-1] if result.measured else None
             if measured and measured.rto is not None:
                 rto.labels(name, disaster).set(measured.rto)

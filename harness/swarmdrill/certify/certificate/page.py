@@ -1,24 +1,61 @@
 """The certificate as one HTML page without scripts, which prints well, and as a badge for somebody's README."""
 
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+
 from swarmdrill.base.events import Span, Timed
-from swarmdrill.base.messages import quoted, said
+from swarmdrill.base.languages import translated
+from swarmdrill.base.messages import Message, quoted, said
+from swarmdrill.certify.certificate import sentences, spread
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill.certify.judging.reasons import DrillVerdict
+from swarmdrill.certify.outcome import Costs, StoredPhase
 from swarmdrill.report import templates, timeline
 
-SIGNS = {
-    DrillVerdict.RESTORES: "✓ restores",
-    DrillVerdict.WITH_LOSSES: "✗ restores, with losses",
-    DrillVerdict.DOES_NOT: "✗ does not restore",
-    DrillVerdict.UNKNOWN: "? unknown",
+# The template has no words of its own: the catalogue is made from Python's sources.
+_LABELS = {
+    "reason": said("Reason"),
+    "machine": said("Machine"),
+    "seen": said("What was seen"),
+    "warning": said("(a warning)"),
+    "docker": said("Docker itself failed:"),
+    "trial": said("Trial"),
+    "verdict": said("Verdict"),
+    "served": said("Served again"),
+    "lost": said("Changes lost"),
+    "management": said("No management during backups"),
+    "services": said("No service during backups"),
+    "wrote": said("The second backup wrote"),
+    "artifacts": said("What the backup left (SHA-256)"),
+    "images": said("Images that ran"),
+    "proves": said("What this proves"),
+    "does_not_prove": said("What it does not prove"),
+    "repeat": said("Repeat it"),
+    "drilled": said("What was drilled"),
+    "previous": said("the certificate before"),
 }
+_NOTHING = "\N{EN DASH}"
 
 
-def render(found: Certificate) -> str:
-    """The page."""
+def render(found: Certificate, language: str = "en") -> str:
+    """The page. What a drill stored as text, such as a reason, stays as the drill wrote it."""
     environment = templates.environment("swarmdrill.certify.certificate", "page")
-    template = environment.get_template("certificate.html")
-    return template.render(found=found, signs=SIGNS, picture=_picture, style=environment.get_template("style.css"))
+    say = partial(translated, language=language)
+    return environment.get_template("certificate.html").render(
+        found=found,
+        language=language,
+        say=say,
+        stored=lambda text: say(_stored(text)),
+        labels={name: say(label) for name, label in _LABELS.items()},
+        signs={verdict: say(sign) for verdict, sign in sentences.VERDICTS.items()},
+        heading=_heading(found),
+        cells=_cells,
+        of_trials=sentences.of_trials,
+        pictures=partial(_pictures, language=language),
+        artifacts=_artifacts,
+        images=_images,
+        style=environment.get_template("style.css"),
+    )
 
 
 _COLOURS = {
@@ -38,10 +75,66 @@ def badge(found: Certificate) -> str:
     return template.render(label="swarm restore", text=text, colour=_COLOURS[found.verdict])
 
 
-def _picture(result: DisasterResult) -> str:
-    """The phases of the last trial's recovery, as SVG; empty without any."""
-    if not result.phases:
-        return ""
-    spans = tuple(Span(quoted(each.name), each.began, each.ended) for each in result.phases)
-    title = said("from the first step of the restore")
-    return timeline.svg(Timed(at=0, step=0, title=title, spans=spans))
+def _stored(text: str) -> Message:
+    """A sentence that was stored as text; one without arguments is its own key in the catalogue."""
+    return quoted(text) if {"{", "}"} & set(text) else Message(text, {})
+
+
+def _heading(found: Certificate) -> Iterator[Message]:
+    yield said(
+        "Drilled on {issued} with swarmdrill {version}: {lab:,}.",
+        issued=f"{found.issued:%Y-%m-%d %H:%M} UTC",
+        version=found.swarmdrill,
+        lab=[f"{name} {value}" for name, value in found.lab.items()],
+    )
+    if found.left_out:
+        names = [each.value for each in found.left_out]
+        yield said("Not drilled this time, so nothing is known of: {disasters:,}.", disasters=names)
+
+
+def _cells(costs: Costs) -> Iterator[str]:
+    """The figures of one trial, in the order of the table's columns."""
+    rto, rpo = spread.rto(costs), spread.rpo(costs)
+    yield rto.in_words if rto else _NOTHING
+    lost = said("{lost} of {changes} changes", lost=costs.changes_lost, changes=costs.changes)
+    yield said("{lost}; RPO {rpo}", lost=lost, rpo=rpo.in_words) if rpo else lost
+    for outage in (costs.management, costs.services):
+        yield outage.in_words if outage else _NOTHING
+    size = costs.backup_bytes
+    yield _NOTHING if size is None else said("{megabytes:.1f} MB", megabytes=size / 1_000_000)
+
+
+def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
+    """The phases of each trial's recovery, as SVG; a trial that came to no restore has none."""
+
+    def say(text: Message) -> Message:
+        return said("{text}", text=translated(text, language))
+
+    # An older certificate has those of the last trial alone.
+    trials: Mapping[int, Sequence[StoredPhase]] = {
+        number: each.phases for number, each in enumerate(result.each_trial, 1)
+    } or {result.trials: result.phases}
+    for number, phases in trials.items():
+        spans = tuple(Span(say(_stored(each.name)), each.began, each.ended) for each in phases)
+        if spans:
+            title = _of_trial(said("from the first step of the restore"), number, result)
+            yield timeline.svg(Timed(at=0, step=0, title=say(title), spans=spans))
+
+
+def _artifacts(result: DisasterResult) -> list[tuple[Message, str]]:
+    """The digest of what each machine kept in each trial."""
+    trials = {number: each.artifacts for number, each in enumerate(result.each_trial, 1)}
+    return [
+        (_of_trial(quoted(machine), number, result), digest)
+        for number, artifacts in (trials or {result.trials: result.artifacts}).items()
+        for machine, digest in artifacts.items()
+    ]
+
+
+def _images(result: DisasterResult) -> list[tuple[str, str]]:
+    """Name and id of each image; a name is there twice where trials ran different images under it."""
+    return sorted({image for each in result.each_trial for image in each.images.items()})
+
+
+def _of_trial(title: Message, number: int, result: DisasterResult) -> Message:
+    return said("{title}, trial {trial}", title=title, trial=number) if result.trials > 1 else title

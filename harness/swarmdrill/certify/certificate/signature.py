@@ -9,6 +9,7 @@ import hashlib
 import json
 from base64 import b64decode, b64encode
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -145,6 +146,10 @@ def opened(envelope: bytes, key: Ed25519PublicKey) -> Statement:
         if document["payloadType"] != PAYLOAD_TYPE or signature.keys() != _SIGNATURE:
             raise NotAuthentic(said("the envelope holds something else than an in-toto statement"))
         if signature["keyid"] != key_id(key):
+            # The id is not signed: whoever changes it must not get a bad certificate out of sight.
+            with suppress(InvalidSignature):
+                key.verify(sign, encoded(payload))
+                raise NotAuthentic(said("the envelope is not written as it was signed"))
             raise AnotherKey(said("it was signed with another key: {id}", id=str(signature["keyid"])[:16]))
         key.verify(sign, encoded(payload))
         statement = json.loads(payload)

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
 from functools import partial
 
 from swarmdrill.backup.inspector import identity
@@ -13,8 +12,9 @@ from swarmdrill.base.messages import Message, first_line_of, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.certify.judging import objects
 from swarmdrill.certify.judging.reasons import Cause, Reason
-from swarmdrill.certify.judging.way_back import WayBack
+from swarmdrill.certify.judging.way_back import WayBack, active
 from swarmdrill.certify.stage.cast import Cast, members, through, views
+from swarmdrill.certify.watch.canary import DrawnCanaries
 from swarmdrill.certify.watch.pulse import MARK
 from swarmdrill.observe.logs_held import compare
 from swarmdrill.observe.state import ClusterState
@@ -25,7 +25,6 @@ from swarmdrill.swarm.replies import EngineError
 from swarmdrill.swarm.views import NodeView
 from swarmdrill.workload.objects import names_of
 from swarmdrill.workload.probes import Probed
-from swarmdrill.workload.stuck_networks import LEFT_OVER
 
 ALIKE_SECONDS = 30
 _OF_OBJECTS = (Cause.OBJECTS_LOST, Cause.OBJECTS_CHANGED, Cause.OBJECTS_EXTRA)
@@ -43,6 +42,7 @@ class Before:
         nodes: the node id of each machine, by its name.
         newest: term and index up to which the log went when the disaster came.
         expected: how many probes were good.
+        canaries: what the harness's own service has to read; None where a procedure makes objects anew.
     """
 
     state: ClusterState
@@ -51,6 +51,7 @@ class Before:
     nodes: Mapping[str, str]
     newest: tuple[int, int]
     expected: Mapping[str, int]
+    canaries: DrawnCanaries | None = None
 
 
 def node_ids(cluster: Cluster) -> Mapping[str, str]:
@@ -104,12 +105,10 @@ class Judge:
         is_new = any(each.cause is Cause.NEW_EMPTY_SWARM for each in self.reasons)
         services = {str(each) for each in self._before.state.beginning("service/")}
         self.reasons += self._unserved(lost=is_new or bool(services - state.names))
-        if not self._same_ids:
-            self.reasons += self._changed_secrets(state)
+        self.reasons += self._changed_secrets(state)
         if not is_new:
             self.reasons += self._disagreeing()
-            if not self._recovery.found(service):
-                self.reasons.append(Reason(Cause.DISCOVERY_SPLIT, self._recovery.problems["discovery whole"]))
+            self.reasons += self._of_own(service)
         # What answered when it was asked first may have been on its way out.
         if not any(each.cause is Cause.NOT_SERVING for each in self.reasons):
             self.reasons += self._unserved(lost=False)
@@ -120,6 +119,19 @@ class Judge:
         if self._same_ids and self._state_goes_on and any(each.cause in _OF_OBJECTS for each in self.reasons):
             self.reasons += self._not_restored()
         self.reasons += self._strangers()
+
+    def _of_own(self, service: Probed) -> Iterator[Reason]:
+        """What the harness's own service shows: it is back, its tasks find each other, they read the canaries."""
+        cluster, canaries = self._cast.cluster, self._before.canaries
+        is_back = service.name in names_of(through(cluster).engine, "service")
+        if self._same_ids and not is_back:
+            yield Reason(Cause.OBJECTS_LOST, said("{object} is lost", object=f"service/{service.name}"))
+        if not self._recovery.found(service):
+            yield Reason(Cause.DISCOVERY_SPLIT, self._recovery.problems["discovery whole"])
+        elif canaries and is_back:
+            yield from (
+                Reason(Cause.OBJECTS_CHANGED, text, name) for name, text in canaries.wrong(active(cluster), service)
+            )
 
     def _unserved(self, *, lost: bool) -> Iterator[Reason]:
         """Probes that are no good; `lost` is whether they cannot become so, which nobody waits for long."""
@@ -241,33 +253,3 @@ def _logs_alike(cluster: Cluster, managers: Sequence[Machine]) -> Answer[None]:
         return NotYet(said("nobody leads"))
     found = compare(cluster, cluster.machine(leader), managers)
     return Done(None) if found.alike else NotYet(found.describe())
-
-
-def failed_by_docker(cluster: Cluster, since: float) -> tuple[Sequence[Message], bool]:
-    """Lines of engines that say that Docker itself failed, which no procedure can help (libnetwork#1765).
-
-    Also whether one has said so since a moment, in seconds since the epoch.
-    """
-
-    def log(machine: Machine) -> str:
-        try:
-            return machine.engine_log(0)
-        except LabBroken:  # a procedure can cut a machine off
-            return ""
-
-    found, is_new = [], False
-    for name, text in cluster.on_each(log, cluster.machines).items():
-        lines = [each for each in text.splitlines() if LEFT_OVER in each]
-        if lines:
-            found.append(said("{machine}: {line}", machine=name, line=lines[-1].partition(" msg=")[2] or lines[-1]))
-            is_new |= _time_of(lines[-1]) >= since
-    return found, is_new
-
-
-def _time_of(line: str) -> float:
-    """When an engine logged a line, in seconds since the epoch; 0 where it does not say."""
-    written = line.removeprefix('time="').partition('"')[0]
-    try:
-        return datetime.fromisoformat(written).timestamp()
-    except ValueError:
-        return 0.0

@@ -1,7 +1,7 @@
 """What of the user's is on a swarm, and what became of it: his objects by kind and name, and the swarm's members."""
 
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from swarmdrill.base.messages import Message, said
@@ -61,11 +61,20 @@ def compare(before: ClusterState, after: ClusterState, *, same_ids: bool) -> Ite
     was, now = (_objects(state, same_ids=same_ids) for state in (before, after))
     for name, earlier in was.items():
         if name not in now:
-            yield Reason(Cause.OBJECTS_LOST, said("{object} is lost", object=name))
+            yield Reason(Cause.OBJECTS_LOST, said("{object} is lost", object=name), evidence=_listed(name, was, now))
         elif changed := _changed(name, earlier, now[name]):
-            yield Reason(Cause.OBJECTS_CHANGED, changed)
-    for name in now.keys() - was.keys():
-        yield Reason(Cause.OBJECTS_EXTRA, said("{object} was not there at the backup", object=name))
+            seen = tuple(str(each.shortly()) for each in differences(name, earlier, now[name]))
+            yield Reason(Cause.OBJECTS_CHANGED, changed, evidence=seen)
+    for name in sorted(now.keys() - was.keys()):
+        text = said("{object} was not there at the backup", object=name)
+        yield Reason(Cause.OBJECTS_EXTRA, text, evidence=_listed(name, was, now))
+
+
+def _listed(name: str, was: Collection[str], now: Collection[str]) -> tuple[str, ...]:
+    """All objects of the same kind as this one, at the backup and now."""
+    kind = name.partition("/")[0] + "/"
+    then, later = (sorted(each for each in names if each.startswith(kind)) or [said("none")] for names in (was, now))
+    return str(said("at the backup: {objects:,}", objects=then)), str(said("now: {objects:,}", objects=later))
 
 
 def _objects(state: ClusterState, *, same_ids: bool) -> Mapping[str, Mapping[str, Any]]:
@@ -105,7 +114,7 @@ def changed_by_backup(before: ClusterState, after: ClusterState, which: int) -> 
     members = _changed_members(before, after)
     for reason in (*compare(before, after, same_ids=True), *_changed_nodes(before, after, {}), *members):
         what = said("backup {number}: {change}", number=which, change=reason.text)
-        yield Reason(Cause.CHANGED_THE_SWARM, what, reason.machine)
+        yield Reason(Cause.CHANGED_THE_SWARM, what, reason.machine, evidence=reason.evidence)
 
 
 def _changed_members(before: ClusterState, after: ClusterState) -> Iterator[Reason]:

@@ -68,12 +68,16 @@ _FATAL = frozenset(
 
 @dataclass(frozen=True)
 class Reason:
-    """Something that is true of the procedure. `machine` is whose, empty where it is of the whole swarm."""
+    """Something that is true of the procedure. `machine` is whose, empty where it is of the whole swarm.
+
+    `evidence` has the lines that only its detector saw; `certify.evidence` collects those of all other reasons.
+    """
 
     cause: Cause
     text: Message
     machine: str = ""
     allowed: bool = False
+    evidence: tuple[str, ...] = ()
 
     @property
     def severity(self) -> Severity:

@@ -62,6 +62,15 @@ class StackFile(_Part):
     file: str
 
 
+class Login(_Part):
+    """A registry that asks for a password; the file has only the name of the variable that holds it."""
+
+    registry: str = Field(pattern=r"^[A-Za-z0-9]\S*$")
+    username: str = Field(min_length=1)
+    password_env: str = Field(pattern=r"^[A-Za-z_]\w*$")
+    """A variable in the environment of `swarmdrill certify`."""
+
+
 class Step(_Part):
     """A shell line, run as root in /opt/procedure."""
 
@@ -136,6 +145,7 @@ class Drill(_Part):
     lab: LabWanted = LabWanted()
     client: ClientWanted = ClientWanted()
     images: list[str] = []
+    logins: list[Login] = []
     carry: list[str] = []
     variables: dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w*$")], Text] = {}
     prepare: list[Step] = []
@@ -216,7 +226,7 @@ def read_drill(path: Path) -> ReadDrill:
     return found
 
 
-_PARTS = (LabWanted, ClientWanted, StackFile, Step, Probe, JudgedBy, Targets)
+_PARTS = (LabWanted, ClientWanted, StackFile, Login, Step, Probe, JudgedBy, Targets)
 # What is handed on as text, wherever it stands.
 _TEXTS = {"stdin", "contains", "equals", "engine"}
 

@@ -126,7 +126,7 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], cast: Cast, *, as_ho
             if as_host:
                 cast.client.shell.quietly(f"cat > {shlex.quote(file)}", compose.in_host_mode())
             option = shlex.quote(as_option(Path(file)))
-            line = f"docker stack deploy --resolve-image never --compose-file {option} {name}"
+            line = f"docker stack deploy --resolve-image never --with-registry-auth --compose-file {option} {name}"
             told = {**drill.variables, "DOCKER_HOST": f"ssh://{cast.cluster.managers[0].name}"}
             ended = run_line(cast.client, line, told, timeout=DEPLOY_SECONDS)
             if ended.status != 0:

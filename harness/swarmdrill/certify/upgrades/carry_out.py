@@ -9,7 +9,8 @@ from swarmdrill.base.errors import ConditionNotMet, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.certify.beginning import begin
 from swarmdrill.certify.course import Course, Order
-from swarmdrill.certify.judging.judge import Before, failed_by_docker
+from swarmdrill.certify.judging import by_docker
+from swarmdrill.certify.judging.judge import Before
 from swarmdrill.certify.judging.killed import killed, require_none
 from swarmdrill.certify.judging.reasons import Severity
 from swarmdrill.certify.request.drill_file import Disaster
@@ -75,7 +76,7 @@ class DrilledUpgrade:
             self._forward(course, before)
             self._engines_back(course)
             self._backup_back(course, before)
-            self.docker = failed_by_docker(cluster, self.began)[0]
+            self.docker = [each.line for each in by_docker.in_logs(by_docker.engine_logs(cluster), time.time())]
         except UsageProblem as problem:
             self.refused = problem.message
             raise

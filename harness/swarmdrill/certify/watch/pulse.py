@@ -29,7 +29,7 @@ from swarmdrill.workload.services import containers
 
 # Whatever the harness makes on the user's swarm has a name that begins so, and is left out of every comparison.
 OWN = "swarmdrill-"
-MARK = f"{OWN}mark-"
+MARK, LABEL = f"{OWN}mark-", f"{OWN}drill"
 # Between the name of a page and that of the machine that it was asked of.
 ON = " on "
 # How often each is asked, and how often a config is made whose time is known.
@@ -210,7 +210,7 @@ class Pulse:
         # One that was refused may be there all the same: the next has another name.
         name = f"{MARK}{next(self._numbers)}"
         began = time.time()
-        words = ("config", "create", f"--label={OWN}drill=mark", name, str(self.mark_file))
+        words = ("config", "create", f"--label={LABEL}=mark", name, str(self.mark_file))
         if machine.engine.docker(*words, why=said("a change whose time is known")).done:
             self.marks.append((began, name))
 

@@ -71,6 +71,19 @@ def all_run(cluster: Cluster) -> Answer[Running]:
     return NotYet(in_turn([_why_idle(cluster, name) for name in idle], none=said("{n} tasks start", n=len(missing))))
 
 
+def images(cluster: Cluster, running: Running) -> dict[str, str]:
+    """The ids of the images that the user's tasks run, by the names that their services have for them."""
+    found, why = dict[str, str](), said("see which images the tasks run")
+    for machine in cluster.machines:
+        own = [each for each in running.containers if each.machine == machine.name and not each.service.startswith(OWN)]
+        if own:
+            words = ("inspect", "--format={{.Config.Image}} {{.Image}}", *(each.container for each in own))
+            # One that has ended since is not in the answer, and the others are.
+            lines = machine.engine.docker(*words, why=why).stdout.splitlines()
+            found |= {name: id_ for name, _, id_ in (line.partition(" ") for line in lines) if id_}
+    return found
+
+
 def none_idle(cluster: Cluster) -> Answer[None]:
     """Every service of the user's that should have a task at any time has one that runs somewhere."""
     found = _seen(cluster)

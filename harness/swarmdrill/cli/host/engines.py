@@ -4,6 +4,7 @@ import argparse
 
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.text import aligned
+from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
 
@@ -14,10 +15,6 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     built = provider.digests() if provider.answers() else {}
     known = {**releases.releases(), **releases.own()}
     rows = [("VERSION", "FROM", f"BUILT FOR {provider.name.upper()}")]
-    for version in sorted(known, key=_numbers):
+    for version in sorted(known, key=as_numbers):
         rows.append((version, known[version].source, built.get(version, "not yet")))
     print("\n".join(aligned(rows)))
-
-
-def _numbers(version: str) -> list[int]:
-    return [int(part) if part.isdigit() else 0 for part in version.split(".")]

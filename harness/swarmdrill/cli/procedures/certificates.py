@@ -25,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """List them, the newest last. One of another key counts for nothing, one that is not as it was signed fails."""
+    """List them, the newest last. One of another key counts for nothing, one that was changed or removed fails."""
     limit = read_age(arguments.max_age, "hdw", "26h, 7d or 2w") if arguments.max_age else None
     key = Path(arguments.key or f"{settings.state_dir / files.KEY}.pub")
     found, refused, others = files.earlier(settings.reports_dir, signature.read_public_key(key))
@@ -40,7 +40,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         print(f"there is no certificate in {settings.reports_dir / files.EARLIER}")
     last_good = files.last_good(found)
     if arguments.metrics:
-        metrics.write(found, last_good, Path(arguments.metrics))
+        metrics.write(found, last_good, Path(arguments.metrics), problems=len(refused))
     if limit is None:
         return ExitStatus.FAILED if refused else ExitStatus.GOOD
     status = ExitStatus.GOOD if found and not refused else ExitStatus.FAILED

@@ -9,17 +9,18 @@ from pathlib import Path
 
 import pytest
 
-from swarmdrill.base import places
+from swarmdrill.base import languages, places
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files, signature
-from swarmdrill.certify.certificate.document import certificate, drilled_files
+from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
 from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
 from swarmdrill.certify.request.drill_file import Disaster, ReadDrill, read_drill
 from swarmdrill.certify.request.fields import MACHINE_NAME, On
+from swarmdrill.certify.stage.logins import require_passwords
 from swarmdrill.certify.watch import serving
 from swarmdrill.cli.drills.arguments import pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
@@ -28,6 +29,7 @@ from swarmdrill.cli.procedures.shape import settings_of
 from swarmdrill.machines import registry
 from swarmdrill.machines.capabilities import SERVICE_VIPS
 from swarmdrill.procedures import loading
+from swarmdrill.report import summary
 from swarmdrill.swarm.cluster import WORKLOAD
 
 DRILL = "drill.yaml"
@@ -70,6 +72,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     able, why = registry.asked_for(settings).can(SERVICE_VIPS)
     serving.require_reachable(drill, stacks, mesh="" if able or arguments.publish_as_host else why)
     serving.require_images(drill, stacks, () if settings.registry else (WORKLOAD, WORKLOAD.partition(":")[0]))
+    require_passwords(drill)
     chosen = _chosen(arguments, drill)
     _require_possible(drill, chosen, stacks, settings)
     key = _key(arguments, settings)
@@ -97,10 +100,8 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
         previous=previous,
     )
     dropped = files.dropped(found, settings.reports_dir)
-    files.write(found, settings.reports_dir, key)
-    print(words.of_certificate(found, settings.reports_dir))
-    if dropped:
-        print(words.of_dropped(dropped))
+    files.write(found, settings.reports_dir, key, languages.chosen(None))
+    _tell(found, dropped, settings.reports_dir)
     return ExitStatus.FAILED if dropped and found.verdict is DrillVerdict.RESTORES else STATUSES[found.verdict]
 
 
@@ -115,6 +116,15 @@ class Outcomes:
         for name, value in report.user_properties if report.when == "call" else ():
             if name == PROPERTY:
                 self.outcomes.append(STORED_OUTCOME.validate_json(str(value)))
+
+
+def _tell(found: Certificate, dropped: Sequence[Disaster], reports: Path) -> None:
+    """Say the verdict on the terminal, and on the page of a job on GitHub where this is one."""
+    language = languages.chosen(None)
+    told = words.of_certificate(found, reports, language)
+    told += f"\n{words.of_dropped(dropped, language)}" if dropped else ""
+    print(told)
+    summary.add_to_page(words.as_markdown(found, told, language))
 
 
 def _chosen(arguments: argparse.Namespace, drill: ReadDrill) -> list[Disaster]:

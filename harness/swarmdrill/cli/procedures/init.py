@@ -29,6 +29,11 @@ _TEMPLATE = string.Template("""\
 version: 1
 name: $name
 $shape
+# Machines have the image nginx and no other. Give yours as archives (`docker save`), or say `certify --registry`; the
+# password of a login comes from the environment.
+#images: [images.tar]
+#logins: [{registry: registry.example.com, username: ci, password_env: REGISTRY_PASSWORD}]
+
 # Files that the steps need, copied to /opt/procedure on every machine.
 #carry: [backup.sh, restore.sh]
 
@@ -54,9 +59,13 @@ disasters: [stack-removed, all-managers-lost]
 # What shows that your users are served. A port of the ingress mesh needs a kernel with IPVS: --publish-as-host does
 # without.
 $probes
+
+# What you can bear at most: from the first step of the restore until users are served, and outages during a backup.
+#targets: {rto: 120s, management_outage: 60s, service_outage: 60s}
 """)
 
 
+_LAB = '#lab: {managers: 3, workers: 1, engine: "26.1.5", autolock: false}'
 # What usually listens there has no pages: names, databases.
 _NO_PAGES = (53, 5432, 3306, 6379)
 _ENCRYPTED = (443, 8443)
@@ -90,7 +99,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> None:
     else:
         compose = _compose(arguments.compose)
         drills, then = str(compose.file.path), ""
-        shape, ports = f"stack: {json.dumps(drills)}\n", [port.first for port in compose.ports()]
+        shape, ports = f"stack: {json.dumps(drills)}\n{_LAB}\n", [port.first for port in compose.ports()]
     name = yaml.safe_dump(f"the backup of {Path.cwd().name}", default_style='"').strip()
     text = _TEMPLATE.substitute(schema=SCHEMA, name=name, shape=shape, probes=_probes(ports))
     Path(FILE).write_text(text, encoding="utf-8")

@@ -1,11 +1,14 @@
-"""A certificate in words, for a terminal."""
+"""A certificate in words, for a terminal and for the summary of a job on GitHub."""
 
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from swarmdrill.certify.certificate import files
+from swarmdrill.base.languages import translated
+from swarmdrill.base.messages import Message, quoted, said
+from swarmdrill.certify.certificate import files, sentences
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
+from swarmdrill.certify.outcome import Costs
 from swarmdrill.certify.request.drill_file import Disaster
 
 _MARKS = {
@@ -16,51 +19,69 @@ _MARKS = {
 }
 
 
-def of_certificate(found: Certificate, directory: Path) -> str:
-    """The verdict of each disaster with its reasons, and that of all."""
-    lines = [f"certificate: {found.name}"]
+def of_certificate(found: Certificate, directory: Path, language: str = "en") -> str:
+    """The verdict of each disaster with its reasons, and that of all. Ids of the format are never translated."""
+
+    def say(text: Message) -> str:
+        return translated(text, language)
+
+    lines = [say(said("certificate: {name}", name=found.name))]
     for result in found.disasters:
         lines.append(f"  {_MARKS[result.verdict]} {result.disaster.value}: {result.verdict.value}")
-        lines += [f"      {line}" for line in _details(found, result)]
-    lines += [f"  - {disaster.value}: not drilled this time" for disaster in found.left_out]
-    lines += [
-        f"{_MARKS[found.verdict]} {found.verdict.value}",
-        f"  signed: {directory / files.ENVELOPE}",
-        f"  to read and print: {directory / files.PAGE}",
-    ]
-    return "\n".join(lines)
+        lines += [f"      {say(line)}" for line in _details(found, result)]
+    left_out = [said("{disaster}: not drilled this time", disaster=each.value) for each in found.left_out]
+    lines += [f"  - {say(each)}" for each in left_out]
+    signed = said("signed: {file}", file=directory / files.ENVELOPE)
+    page = said("to read and print: {file}", file=directory / files.PAGE)
+    return "\n".join([*lines, f"{_MARKS[found.verdict]} {found.verdict.value}", f"  {say(signed)}", f"  {say(page)}"])
 
 
-def of_dropped(disasters: Sequence[Disaster]) -> str:
+def of_dropped(disasters: Sequence[Disaster], language: str = "en") -> str:
     """Why a run is red whose certificate is good: it says less than the last one, and nobody may have noticed."""
-    names = ", ".join(each.value for each in disasters)
-    return f"✗ the drill had {names} at its last good certificate, and has not now; the next good one says it no more"
+    why = said(
+        "the drill had {disasters:,} at its last good certificate, and has not now; the next good one says it no more",
+        disasters=[each.value for each in disasters],
+    )
+    return f"✗ {translated(why, language)}"
 
 
-def _details(found: Certificate, result: DisasterResult) -> Iterator[str]:
+def as_markdown(found: Certificate, told: str, language: str = "en") -> str:
+    """The verdict as a heading, and below it what the terminal was `told`."""
+    heading = said("certificate: {name}", name=sentences.VERDICTS[found.verdict])
+    # Indented, it is a block of code that nothing in it can end: it has what the user's scripts printed.
+    return "\n".join(
+        ["", f"## {translated(heading, language)}", "", *(f"    {line}" for line in told.splitlines()), ""]
+    )
+
+
+def _details(found: Certificate, result: DisasterResult) -> Iterator[Message]:
     for reason in found.reasons:
         if reason.disaster is result.disaster:
-            mark = "warning: " if reason.severity is Severity.WARNING else ""
-            machine = f"{reason.machine}: " if reason.machine and not reason.text.startswith(reason.machine) else ""
-            yield f"{mark}{reason.id}: {machine}{reason.text}"
-    yield from (f"docker: {line}" for line in result.docker)
-    yield from result.remarks
-    if result.trials > 1:
-        low, high = (100 * end for end in result.share)
-        yield f"all came back in {result.restored} of {result.trials} trials (95 %: {low:.0f} to {high:.0f} %)"
-        if result.served:
-            middle, least, most = result.served
-            yield f"{result.who} again after {middle:.1f} s in the median, {least:.1f} to {most:.1f} s"
+            named = said("{machine}: {line}", machine=reason.machine, line=reason.text)
+            text = reason.text if reason.text.startswith(reason.machine) else named
+            line = said("{what}: {why}", what=reason.id, why=text)
+            yield said("warning: {reason}", reason=line) if reason.severity is Severity.WARNING else line
+    yield from (said("{name}: {why}", name="docker", why=line) for line in result.docker)
+    yield from map(quoted, result.remarks)
+    yield from sentences.of_trials(result)
     for measured in result.measured:
-        # Without a probe, nobody asked for users.
-        who, passive = ("users", "served") if measured.services else ("services", "running")
-        if measured.rto is not None:
-            yield f"{who} were {passive} again {measured.rto:.1f} s after the restore began"
-        elif measured.more_than is not None:
-            yield f"{who} were not {passive} again within {measured.more_than:.0f} s"
-        if measured.management:
-            yield f"during the backups nobody could manage the swarm for {measured.management.in_words} at a time"
-        if measured.services:
-            yield f"and its services did not answer for {measured.services.in_words} at a time"
-        if measured.backup_bytes is not None:
-            yield f"the second backup wrote {measured.backup_bytes / 1_000_000:.1f} MB"
+        yield from _of_costs(measured)
+
+
+def _of_costs(measured: Costs) -> Iterator[Message]:
+    # Without a probe, nobody asked for users.
+    if measured.rto is not None and measured.services:
+        yield said("users were served again {seconds:.1f} s after the restore began", seconds=measured.rto)
+    elif measured.rto is not None:
+        yield said("services were running again {seconds:.1f} s after the restore began", seconds=measured.rto)
+    elif measured.more_than is not None and measured.services:
+        yield said("users were not served again within {seconds:.0f} s", seconds=measured.more_than)
+    elif measured.more_than is not None:
+        yield said("services were not running again within {seconds:.0f} s", seconds=measured.more_than)
+    if measured.management:
+        longest = measured.management.in_words
+        yield said("during the backups nobody could manage the swarm for {longest} at a time", longest=longest)
+    if measured.services:
+        yield said("and its services did not answer for {longest} at a time", longest=measured.services.in_words)
+    if measured.backup_bytes is not None:
+        yield said("the second backup wrote {megabytes:.1f} MB", megabytes=measured.backup_bytes / 1_000_000)

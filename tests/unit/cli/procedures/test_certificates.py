@@ -119,13 +119,13 @@ def test_trials_are_told_together() -> None:
 
     def told(trials: int) -> str:
         found = replace(certificate(0), disasters=(replace(once, trials=trials, restored=3, measured=costs),))
-        assert f"All came back in 3 of {trials} trials" in page.render(found)
+        assert f"all came back in 3 of {trials} trials" in page.render(found)
         return words.of_certificate(found, Path())
 
     assert "all came back in 3 of 3 trials (95 %: 44 to 100 %)" in told(3)
-    assert "services were running again after 12.0 s in the median, 10.0 to 31.0 s" in told(3)
+    assert "until services ran again (RTO): median 12.0 s, lowest 10.0 s, highest 31.0 s" in told(3)
     assert "all came back in 3 of 4 trials" in told(4)
-    assert "in the median" not in told(4), "one never came back"
+    assert "median" not in told(4), "nothing is known of one"
 
 
 def test_a_drill_that_lost_a_disaster_is_noticed_once() -> None:

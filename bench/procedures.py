@@ -1,0 +1,99 @@
+"""How long `swarmdrill certify` and `swarmdrill verify` take, as a user runs them: `make bench ARGS=--procedures`."""
+
+import json
+import subprocess
+import sys
+import tempfile
+import time
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from bench.sides import ROOT
+from bench.today import Seconds, Subject
+from swarmdrill.backup.layout import SWARM_DIR
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import quoted
+from swarmdrill.certify.stage.background import install, start_watcher, written
+from swarmdrill.certify.watch.pulse import PAGES_PER_SECOND
+from swarmdrill.swarm.machine import Machine
+
+DOCUMENT = ROOT / "examples" / "procedures" / "document" / "drill.yaml"
+FOUR = ("stack-removed", "secrets-removed", "one-manager-lost", "all-managers-lost")
+PROBED_SECONDS = 10
+
+
+def measure(rounds: int) -> Mapping[str, list[float]]:
+    """Seconds by name: of each thing in each round, but of four disasters once. Raises LabBroken where one fails."""
+    found: dict[str, list[float]] = defaultdict(list)
+    with tempfile.TemporaryDirectory() as scratch:
+        for number, measured in enumerate(_in_turn(Path(scratch), rounds)):
+            print(f"{number + 1}: {', '.join(f'{name} {value:.2f}' for name, value in measured.items())}", flush=True)
+            for name, value in measured.items():
+                found[name].append(value)
+    return found
+
+
+def _in_turn(scratch: Path, rounds: int) -> Iterator[Seconds]:
+    subject = Subject()
+    subject.prepare()
+    try:
+        subject.up()
+        assert subject.cluster is not None
+        yield from ({"probes": _probing(subject.cluster.managers[0])} for _ in range(rounds))
+        subject.cluster.stop_docker(subject.cluster.managers)
+        backups = [_packed(machine, subject.lab.ssh_config, scratch) for machine in subject.cluster.managers]
+    finally:
+        subject.down()
+    for number in range(rounds):
+        reports = scratch / str(number)
+        yield subject.pace()
+        yield {"certify": _seconds(reports, "certify", str(DOCUMENT), f"--disaster={FOUR[0]}"), **_parts(reports)}
+        yield {"verify": _seconds(reports, "verify", *backups)}
+        yield {"verify, offline": _seconds(reports, "verify", "--offline", *backups)}
+    four = (f"--disaster={each}" for each in FOUR)
+    yield {"certify, four": _seconds(scratch / "four", "certify", str(DOCUMENT), "--side-by-side=4", *four)}
+
+
+def _seconds(reports: Path, *words: str) -> float:
+    """What a command takes that ends well."""
+    began = time.monotonic()
+    command = [sys.executable, "-m", "swarmdrill", *words, f"--reports-dir={reports}"]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise LabBroken(quoted(f"swarmdrill {words[0]}: exit status {done.returncode}\n{done.stdout}{done.stderr}"))
+    return time.monotonic() - began
+
+
+def _parts(reports: Path) -> Seconds:
+    """Of the drill whose reports these are: the harness's own time, and how long discovery took to heal."""
+    (file,) = (reports / "results").glob("*.json")
+    (scenario,) = json.loads(file.read_bytes())["scenarios"]
+    (disaster,) = json.loads((reports / "certificate.json").read_bytes())["disasters"]
+    discovery = [each["ended"] - each["began"] for each in disaster["phases"] if each["name"] == "discovery whole"]
+    return {"certify, own": scenario["seconds"] - scenario["waited"], "certify, discovery": sum(discovery)}
+
+
+def _packed(machine: Machine, ssh_config: Path, to: Path) -> str:
+    """A tar of the machine's state directory, on this host."""
+    with (backup := to / f"{machine.name}.tar").open("wb") as file:
+        pack = ["ssh", "-F", str(ssh_config), machine.name, f"sudo tar -C {SWARM_DIR} -c ."]
+        subprocess.run(pack, stdout=file, check=True, timeout=60)
+    return str(backup)
+
+
+def _probing(machine: Machine) -> float:
+    """The share of one core that the program takes which asks for pages, at its usual rate and with good answers."""
+    install(machine)
+    machine.run("docker run --detach --rm --name=page --publish=8080:80 nginx")
+    asked = {"interval": 1 / PAGES_PER_SECOND, "pages": [[f"http://{machine.address}:8080/", None, None]]}
+    start_watcher(machine, "ask-pages", json.dumps(asked))
+    # Fields 14 and 15 are the ticks that all its threads have run, in user and in kernel mode (proc(5)).
+    used = "cat /proc/$(systemctl show --value --property=MainPID swarmdrill-watch@ask-pages)/stat"
+    lines = machine.shell.quietly(f"sleep 1; {used}; sleep {PROBED_SECONDS}; {used}; getconf CLK_TCK").splitlines()
+    good = sum(line.endswith(" good") for line in written(machine, "ask-pages"))
+    machine.run("systemctl stop swarmdrill-watch@ask-pages; docker rm --force page")
+    if good < PAGES_PER_SECOND * PROBED_SECONDS:
+        raise LabBroken(quoted(f"only {good} pages were good in {PROBED_SECONDS} s"))
+    before, after = (sum(map(int, line.split()[13:15])) for line in lines[:2])
+    return (after - before) / int(lines[2]) / PROBED_SECONDS

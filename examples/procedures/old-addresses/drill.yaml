@@ -1,0 +1,24 @@
+# As the document's, for machines with other names and addresses: each takes the address of the one that it stands for.
+# Use it where: The machines are gone, and new ones can take their addresses.
+# It loses: What changed after the backup.
+version: 1
+name: new machines with the old addresses
+stack: ../stack/compose.yaml
+carry: [take-address.sh]
+backup:
+  - run: systemctl stop docker.socket docker
+  - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
+  - run: systemctl start docker
+keep: [/srv/backup]
+restore:
+  - run: systemctl stop docker.socket docker
+  - run: ./take-address.sh
+  - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm
+  - run: systemctl start docker
+disasters: [new-machines]
+probes:
+  - http: "http://{node}:8080/"
+    contains: hello
+  - exec: cat /run/secrets/token
+    service: web
+    contains: no secret

@@ -1,0 +1,82 @@
+"""Failures of Docker's own, which no procedure can help: by the engine's own line, with what each can bring about."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import Message, said
+from swarmdrill.certify.judging.reasons import Cause
+from swarmdrill.certify.stage.steps import StepRun
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
+
+# docs/findings.md, "A new leader can lose its office at once".
+CUT_ELECTION = "node lost leader status"
+# What an engine that cannot make its networks can bring about.
+_WITHOUT_NETWORKS = frozenset({Cause.NOT_SERVING, Cause.DISCOVERY_SPLIT})
+# What a restore leaves that ends at a refused command.
+_HALF_RESTORED = _WITHOUT_NETWORKS | {Cause.STEP_FAILED, Cause.NODES_LOST, Cause.OBJECTS_LOST}
+
+
+@dataclass(frozen=True)
+class DockerFailure:
+    """A line that says so, and the reasons that it `explains`: none where it was over before the judge looked."""
+
+    line: Message
+    explains: frozenset[Cause] = frozenset()
+
+
+def engine_logs(cluster: Cluster) -> Mapping[str, str]:
+    """The log of each machine that can be reached, by its name: a procedure can cut one off."""
+
+    def log(machine: Machine) -> str | None:
+        try:
+            return machine.engine_log(0)
+        except LabBroken:
+            return None
+
+    return {name: text for name, text in cluster.on_each(log, cluster.machines).items() if text is not None}
+
+
+def in_logs(logs: Mapping[str, str], since: float) -> Iterator[DockerFailure]:
+    """Engines that could not make their networks (libnetwork#1765, moby#34864).
+
+    One explains something where it has said so `since` that moment, in seconds since the epoch. Every engine that
+    starts or stops may say for a moment that its swarm is not active: that is named only where it lasts.
+    """
+    for name, text in logs.items():
+        for words in (LEFT_OVER, DETACHED):
+            times = [(_time_of(line), line) for line in text.splitlines() if words in line]
+            if not times:
+                continue
+            at, last = times[-1]
+            lasts = at >= since and (words == LEFT_OVER or times[0][0] < since)
+            if lasts or words == LEFT_OVER:
+                line = said("{machine}: {line}", machine=name, line=last.partition(" msg=")[2] or last)
+                yield DockerFailure(line, _WITHOUT_NETWORKS if lasts else frozenset())
+
+
+def in_steps(runs: Sequence[StepRun]) -> Iterator[DockerFailure]:
+    """A leader that lost its office under the command of a restore, where no other step failed."""
+    failed = [run for run in runs if not run.done and not run.step.allow_failure]
+    last = [(run, (run.result.output.strip().splitlines() or [""])[-1]) for run in failed]
+    if all(run.phase == "restore" and CUT_ELECTION in line for run, line in last):
+        for run, line in last:
+            yield DockerFailure(said("{machine}: {line}", machine=run.machine, line=line), _HALF_RESTORED)
+
+
+def explained(blamed: set[Cause], failures: Sequence[DockerFailure]) -> bool:
+    """Whether Docker can have brought about all that is `blamed`; a missed target may come on top of it."""
+    causes = {cause for each in failures for cause in each.explains}
+    return bool(blamed & causes) and blamed <= {*causes, Cause.TARGET_MISSED}
+
+
+def _time_of(line: str) -> float:
+    """When an engine logged a line, in seconds since the epoch; 0 where it does not say."""
+    written = line.removeprefix('time="').partition('"')[0]
+    try:
+        return datetime.fromisoformat(written).timestamp()
+    except ValueError:
+        return 0.0

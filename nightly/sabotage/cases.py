@@ -1,0 +1,90 @@
+"""The cases: each good procedure with each of its disasters, and the small changes in the TOML files here."""
+
+import shutil
+import tomllib
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from swarmdrill.base.settings import Settings, ini_file
+from swarmdrill.certify.request.drill_file import read_drill
+from swarmdrill.machines import registry
+
+ROOT = Path(__file__).resolve().parents[2]
+GOOD = ROOT / "examples" / "procedures"
+# As docs/certify.md has them: each verdict with its exit status, the best first.
+STATUSES = {"restores": 0, "restores-with-losses": 1, "does-not-restore": 1}
+
+
+@dataclass(frozen=True)
+class Case:
+    """A procedure with its small changes; without any it is a good one. `cases.toml` explains the fields."""
+
+    name: str
+    of: str
+    disaster: str = "stack-removed"
+    change: Sequence[Sequence[str]] = ()
+    expect: Sequence[str] = ()
+    absent: Sequence[str] = ()
+    also: Sequence[str] = ()
+    widened: Sequence[str] = ()
+    shape: str = ""
+    needs: Sequence[str] = ()
+
+    def write(self, to: Path) -> Path:
+        """Write it with its stack; return the drill. Raises ValueError where a text is not there that is to change."""
+        shutil.rmtree(to, ignore_errors=True)
+        for name in ("stack", self.of):
+            shutil.copytree(GOOD / name, to / name)
+        for file, old, new in self.change:
+            path = to / self.of / file
+            text = path.read_text(encoding="utf-8")
+            if old not in text:
+                raise ValueError(f"{self.name}: {file} has no {old!r}")
+            path.write_text(text.replace(old, new), encoding="utf-8")
+        return to / self.of / "drill.yaml"
+
+    def lacking(self) -> str:
+        """Why the machines of this host cannot drill it; empty where they can."""
+        provider = registry.asked_for(Settings.read({}, ini_file())) if self.needs else None
+        answers = [(need, *provider.can(need)) for need in self.needs] if provider else []
+        return "; ".join(f"it needs {need}: {why}" for need, able, why in answers if not able)
+
+    def problem(self, certificate: Mapping[str, Any], status: int | None) -> str:
+        """Why the judge was wrong; empty where it was right. `status` is that of `swarmdrill certify`."""
+        verdict, reasons = certificate["verdict"], certificate["reasons"]
+        found = {each["id"] for each in reasons}
+        heavy = {each["id"] for each in reasons if each["severity"] != "warning"}
+        if verdict == "unknown":
+            return f"unknown: {'; '.join(certificate['disasters'][0]['remarks'])}"
+        if missing := sorted(set(self.expect) - found):
+            return f"not caught: {', '.join(missing)}; found {', '.join(sorted(found)) or 'nothing'}"
+        if wrong := sorted((found & set(self.absent) | heavy - {*self.expect, *self.also}) - set(self.widened)):
+            return f"wrongly said: {', '.join(wrong)}"
+        weights = {"restores", *(each["severity"] for each in reasons)}
+        if verdict != (due := [each for each in STATUSES if each in weights][-1]) or status != STATUSES[due]:
+            return f"its reasons come to {due}, and it says {verdict} with exit status {status}"
+        if bare := sorted({each["id"] for each in reasons if not each["evidence"]}):
+            return f"without evidence: {', '.join(bare)}"
+        return ""
+
+
+def cases(names: Sequence[str] = ()) -> Iterator[Case]:
+    """Every good procedure, and every bad one; or those that are named, in that order.
+
+    Raises KeyError for a name that no case has.
+    """
+    tables = [tomllib.loads(path.read_text(encoding="utf-8")) for path in sorted(Path(__file__).parent.glob("*.toml"))]
+    every = [*_good(), *(Case(name, **each) for table in tables for name, each in table.items())]
+    by_name = {each.name: each for each in every}
+    yield from (by_name[name] for name in names) if names else every
+
+
+def _good() -> Iterator[Case]:
+    """Each good procedure with each disaster that it lists."""
+    for path in sorted(GOOD.glob("*/drill.yaml")):
+        first, *others = read_drill(path).drill.disasters
+        name = path.parent.name
+        yield Case(name, name, first.value)
+        yield from (Case(f"{name}-{each.value}", name, each.value) for each in others)

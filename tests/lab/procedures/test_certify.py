@@ -1,0 +1,107 @@
+"""`swarmdrill certify` on real labs: the whole format works, `init` is a beginning, and a bad stack leaves nothing."""
+
+import hashlib
+import json
+import re
+import shutil
+import subprocess
+import tarfile
+from io import BytesIO
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from product.checkout import BIN, PROVIDER
+from product.leftovers import leftovers
+from product.running import Product
+
+pytestmark = [
+    pytest.mark.nightly,
+    pytest.mark.skipif(PROVIDER != "docker", reason="its stacks publish ports of machines that are containers"),
+]
+PASSWORD = "sesame-4711"
+SECONDS = 1200
+
+
+def certified(product: Product, drill: Path, *options: str) -> tuple[int, str]:
+    """Exit status and output; the lab is gone after it."""
+    run = product.start("certify", str(drill), f"--reports-dir={product.tmp_path / 'reports'}", *options)
+    status = run.process.wait(timeout=SECONDS)
+    assert leftovers(run.lab) == {}
+    return status, run.text()
+
+
+def certificate(product: Product) -> Any:
+    return json.loads((product.tmp_path / "reports" / "certificate.json").read_bytes())
+
+
+def save_sleeper(to: Path) -> str:
+    """Write an image of this host's `sleep` as `docker save` would; return its id."""
+    program = shutil.which("sleep")
+    assert program
+    libraries = re.findall(r"/\S+", subprocess.run(["ldd", program], capture_output=True, text=True, check=True).stdout)
+    layer = BytesIO()
+    with tarfile.open(fileobj=layer, mode="w", dereference=True) as files:
+        for path in (program, *libraries):
+            files.add(path)
+    layers = {"type": "layers", "diff_ids": [f"sha256:{hashlib.sha256(layer.getvalue()).hexdigest()}"]}
+    config = json.dumps({"os": "linux", "rootfs": layers, "config": {"Cmd": [program, "infinity"]}}).encode()
+    manifest = json.dumps([{"Config": "config.json", "RepoTags": ["sleeper:1"], "Layers": ["layer.tar"]}]).encode()
+    with tarfile.open(to, "w") as archive:
+        for name, content in {"layer.tar": layer.getvalue(), "config.json": config, "manifest.json": manifest}.items():
+            about = tarfile.TarInfo(name)
+            about.size = len(content)
+            archive.addfile(about, BytesIO(content))
+    return f"sha256:{hashlib.sha256(config).hexdigest()}"
+
+
+def test_the_whole_format_works(product: Product) -> None:
+    directory = Path(shutil.copytree(Path(__file__).with_name("whole-format"), product.tmp_path / "drill"))
+    sleeper = save_sleeper(directory / "sleeper.tar")
+    reports = product.tmp_path / "reports"
+    asked = ("certify", str(directory / "drill.yaml"), "--publish-as-host", f"--reports-dir={reports}")
+    done = product.swarmdrill(*asked, seconds=SECONDS, SHOP_PASSWORD=PASSWORD)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+    found = certificate(product)
+    assert {(each["id"], each["machine"]) for each in found["reasons"]} == {
+        ("step-failed", "worker1"),
+        ("step-timed-out", "worker1"),
+        ("quorum-lost-in-backup", ""),
+    }
+    (disaster,) = found["disasters"]
+    assert disaster["images"].keys() == {"sleeper:1", "client:5000/shop:latest"}
+    assert disaster["images"]["sleeper:1"] == sleeper
+    assert "--publish-as-host" in found["lab"]["ports"]
+    first = [each["machine"] for each in disaster["steps"] if each["phase"] == "backup"][:9]
+    leader, followers, any_follower, workers, everybody = first[0], first[1:3], first[3], first[4], first[5:]
+    assert everybody == ["manager1", "manager2", "manager3", "worker1"]
+    assert (sorted([leader, *followers]), any_follower in followers, workers) == (everybody[:3], True, "worker1")
+    written = [(done.stdout + done.stderr).encode(), *(f.read_bytes() for f in reports.rglob("*") if f.is_file())]
+    assert not [each for each in written if PASSWORD.encode() in each]
+
+
+def initialised(product: Product, service: str) -> Path:
+    """The drill that `swarmdrill init` writes for a stack of this one service."""
+    compose = f'version: "3.8"\nservices:\n  web: {service}\n'
+    (product.tmp_path / "compose.yaml").write_text(compose, encoding="utf-8")
+    subprocess.run([BIN / "swarmdrill", "init"], cwd=product.tmp_path, check=True)
+    return product.tmp_path / "drill.yaml"
+
+
+def test_what_init_writes_is_certified_as_it_stands(product: Product) -> None:
+    drill = initialised(product, '{image: nginx, ports: ["8080:80"]}')
+    status, text = certified(product, drill, "--publish-as-host")
+    assert status == 0, text
+    found = [(each["disaster"], each["verdict"]) for each in certificate(product)["disasters"]]
+    assert found == [("stack-removed", "restores"), ("all-managers-lost", "restores")]
+
+
+def test_a_stack_that_never_runs_is_a_bad_request(product: Product) -> None:
+    drill = initialised(product, "{image: nginx, entrypoint: /no/such/program}")
+    status, text = certified(product, drill, "--managers=1", "--disaster=stack-removed")
+    assert status == 2, text
+    assert "before anything was done to it, the stack does not serve" in text.splitlines()[-1]
+    assert "/no/such/program" in text.splitlines()[-1]
+    assert not (product.tmp_path / "reports" / "certificate.json").exists()

@@ -1,0 +1,8 @@
+version: "3.8"
+services:
+  sleeper:
+    image: sleeper:1
+    networks: [edge]
+    stop_grace_period: 1s
+networks:
+  edge: {external: true}

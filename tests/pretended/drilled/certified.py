@@ -1,0 +1,33 @@
+"""`swarmdrill certify` without a lab: all of the command is real, but each drill finds what the test says."""
+
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any
+
+from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
+from swarmdrill.certify.outcome import DrillOutcome, StoredReason
+from swarmdrill.certify.request.drill_file import Disaster
+
+REASON = "no-leader: nobody leads"
+
+
+def write_drill(directory: Path, disasters: str = "stack-removed, swarm-left") -> None:
+    """Write a drill and its stack."""
+    (directory / "compose.yaml").write_text("services: {web: {image: nginx}}\n", encoding="utf-8")
+    steps = "backup: [{run: 'true'}]\nrestore: [{run: 'true'}]"
+    drill = f"version: 1\nname: tar\nstack: compose.yaml\n{steps}\ndisasters: [{disasters}]\n"
+    (directory / "drill.yaml").write_text(drill, encoding="utf-8")
+
+
+def finding(verdict: DrillVerdict) -> Callable[..., int]:
+    """What stands in for `pytest.main`. For UNKNOWN the lab breaks, and so there is no outcome."""
+
+    def main(arguments: Sequence[str], plugins: Sequence[Any]) -> int:
+        for disaster in Disaster:
+            if verdict is not DrillVerdict.UNKNOWN and f"--swarmdrill-scenario=procedure[{disaster}]" in arguments:
+                reason = StoredReason("no-leader", Severity.FATAL, disaster, "", "nobody leads")
+                reasons = (reason,) if verdict is DrillVerdict.DOES_NOT else ()
+                plugins[0].outcomes.append(DrillOutcome(disaster, verdict, reasons))
+        return 0 if verdict is DrillVerdict.RESTORES else 1
+
+    return main

@@ -1,0 +1,118 @@
+"""The certificate's page: evidence, digests, each trial, figures without an end, Japanese, and older certificates."""
+
+import json
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from pretended.drilled.certified import write_drill
+from swarmdrill.certify.certificate import page, spread
+from swarmdrill.certify.certificate.document import STORED, Certificate, certificate
+from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
+from swarmdrill.certify.outcome import Costs, DrillOutcome, Outage, StoredPhase, StoredReason
+from swarmdrill.certify.request.drill_file import Disaster, read_drill
+from swarmdrill.cli.procedures import words
+
+DISASTER = Disaster.STACK_REMOVED
+REASON = StoredReason("hot-copy", Severity.WARNING, DISASTER, "manager1", "docker ran", ("tar: <wal> changed", "twice"))
+FIRST = DrillOutcome(
+    DISASTER,
+    DrillVerdict.RESTORES,
+    (REASON,),
+    Costs(rto=10.0, changes=4, changes_lost=1, rpo=2.0, management=Outage(5, 5, True), services=Outage(7, 7, True)),
+    (StoredPhase("leader", 0, 9),),
+    artifacts={"manager1": "a" * 64},
+    images={"shop:1": f"sha256:{'c' * 64}"},
+)
+SECOND = DrillOutcome(
+    DISASTER,
+    DrillVerdict.DOES_NOT,
+    measured=Costs(more_than=90.0, changes=4, rpo=4.0, management=Outage(9, 9, True), services=Outage(9, 9, False)),
+    phases=(StoredPhase("leader", 0, 77),),
+    artifacts={"manager1": "b" * 64},
+    images={"shop:1": f"sha256:{'d' * 64}"},
+)
+Certify = Callable[..., Certificate]
+
+
+@pytest.fixture
+def certify(tmp_path: Path) -> Certify:
+    write_drill(tmp_path)
+    drill = read_drill(tmp_path / "drill.yaml")
+    return lambda *outcomes: certificate(drill, (), [DISASTER], outcomes, {}, trials=len(outcomes), repeat="again")
+
+
+def test_evidence_is_shown_line_by_line_as_text(certify: Certify) -> None:
+    assert "<pre>tar: &lt;wal&gt; changed\ntwice</pre>" in page.render(certify(FIRST))
+    assert "<pre>" not in page.render(certify(SECOND))
+
+
+def test_each_trial_has_its_picture_its_verdict_and_its_digests(certify: Certify) -> None:
+    shown = page.render(STORED.validate_json(STORED.dump_json(certify(FIRST, SECOND))))
+    assert re.findall(r"<title>from the first step of the restore, (.*)</title>", shown) == [
+        "trial 1: 9.0 s",
+        "trial 2: 77.0 s",
+    ]
+    assert "<td>1</td><td>✓ restores</td>" in shown
+    assert "<td>2</td><td>✗ does not restore</td>" in shown
+    assert re.findall(r"<dt>(.*?)</dt><dd><code>(.*?)</code>", shown) == [
+        ("manager1, trial 1", "a" * 64),
+        ("manager1, trial 2", "b" * 64),
+        ("shop:1", f"sha256:{'c' * 64}"),
+        ("shop:1", f"sha256:{'d' * 64}"),
+    ]
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "until users were served again (RTO): median more than 50.0 s, lowest 10.0 s, highest more than 90.0 s",
+        "(RPO): median 3.0 s, lowest 2.0 s, highest 4.0 s",
+        "no management during backups: median 7.0 s, lowest 5.0 s, highest 9.0 s",
+        "no service during backups: median more than 8.0 s, lowest 7.0 s, highest more than 9.0 s",
+    ],
+)
+def test_every_figure_has_median_and_range(certify: Certify, line: str) -> None:
+    found = certify(FIRST, SECOND)
+    assert line in page.render(found)
+    assert line in words.of_certificate(found, Path())
+    assert "median" not in page.render(certify(FIRST))
+
+
+@pytest.mark.parametrize(
+    ("figures", "expected"),
+    [("1 2 >9", "2 1 >9"), ("1 >2 9", ">2 1 >9"), (">1 2 9", ">2 >1 >9"), (">2 2 2", "2 2 >2"), ("1 >3", ">2 1 >3")],
+)
+def test_what_depends_on_a_time_out_is_no_number(figures: str, expected: str) -> None:
+    def read(text: str) -> list[spread.Figure]:
+        return [spread.Figure(float(each.lstrip(">")), each.startswith(">")) for each in text.split()]
+
+    assert spread.spread(read(figures), len(figures.split())) == spread.Spread(*read(expected))
+
+
+def test_a_trial_of_which_no_change_came_back_is_not_left_out(certify: Certify) -> None:
+    nothing = replace(FIRST, measured=Costs(changes=4, changes_lost=4))
+    assert "median 2.0 s, lowest 2.0 s, highest without a limit" in page.render(certify(FIRST, FIRST, nothing))
+
+
+def test_an_older_certificate_is_read_and_shown(certify: Certify) -> None:
+    stored = json.loads(STORED.dump_json(certify(FIRST)))
+    del stored["disasters"][0]["each_trial"], stored["reasons"][0]["evidence"]
+    shown = page.render(STORED.validate_python(stored))
+    assert shown.count("<svg") == 1
+    assert "a" * 64 in shown
+
+
+def test_no_english_of_its_own_is_left_in_japanese(certify: Certify) -> None:
+    def english(text: str) -> list[str]:
+        ours = re.sub(r"<(style|pre|code)>.*?</\1>|<[^>]*>|docker ran|swarmdrill \S+", "|", text, flags=re.DOTALL)
+        return re.findall(r"[A-Za-z]{2,} [a-z]{2,}", re.sub(r"`.*?`", "", ours))
+
+    for found in (certify(FIRST, SECOND), certify(FIRST)):
+        assert english(page.render(found))
+        assert english(page.render(found, "ja")) == []
+        assert english(words.of_certificate(found, Path(), "ja")) == []
+    assert '<html lang="ja">' in page.render(found, "ja")

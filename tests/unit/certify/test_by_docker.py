@@ -1,0 +1,70 @@
+"""Docker's own failures are told from the procedure's: each explains what it can bring about, and no more."""
+
+from datetime import UTC, datetime
+
+import pytest
+
+from swarmdrill.base.messages import UNSAID
+from swarmdrill.certify import measuring
+from swarmdrill.certify.judging.by_docker import CUT_ELECTION, explained, in_logs, in_steps
+from swarmdrill.certify.judging.reasons import Cause
+from swarmdrill.certify.outcome import Costs, Outage
+from swarmdrill.certify.request.drill_file import Step, Targets
+from swarmdrill.certify.stage.steps import LineEnd, StepRun
+from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
+
+SINCE = 1000
+
+
+def log(words: str, *times: int) -> dict[str, str]:
+    lines = (f'time="{datetime.fromtimestamp(at, UTC).isoformat()}" level=error msg="{words}"' for at in times)
+    return {"manager2": "\n".join(lines)}
+
+
+@pytest.mark.parametrize(
+    ("logs", "named", "explains"),
+    [
+        (log(LEFT_OVER, 900, 1001), True, True),
+        (log(LEFT_OVER, 900), True, False),
+        (log(DETACHED, 900, 1001), True, True),
+        (log(DETACHED, 900), False, False),
+        (log(DETACHED, 1001), False, False),
+        (log("something else", 900, 1001), False, False),
+    ],
+)
+def test_a_network_that_cannot_be_made_explains_while_it_lasts(
+    logs: dict[str, str], named: bool, explains: bool
+) -> None:
+    found = [*in_logs(logs, SINCE)]
+    assert [str(each.line).partition(":")[0] for each in found] == ["manager2"] * named
+    assert explained({Cause.NOT_SERVING, Cause.TARGET_MISSED}, found) is explains
+    assert not explained({Cause.NOT_SERVING, Cause.OBJECTS_LOST}, found)
+    assert not explained({Cause.TARGET_MISSED}, found)
+    assert not explained(set(), found)
+
+
+def failed(phase: str, output: str) -> StepRun:
+    return StepRun(phase, "manager1", Step(run="./x"), LineEnd(1, UNSAID, output), 0, 1)
+
+
+@pytest.mark.parametrize(
+    ("runs", "explains"),
+    [
+        ([failed("restore", f"rpc error: {CUT_ELECTION}\n")], True),
+        ([failed("restore", f"{CUT_ELECTION}\nno such file\n")], False),
+        ([failed("restore", CUT_ELECTION), failed("restore", "")], False),
+        ([failed("backup", CUT_ELECTION)], False),
+        ([], False),
+    ],
+)
+def test_a_cut_election_explains_a_restore_that_ended_at_it(runs: list[StepRun], explains: bool) -> None:
+    found = [*in_steps(runs)]
+    assert explained({Cause.STEP_FAILED, Cause.NODES_LOST}, found) is explains
+    assert not explained({Cause.STEP_FAILED, Cause.STALE_BACKUP}, found)
+
+
+@pytest.mark.parametrize(("ended", "target", "doubts"), [(False, 300, 1), (True, 300, 0), (False, None, 0)])
+def test_an_outage_without_an_end_meets_no_target(ended: bool, target: int | None, doubts: int) -> None:
+    costs, targets = Costs(services=Outage(130, 130, ended)), Targets(**({"service_outage": target} if target else {}))
+    assert [*measuring.missed(costs, targets)] == []
+    assert len([*measuring.undecided(costs, targets)]) == doubts

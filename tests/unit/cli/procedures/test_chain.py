@@ -1,0 +1,152 @@
+"""What `swarmdrill certify` writes without a lab, and what `swarmdrill certificates` says of the chain afterwards."""
+
+import json
+from dataclasses import replace
+from datetime import timedelta
+from pathlib import Path
+
+import pytest
+
+from pretended.drilled.certified import REASON, finding, write_drill
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.certify.certificate import files, signature
+from swarmdrill.certify.certificate.document import STORED, Certificate
+from swarmdrill.certify.judging.reasons import DrillVerdict
+from swarmdrill.cli.main import main
+
+REPORTS = Path("reports")
+CHECK = ["certificates", "--key=ops.key.pub", "--metrics=drill.prom"]
+GAP = "was removed or exchanged"
+
+
+@pytest.fixture(autouse=True)
+def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "pytest.toml").write_text("[pytest]\n", encoding="utf-8")  # nobody looks further up
+    write_drill(tmp_path)
+    for name in ("ops.key", "other.key"):
+        signature.make_key(Path(name))
+
+
+def certify(verdict: DrillVerdict, *options: str) -> Certificate:
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(pytest, "main", finding(verdict))
+        # The real one looks for a repository above this directory.
+        patch.setattr("swarmdrill.cli.procedures.certify.pytest_arguments", lambda _, wanted, *__: list(wanted))
+        main(["certify", "--key=ops.key", *options])
+    return STORED.validate_json((REPORTS / files.NAME).read_bytes())
+
+
+def kept(*keys: str) -> list[tuple[Path, Path]]:
+    """A chain with a certificate of each key, a day apart, of which the second is bad: each one's JSON and envelope."""
+    good = certify(DrillVerdict.RESTORES)
+    for path in (REPORTS / files.EARLIER).iterdir():
+        path.unlink()
+    for number, key in enumerate(keys):
+        verdict = DrillVerdict.DOES_NOT if number == 1 else good.verdict
+        issued = good.issued - timedelta(days=9 - number)
+        found = replace(good, issued=issued, verdict=verdict, previous=files.digest_of_last(REPORTS))
+        files.write(found, REPORTS, Path(f"{key}.key"))
+    envelopes = sorted((REPORTS / files.EARLIER).glob(f"*{files.SIGNED}"))
+    return [(Path(str(each).replace(".dsse", "")), each) for each in envelopes]
+
+
+def metrics() -> str:
+    return Path("drill.prom").read_text(encoding="utf-8")
+
+
+def test_each_certificate_names_the_one_before() -> None:
+    assert certify(DrillVerdict.RESTORES).previous == ""
+    first = files.digest_of_last(REPORTS)
+    assert certify(DrillVerdict.DOES_NOT).previous == first != ""
+
+
+@pytest.mark.parametrize(
+    ("keys", "removed", "is_gap"),
+    [
+        ("ops ops ops", (), False),
+        ("ops ops ops", (1,), True),
+        ("ops ops ops ops", (0, 2), True),
+        ("ops ops ops", (0,), False),
+        ("ops ops ops", (0, 1), False),
+        ("ops other ops", (), False),
+        ("ops other ops", (1,), True),
+        ("other other ops", (1,), False),
+    ],
+)
+def test_a_gap_is_red_and_pruning_is_not(
+    keys: str, removed: tuple[int, ...], is_gap: bool, capsys: pytest.CaptureFixture[str]
+) -> None:
+    chain = kept(*keys.split())
+    for path in (path for number in removed for path in chain[number]):
+        path.unlink()
+    for options in ([], ["--max-age=2w"]):
+        assert main([*CHECK, *options]) == (ExitStatus.FAILED if is_gap else ExitStatus.GOOD)
+        assert (GAP in capsys.readouterr().out) is is_gap
+    assert f"swarmdrill_certificate_problems {float(is_gap)}" in metrics()
+
+
+@pytest.mark.parametrize("key", ["ops.key", "other.key"])
+def test_a_good_one_in_the_place_of_a_bad_one_is_found(key: str, capsys: pytest.CaptureFixture[str]) -> None:
+    plain, envelope = kept("ops", "ops", "ops")[1]
+    better = replace(STORED.validate_json(plain.read_bytes()), verdict=DrillVerdict.RESTORES)
+    plain.unlink()
+    envelope.unlink()
+    files.write(better, REPORTS, Path(key))
+    assert main(CHECK) == ExitStatus.FAILED
+    assert GAP in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("how", ["has no signature", "is not what was signed", "not written as it was signed"])
+def test_a_bad_newest_one_is_not_hidden_by_half(how: str, capsys: pytest.CaptureFixture[str]) -> None:
+    plain, envelope = kept("ops", "ops")[1]
+    if how == "has no signature":
+        envelope.unlink()
+    elif how == "is not what was signed":
+        plain.write_bytes(plain.read_bytes().replace(b"does-not-restore", b"restores"))
+    else:
+        key_id = json.loads(envelope.read_bytes())["signatures"][0]["keyid"]
+        envelope.write_bytes(envelope.read_bytes().replace(key_id.encode(), b"0" * 64))
+    assert main(CHECK) == ExitStatus.FAILED
+    assert how in capsys.readouterr().out
+
+
+def test_two_runs_at_the_same_time_are_no_gap() -> None:
+    first, second = kept("ops", "ops")
+    beside = STORED.validate_json(second[0].read_bytes())
+    files.write(replace(beside, issued=beside.issued + timedelta(minutes=1)), REPORTS, Path("ops.key"))
+    assert main(CHECK) == ExitStatus.GOOD
+    for path in first:
+        path.unlink()
+    assert main(CHECK) == ExitStatus.GOOD
+
+
+@pytest.mark.parametrize("verdict", [DrillVerdict.RESTORES, DrillVerdict.DOES_NOT, DrillVerdict.UNKNOWN])
+def test_monitoring_gets_the_last_verdict_by_its_name(verdict: DrillVerdict) -> None:
+    kept("ops", "ops")
+    certify(verdict)
+    main(CHECK)
+    assert [line for line in metrics().splitlines() if "verdict=" in line and line.endswith(" 1.0")] == [
+        f'swarmdrill_certificate_verdict{{drill="tar",verdict="{verdict}"}} 1.0',
+        *(
+            f'swarmdrill_certificate_disaster_verdict{{disaster="{disaster}",drill="tar",verdict="{verdict}"}} 1.0'
+            for disaster in ("stack-removed", "swarm-left")
+        ),
+    ]
+
+
+@pytest.mark.parametrize("options", [[], ["--publish-as-host"]])
+def test_a_stack_that_was_rewritten_is_said(options: list[str]) -> None:
+    found = certify(DrillVerdict.RESTORES, *options)
+    rewritten = "rewritten to mode: host"
+    assert (rewritten in found.lab.get("ports", "")) is bool(options)
+    assert (rewritten in (REPORTS / files.PAGE).read_text(encoding="utf-8")) is bool(options)
+
+
+def test_the_summary_of_a_job_has_verdict_and_reasons(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("GITHUB_STEP_SUMMARY", "summary.md")
+    certify(DrillVerdict.DOES_NOT)
+    heading, *told = Path("summary.md").read_text(encoding="utf-8").strip().splitlines()
+    assert heading == "## certificate: ✗ does not restore"
+    assert REASON in [line.strip() for line in told]
+    assert all(line.startswith("    ") for line in told if line), "nothing of a user's is taken for Markdown"
