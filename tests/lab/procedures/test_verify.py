@@ -2,15 +2,17 @@
 
 import json
 import subprocess
+import tarfile
 from base64 import b64decode, b64encode
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
+from typing import Any
 
 import pytest
 
-from product.checkout import PROVIDER
-from product.leftovers import leftovers
+from product.checkout import LABS, PROVIDER, SECONDS
+from product.leftovers import leftovers, read
 from product.running import Product
 
 pytestmark = [
@@ -19,20 +21,42 @@ pytestmark = [
 ]
 MANAGERS = ("manager1", "manager2", "manager3")
 CONTENT = "hunter2-of-the-shop"
+DIGEST = "@sha256:" + "0" * 64
+# Each service: how it is made, whether it runs where it is restored, and what it lacks there.
+SERVICES = {
+    "web": (f"--secret password --config page --env WORD={CONTENT} shop{DIGEST}", True, ["image"]),
+    "command": ("shop /opt/shop/serve", False, ["image", "stand-in"]),
+    "given": (f"given:1{DIGEST} /opt/shop/serve", False, ["other"]),
+    "bind": ("--mount type=bind,source=/srv/shop,target=/data nginx", False, ["bind-path"]),
+    "bound": ("--mount type=bind,source=/etc,target=/data,readonly nginx", True, []),
+    "logs": ("--log-driver loki nginx", False, ["log-driver"]),
+    "volume": ("--mount source=data,target=/data,volume-driver=rexray nginx", False, ["volume-plugin"]),
+    "gpu": ("--generic-resource gpu=1 nginx", False, ["generic-resource"]),
+    "nowhere": ("--constraint node.labels.disk==tape nginx", False, ["constraint-in-backup"]),
+    "elsewhere": ("--constraint node.labels.disk==ssd nginx", False, ["constraint-here"]),
+}
 FURNISH = f"""
 printf {CONTENT} | docker secret create password -
-docker service create --detach --no-resolve-image --name web --secret password shop@sha256:{"0" * 64}
-"""
+printf {CONTENT} | docker config create page -
+docker node update --label-add disk=ssd manager3
+""" + "\n".join(
+    f"docker service create --detach --no-resolve-image --name {name} {words}"
+    for name, (words, _, _) in SERVICES.items()
+)
+SAVE_IMAGE = "tar -cC /etc hostname | docker import - given:1 >/dev/null && docker save given:1 | base64"
 WRONG_KEY = "SWMKEY-1-" + b64encode(bytes(32)).decode().rstrip("=")
+# For documentation (RFC 5737): public to Docker, and nobody's.
+PUBLIC, ANOTHER_PUBLIC = "203.0.113.10", "198.51.100.20"
+# How a gzip file begins, as it is and in base64: the state travels so.
+PACKED = (b"\x1f\x8b\x08", b"H4sI")
 
 
 @pytest.fixture
 def swarm(product: Product, whole_checkout: None) -> Iterator[Product]:
-    """The product, with a default lab that has a secret and a service whose image nobody has."""
+    """The product, with a default lab."""
     up = product.up()
-    assert up.wait() == 0, up.text()
     try:
-        on(product, "manager1", f"set -e{FURNISH}")
+        assert up.wait() == 0, up.text()
         yield product
     finally:
         product.swarmdrill("down")
@@ -43,6 +67,34 @@ def on(product: Product, machine: str, line: str) -> str:
     done = product.swarmdrill("ssh", machine, "--", line)
     assert done.returncode == 0, done.stderr
     return done.stdout.strip()
+
+
+def gateway() -> str:
+    """This host's own gateway; another public address where it has none."""
+    found = json.loads(subprocess.check_output(["ip", "-json", "-4", "route", "show", "default"]))
+    return next((str(each["gateway"]) for each in found if "gateway" in each), ANOTHER_PUBLIC)
+
+
+def formed_anew(product: Product) -> list[str]:
+    """Form the swarm on a public address, this host's gateway and an address of the lab, and return the three.
+
+    Every machine routes the first two to a machine of the lab before any engine hears of them.
+    """
+    listed = on(product, "manager1", "docker node inspect --format '{{.ManagerStatus.Addr}}' " + " ".join(MANAGERS))
+    own = [each.partition(":")[0] for each in listed.split()]
+    addresses = [PUBLIC, gateway(), own[2]]
+    for machine, at in zip(MANAGERS, own, strict=True):
+        lines = [
+            f"sudo ip address add {new}/32 dev lo" if old == at else f"sudo ip route add {new}/32 via {old}"
+            for old, new in zip(own, addresses, strict=True)
+            if old != new
+        ]
+        on(product, machine, "\n".join(["set -e", *lines, "docker swarm leave --force"]))
+    init = f"docker swarm init --advertise-addr {PUBLIC} >/dev/null && docker swarm join-token --quiet manager"
+    token = on(product, MANAGERS[0], init)
+    for machine, address in zip(MANAGERS[1:], addresses[1:], strict=True):
+        on(product, machine, f"docker swarm join --advertise-addr {address} --token {token} {PUBLIC}:2377")
+    return addresses
 
 
 def backed_up(product: Product, machines: tuple[str, ...]) -> list[Path]:
@@ -60,36 +112,82 @@ def backed_up(product: Product, machines: tuple[str, ...]) -> list[Path]:
 
 
 def routes(addresses: Sequence[str]) -> tuple[str, ...]:
-    """How this host gets to each address; nothing is sent."""
+    """How this host gets to each address, or that it does not; nothing is sent."""
     asked = (["ip", "route", "get", address] for address in addresses)
-    return tuple(subprocess.run(each, capture_output=True, text=True, check=True).stdout for each in asked)
+    return tuple(subprocess.run(each, capture_output=True, text=True, check=False).stdout for each in asked)
+
+
+def labs_of_children() -> set[str]:
+    """The labs that commands of this process have now, by the beginning of their names."""
+    children = [pid for thread in Path("/proc/self/task").glob("*/children") for pid in read(thread).decode().split()]
+    return {f"run-{pid}" for pid in children if any(LABS.glob(f"run-{pid}-*"))}
+
+
+def private_key(archive: Path) -> bytes:
+    """A line of the manager's key: each copy of its state has it."""
+    with tarfile.open(archive) as packed:
+        file = packed.extractfile("swarm/certificates/swarm-node.key")
+        assert file
+        return file.read().partition(b"\n\n")[2].splitlines()[0]
+
+
+def check_what_came_back(found: Mapping[str, Any], cluster_id: str) -> None:
+    back = {(each["kind"], each["name"]): each for each in found["objects"]}
+    others = {("secret", "password"), ("config", "page"), ("network", "ingress"), ("cluster", "default")}
+    assert back.keys() == {*others, *(("node", name) for name in MANAGERS), *(("service", name) for name in SERVICES)}
+    assert {(each["state"], each["problem"]) for each in back.values()} == {("same", "")}
+    assert {back["cluster", "default"]["id"], *(each["cluster"] for each in found["backups"])} == {cluster_id}
+    services = {name: back["service", name] for name in SERVICES}
+    here = {name: (each["runs"], [lack["kind"] for lack in each["lacks"]]) for name, each in services.items()}
+    assert here == {name: (runs, lacks) for name, (_, runs, lacks) in SERVICES.items()}, services
+    assert services["elsewhere"]["lacks"][0]["what"].endswith("in the backup: manager3")
+    assert "/opt/shop/serve" in services["given"]["lacks"][0]["what"]
+    assert "not here, so a stand-in has the name: shop, shop:latest (--images DIR)" in found["notes"]
+    assert "web is tried without its digest, on the stand-in" in found["notes"]
+    assert "given is tried without its digest: given:1 is here, but may be another build" in found["notes"]
 
 
 @pytest.mark.parametrize("restored", [1, 2], ids=["one, forced", "two, locked"])
 def test_it_comes_back_and_reaches_nobody(swarm: Product, restored: int) -> None:
-    key = ""
+    addresses, key = formed_anew(swarm), ""
+    reports, images, scratch = (swarm.tmp_path / name for name in ("reports", "images", "scratch"))
+    images.mkdir()
+    scratch.mkdir()
+    (images / "given.tar").write_bytes(b64decode(on(swarm, "manager1", SAVE_IMAGE)))
     if restored > 1:
-        on(swarm, "manager1", "docker swarm update --autolock")
-        key = on(swarm, "manager1", "docker swarm unlock-key --quiet")
-    listed = on(swarm, "manager1", "docker node inspect --format '{{.ManagerStatus.Addr}}' " + " ".join(MANAGERS))
-    addresses = [each.partition(":")[0] for each in listed.split()]
-    archives, reports = backed_up(swarm, MANAGERS[:restored]), swarm.tmp_path / "reports"
+        key = on(swarm, "manager1", "docker swarm update --autolock >/dev/null && docker swarm unlock-key --quiet")
+    cluster_id = on(swarm, "manager1", f"set -e{FURNISH}\ndocker info --format '{{{{.Swarm.Cluster.ID}}}}'").split()[-1]
+    archives = backed_up(swarm, MANAGERS[:restored])
+    before = [each.read_bytes() for each in archives]
 
-    asked = ("verify", "--json", f"--reports-dir={reports}", *map(str, archives))
-    seen = {routes(addresses)}
+    asked = ("verify", "--json", f"--reports-dir={reports}", f"--images={images}", *map(str, archives))
+    told = {"SWARMDRILL_UNLOCK_KEY": f"{WRONG_KEY} {key}", "TMPDIR": str(scratch)}
+    seen, labs = {routes(addresses)}, set[str]()
     with ThreadPoolExecutor() as pool:
-        running = pool.submit(swarm.swarmdrill, *asked, SWARMDRILL_UNLOCK_KEY=f"{WRONG_KEY} {key}")
+        running = pool.submit(lambda: swarm.swarmdrill(*asked, seconds=2 * SECONDS, **told))
         while not wait([running], timeout=1).done:
             seen.add(routes(addresses))
+            labs |= labs_of_children()
     done = running.result()
     assert len(seen) == 1, "the host's routes to the backup's addresses have changed"
     found = json.loads(done.stdout)
-    assert (done.returncode, found["problems"]) == (0, []), done.stderr
-    back = {(each["kind"], each["name"]): each["problem"] for each in found["objects"]}
-    assert back == {("secret", "password"): "", ("service", "web"): "", ("network", "ingress"): ""}
-    assert any("another image runs under the name: shop" in note for note in found["notes"])
+    assert (done.returncode, found["verdict"], found["problems"]) == (0, "good", []), done.stderr
+    assert [each["address"].partition(":")[0] for each in found["backups"]] == addresses[:restored]
+    check_what_came_back(found, cluster_id)
     assert any("a new cluster is forced" in note for note in found["notes"]) == (restored == 1)
-    assert addresses[-1] in found["tried"]
+    assert set(addresses[restored:]) <= set(found["tried"])
     assert found["passed"] == 0
-    written = [done.stdout.encode(), done.stderr.encode(), *(f.read_bytes() for f in reports.rglob("*") if f.is_file())]
-    assert not [secret for secret in (CONTENT, key) if secret and any(secret.encode() in each for each in written)]
+
+    files = [each for folder in (reports, scratch) for each in folder.rglob("*") if each.is_file()]
+    written = {
+        "stdout": done.stdout.encode(),
+        "stderr": done.stderr.encode(),
+        **{str(f): f.read_bytes() for f in files},
+    }
+    secrets = [*filter(None, (CONTENT.encode(), key.encode())), *map(private_key, archives), PACKED[1]]
+    assert [name for name, text in written.items() if any(secret in text for secret in secrets)] == []
+    assert [name for name, text in written.items() if text.startswith(PACKED)] == []
+    # The lab's machines and volumes had the only copies.
+    (lab,) = labs
+    assert leftovers(lab) == {}
+    assert [each.read_bytes() for each in archives] == before

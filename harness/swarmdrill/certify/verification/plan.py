@@ -11,6 +11,7 @@ from swarmdrill.backup.inspector.several import BackupSet, together
 from swarmdrill.backup.inspector.state_files import StateFiles
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
+from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines.build import releases
 
 # What managers talk through (Docker's own documentation of swarm ports).
@@ -29,6 +30,11 @@ class BackedUpManager:
     address: str
     files: StateFiles
     inspection: Inspection
+
+    @property
+    def node_id(self) -> str:
+        """Its id in the swarm."""
+        return self.inspection.identity.node_id if self.inspection.identity else ""
 
 
 @dataclass(frozen=True)
@@ -60,6 +66,12 @@ class RestorePlan:
         )
         return tuple(each for each in newest.objects if each.kind is not ObjectKind.TASK) if newest else ()
 
+    @property
+    def task_ids(self) -> frozenset[str]:
+        """The tasks that any of the restored backups holds."""
+        states = (each.inspection.state for each in self.members if each.inspection.state)
+        return frozenset(task.id for state in states for task in state.of_kind(ObjectKind.TASK))
+
 
 def looked_into(files: Sequence[StateFiles], now: datetime, keys: Sequence[bytes]) -> tuple[Inspection, ...]:
     """What is known of each backup."""
@@ -86,7 +98,7 @@ def plan(files: Sequence[StateFiles], found: Sequence[Inspection], keys: Sequenc
         chosen,
         not elects,
         tuple(address for address in others if address not in known),
-        max((_engine(member.inspection) for member in chosen), key=_numbers),
+        max((engine_of(member.inspection) for member in chosen), key=as_numbers),
         any(look.locked for look in found),
         all_,
     )
@@ -141,21 +153,16 @@ def _host_of(address: str) -> str:
     return address.rpartition(":")[0].strip("[]") or address
 
 
-def _engine(look: Inspection) -> str:
+def engine_of(look: Inspection) -> str:
     """The version of Docker that the manager itself ran; other nodes may have others."""
     nodes = look.state.of_kind(ObjectKind.NODE) if look.state else ()
     own = (each for each in nodes if look.identity and each.id == look.identity.node_id)
     return next((str(each.details["engine"]).partition("+")[0] for each in own), "")
 
 
-def _numbers(version: str) -> tuple[int, ...]:
-    # Debian's has its own number behind it: 20.10.24+dfsg1.
-    return tuple(int(part) for part in version.partition("+")[0].split(".") if part.isdigit())
-
-
 def is_older(engine: str, other: str) -> bool:
     """Whether an engine is of an older release than another; not where either has no version number."""
-    return () < _numbers(engine)[:2] < _numbers(other)[:2]
+    return () < as_numbers(engine)[:2] < as_numbers(other)[:2]
 
 
 def nearest(version: str, default: str) -> str:
@@ -163,10 +170,10 @@ def nearest(version: str, default: str) -> str:
 
     `default` for no version. The user's own engines (`engines.toml`) are among them.
     """
-    if not _numbers(version):
+    if not as_numbers(version):
         return default
-    known = sorted({**releases.releases(), **releases.own()}, key=_numbers)
-    newer = [each for each in known if _numbers(each) >= _numbers(version)]
+    known = sorted({**releases.releases(), **releases.own()}, key=as_numbers)
+    newer = [each for each in known if as_numbers(each) >= as_numbers(version)]
     return newer[0] if newer else known[-1]
 
 

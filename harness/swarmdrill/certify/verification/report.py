@@ -2,18 +2,39 @@
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime
+from enum import StrEnum
 
-from pydantic import ConfigDict, TypeAdapter
+from pydantic import ConfigDict, TypeAdapter, computed_field
 from pydantic.dataclasses import dataclass
 
+from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.stored import Text
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
 
+class BackupVerdict(StrEnum):
+    """What is known of the backups. `unknown` says nothing of them: the lab broke, or the run did not end."""
+
+    GOOD = "good"
+    FAILED = "failed"
+    UNKNOWN = "unknown"
+
+    @property
+    def status(self) -> ExitStatus:
+        """The exit status that says the same."""
+        return {"good": ExitStatus.GOOD, "failed": ExitStatus.FAILED, "unknown": ExitStatus.LAB_BROKE}[self.value]
+
+
 @dataclass(frozen=True, config=_CLOSED)
 class LookedAt:
-    """A backup of one manager, by its files alone. `objects` is None where its state cannot be opened."""
+    """A backup of one manager, by its files alone.
+
+    Args:
+        objects: how many it holds, None where its state cannot be opened.
+        cluster: the id of its swarm; empty, like the dates, where its certificate cannot be read.
+        engine: the version of Docker that its manager ran, empty where that is not known.
+    """
 
     backup: Text
     node: Text
@@ -22,23 +43,75 @@ class LookedAt:
     hot: bool
     locked: bool
     objects: int | None
+    cluster: Text
+    engine: Text
+    certificate_from: datetime | None
+    certificate_until: datetime | None
 
-    def describe(self) -> str:
-        """A line for people."""
+    def describe(self) -> Iterator[str]:
+        """Lines for people."""
         address = f" at {self.address}" if self.address else ""
         copy = "hot copy" if self.hot else "cold copy"
         held = f"{self.objects} objects" if self.objects is not None else "nothing that can be read"
         held = "locked" if self.locked and self.objects is None else held
-        return f"{self.backup}: {self.node}{address}, {copy} of {self.written:%Y-%m-%d %H:%M}, {held}"
+        yield f"{self.backup}: {self.node}{address}, {copy} of {self.written:%Y-%m-%d %H:%M}, {held}"
+        if self.certificate_from and self.certificate_until:
+            engine = f", Docker {self.engine}" if self.engine else ""
+            valid = f"from {self.certificate_from:%Y-%m-%d} until {self.certificate_until:%Y-%m-%d}"
+            yield f"  swarm {self.cluster}{engine}, certificate {valid}"
+
+
+class LackKind(StrEnum):
+    """Why a service that came back does not run here as it did; docs/certify.md says what each means."""
+
+    IMAGE = "image"
+    STAND_IN = "stand-in"
+    BIND_PATH = "bind-path"
+    VOLUME_PLUGIN = "volume-plugin"
+    NETWORK_PLUGIN = "network-plugin"
+    LOG_DRIVER = "log-driver"
+    GENERIC_RESOURCE = "generic-resource"
+    RESOURCES = "resources"
+    PLATFORM = "platform"
+    AVAILABILITY = "availability"
+    CONSTRAINT_HERE = "constraint-here"
+    CONSTRAINT_IN_BACKUP = "constraint-in-backup"
+    OTHER = "other"
+
+
+@dataclass(frozen=True, config=_CLOSED)
+class Lack:
+    """Something that a service lacks here. It fails no backup."""
+
+    kind: LackKind
+    what: Text
+
+
+class RestoredAs(StrEnum):
+    """How an object of the backup came back."""
+
+    SAME = "same"
+    CHANGED = "changed"
+    LOST = "lost"
 
 
 @dataclass(frozen=True, config=_CLOSED)
 class Restored:
-    """What came back of one object. `problem` is empty where it is as it was in the backup and works here."""
+    """What came back of one object.
+
+    Args:
+        problem: how it differs from the backup, empty where it does not.
+        runs: whether a service runs a task here. None where none is expected: a job, no replicas, another kind.
+        lacks: what a service lacks here.
+    """
 
     kind: str
     name: Text
+    id: Text
+    state: RestoredAs
     problem: Text = ""
+    runs: bool | None = None
+    lacks: Sequence[Lack] = ()
 
 
 @dataclass(frozen=True, config=_CLOSED)
@@ -46,17 +119,17 @@ class Verification:
     """All that was found.
 
     Args:
-        good: whether the backup brings a swarm back that has everything in it.
+        verdict: good where the backup brings a swarm back that has everything in it.
         offline: whether nothing was booted: then only the files were looked at.
         engine: the version of Docker that it is restored with, empty where none is.
         problems: what stands in the way, or was not back.
-        notes: what cannot run here, though it is not lost, and what a reader should know.
+        notes: what a reader should know that fails no backup.
         objects: what came back, by kind and name.
         tried: addresses outside of the lab that its machines tried to reach; nothing got there.
         passed: how many of them packets went to all the same: none, or the lab is broken.
     """
 
-    good: bool
+    verdict: BackupVerdict
     offline: bool
     looked: datetime
     engine: str
@@ -68,13 +141,19 @@ class Verification:
     passed: int = 0
     seconds: float = 0.0
 
+    @computed_field  # type: ignore[prop-decorator]  # mypy does not support a decorated property
+    @property
+    def good(self) -> bool:
+        """Whether that is the verdict."""
+        return self.verdict is BackupVerdict.GOOD
+
 
 STORED: TypeAdapter[Verification] = TypeAdapter(Verification)
 
 
 def lines(found: Verification) -> Iterator[str]:
     """For a terminal."""
-    yield from (f"  {each.describe()}" for each in found.backups)
+    yield from (f"  {line}" for each in found.backups for line in each.describe())
     if found.engine:
         yield f"Docker {found.engine}" + ("" if not found.offline else ", where it is restored")
     if found.objects:
@@ -83,6 +162,9 @@ def lines(found: Verification) -> Iterator[str]:
             kinds.setdefault(each.kind, []).append(f"{each.name} ({each.problem})" if each.problem else each.name)
         yield "what came back:"
         yield from (f"  {kind:8} {', '.join(names)}" for kind, names in kinds.items())
+    if idle := [each for each in found.objects if each.runs is False]:
+        yield "what came back and cannot run here:"
+        yield from (f"  {each.name}: {lack.kind}: {lack.what}" for each in idle for lack in each.lacks)
     if not found.offline:
         tried = f"; tried: {', '.join(found.tried)}" if found.tried else ""
         yield f"packets that left the lab: {found.passed}{tried}"

@@ -1,40 +1,32 @@
 """Put backups on machines that have nothing else, start them, and compare what is there with what was in them."""
 
 import shlex
-import tarfile
 from base64 import b64encode
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
-from functools import partial
-from io import BytesIO
-from pathlib import Path, PurePosixPath
-from typing import BinaryIO
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
 
-from swarmdrill.backup.inspector import archives
-from swarmdrill.backup.inspector.archives import Archive
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
-from swarmdrill.backup.inspector.state_files import StateFiles
 from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet, UsageProblem
+from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, Never, NotYet
-from swarmdrill.certify.judging.killed import require_none
 from swarmdrill.certify.stage.cast import through, views
+from swarmdrill.certify.verification.comparison import compared, listings, require_answers
+from swarmdrill.certify.verification.images import ImagesHere, give_images, image_name, unpin
 from swarmdrill.certify.verification.isolation import Traffic, isolate, traffic
+from swarmdrill.certify.verification.packing import repacked
 from swarmdrill.certify.verification.plan import RestorePlan
-from swarmdrill.certify.verification.report import Restored
+from swarmdrill.certify.verification.report import Lack, LackKind, Restored
+from swarmdrill.certify.verification.running import TriedServices, foreseen
 from swarmdrill.observe.engine_state import swarm_state
-from swarmdrill.swarm.cluster import ELECTION_SECONDS, WORKLOAD, Cluster
+from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.workload.objects import names_of
-from swarmdrill.workload.services import what_runs
-from swarmdrill.workload.stuck_networks import task_errors
 
 # The name of the pytest plugin that holds the request. The request is never written anywhere.
 ASKED = "swarmdrill-backup"
-LOAD_SECONDS, RUNNING_SECONDS, COPY_SECONDS = 300, 60, 300
-_LISTED = (ObjectKind.SERVICE, ObjectKind.SECRET, ObjectKind.CONFIG, ObjectKind.NETWORK)
+COPY_SECONDS = 300
 # A segment of the log is made with 64 MB, of which nearly all is nothing.
 _SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
 
@@ -63,7 +55,10 @@ class RestoredBackup:
     def run(self) -> None:
         """Restore, and look at what is there. Raises LabBroken where the lab cannot."""
         cluster, managers = self._cluster, self._cluster.managers
-        stand_ins = self._give_images()
+        services = [each for each in self._plan.objects if each.kind is ObjectKind.SERVICE]
+        images = give_images(cluster, services, self._images)
+        if names := sorted(images.stand_ins):
+            self.notes.append(said("not here, so a stand-in has the name: {names:,} (--images DIR)", names=names))
         with trace.phase("put the backup on {machines:,}", machines=managers):
             cluster.on_each(lambda machine: machine.run("systemctl stop docker.socket"), managers)
             cluster.stop_docker(managers)
@@ -79,38 +74,15 @@ class RestoredBackup:
                 self.traffic = traffic(cluster)
                 return
         with trace.phase("compare what is there with the backup"):
-            self._without_digests(stand_ins)
-            self._compare()
+            self.compare()
+            # Where something is lost or changed, a service may lack that, and nothing of these machines.
+            if not self.problems:
+                self._try(services, images)
         self.traffic = traffic(cluster)
-
-    def _give_images(self) -> Sequence[StoredObject]:
-        """Load the archives that were given; another image stands in for one that is missing. Returns the services."""
-        services = [each for each in self._plan.objects if each.kind is ObjectKind.SERVICE]
-        names = sorted({str(each.details["image"]).partition("@")[0] for each in services})
-        why, missing = said("an image that the services want"), set[str]()
-
-        def give(machine: Machine) -> None:
-            for archive in self._images:
-                words = ("load", "--quiet", "--input", str(archive))
-                reply = machine.engine.docker(*words, why=why, timeout=LOAD_SECONDS)
-                if not reply.done:
-                    raise UsageProblem(said("{file} cannot be loaded: {why}", file=archive, why=reply.text))
-            for name in filter(None, names):
-                if not machine.engine.docker("image", "inspect", name, why=why).done:
-                    machine.engine.docker("tag", WORKLOAD, name, why=why)
-                    missing.add(name)
-
-        with trace.phase("give the machines the images of the services"):
-            self._cluster.on_each(give, self._cluster.managers)
-        if missing:
-            self.notes.append(
-                said("not here, so another image runs under the name: {names:,} (--images DIR)", names=sorted(missing))
-            )
-        return services
 
     def _put(self, machine: Machine) -> None:
         """Put the state directory in the place of the lab's own."""
-        packed = b64encode(_packed(self._members[machine].files)).decode()
+        packed = b64encode(repacked(self._members[machine].files)).decode()
         machine.shell.quietly(f"rm -rf {SWARM_DIR} /var/lib/docker/network; mkdir -m 700 {SWARM_DIR}")
         machine.shell.quietly(f"base64 --decode | {_SPARSE}{SWARM_DIR}", packed, timeout=COPY_SECONDS)
 
@@ -138,7 +110,7 @@ class RestoredBackup:
         try:
             self._cluster.wait(said("the swarm has a leader"), self._somebody_leads, seconds=ELECTION_SECONDS)
         except ConditionNotMet as problem:
-            require_none(self._cluster)
+            require_answers(self._cluster)
             self.problems.append(first_line_of(problem))
             return False
         return True
@@ -153,111 +125,52 @@ class RestoredBackup:
             return Never(said("{states:;}", states=[state.describe() for state in states]))
         return NotYet(said("{views:;}", views=[view.describe() for view in seen]))
 
-    def _without_digests(self, services: Sequence[StoredObject]) -> None:
-        """No image here has the digest that a service asks for, unless its archive was given."""
-        for each in services:
-            name, _, digest = str(each.details["image"]).partition("@")
-            if digest:
-                words = ("service", "update", "--detach", "--no-resolve-image", "--image", name, each.name)
-                through(self._cluster).engine.docker(*words, why=said("an image without its digest"))
-                self.notes.append(said("{service} runs without the digest of its image", service=each.name))
+    def compare(self) -> None:
+        """Compare what every manager lists with the backup. Raises LabBroken where the lab keeps one from answering."""
+        found, silent = listings(self._cluster)
+        for machine, member in self._members.items():
+            if machine.name in silent:
+                self.problems.append(said("{node} manages no swarm: {why}", node=member, why=silent[machine.name]))
+            elif (now := found[machine.name].node_id) != member.node_id:
+                self.problems.append(
+                    said("{node} is node {now}, and was {was}", node=member, now=now, was=member.node_id)
+                )
+        seen = {member.name: found[machine.name] for machine, member in self._members.items() if machine.name in found}
+        for restored, problem in compared(self._plan.objects, seen) if seen else ():
+            self.objects.append(restored)
+            self.problems += [problem] if problem else []
 
-    def _compare(self) -> None:
-        engine = through(self._cluster).engine
-        there = {kind: set(names_of(engine, kind.value)) for kind in _LISTED}
-        idle = self._idle(there[ObjectKind.SERVICE])
-        for each in self._plan.objects:
-            if each.kind not in _LISTED or each.is_of_engines:
-                continue
-            lost = each.name not in there[each.kind]
-            why = idle.get(each.name, UNSAID) if each.kind is ObjectKind.SERVICE else UNSAID
-            problem = str(said("lost") if lost else why)
-            self.objects.append(Restored(each.kind.value, each.name, problem))
-            if lost:
-                self.problems.append(said("{kind} {name} did not come back", kind=each.kind.value, name=each.name))
-
-    def _idle(self, there: Collection[str]) -> Mapping[str, Message]:
-        """Why services that are `there` run no task: what is missing on these machines is no loss of the backup."""
-        names = [
-            each.name
-            for each in self._plan.objects
-            if each.kind is ObjectKind.SERVICE and each.name in there and _has_tasks(each)
-        ]
+    def _try(self, services: Sequence[StoredObject], images: ImagesHere) -> None:
+        """See which services run here. It changes those that pin a digest, so it comes after the comparison."""
         cluster, manager = self._cluster, through(self._cluster)
-        running = partial(_services_run, cluster, manager, names)
-        try:
-            cluster.wait(said("every service runs a task"), running, seconds=RUNNING_SECONDS)
-        except ConditionNotMet:
-            found = what_runs(cluster, manager)
-            idle = [name for name in names if not isinstance(found, Done) or not found.value.placement(name)]
-            return {name: self._why_idle(manager, name) for name in idle}
-        return {}
+        wanted = {each.id: each for each in services if _has_tasks(each)}
+        nodes = [member.node_id for member in self._plan.members]
+        blocked = foreseen(cluster, manager, self._plan.objects, nodes)
+        tried = {
+            id_: each for id_, each in wanted.items() if not blocked[id_] and image_name(each) not in images.absent
+        }
+        self.notes += filter(None, (unpin(manager, each, images) for each in tried.values()))
+        stand_ins = [id_ for id_, each in tried.items() if image_name(each) in images.stand_ins]
+        names = {id_: each.name for id_, each in tried.items()}
+        idle = TriedServices(names, stand_ins, nodes, self._plan.task_ids).idle(cluster, manager)
+        known = {each.id: [*_image_lacks(each, images), *blocked[each.id]] for each in services}
+        self.objects = [
+            replace(
+                each,
+                runs=(each.id in tried and each.id not in idle) if each.id in wanted else None,
+                lacks=(*known.get(each.id, ()), *([idle[each.id]] if each.id in idle else [])),
+            )
+            for each in self.objects
+        ]
 
-    def _why_idle(self, manager: Machine, name: str) -> Message:
-        why = next(iter(task_errors(manager, name).values()), "")
-        return said("runs no task here: {why}", why=why) if why else said("runs no task here")
 
-
-def _services_run(cluster: Cluster, manager: Machine, names: Sequence[str]) -> Answer[list[str]]:
-    """Each of these services runs a task."""
-    found = what_runs(cluster, manager)
-    if not isinstance(found, Done):
-        return found
-    left = [name for name in names if not found.value.placement(name)]
-    return NotYet(said("{names:,} do not run", names=left)) if left else Done([])
+def _image_lacks(service: StoredObject, images: ImagesHere) -> list[Lack]:
+    name = image_name(service)
+    missing = service.details["image"] not in images.exact and name in (*images.stand_ins, *images.absent)
+    return [Lack(LackKind.IMAGE, str(said("the image {name} is not here", name=name)))] if missing else []
 
 
 def _has_tasks(service: StoredObject) -> bool:
     """Whether it should have a task at any time: no job, and not scaled down."""
     mode = service.details["mode"]
     return mode == "global" or (mode == "replicated" and service.details["replicas"] != 0)
-
-
-def _packed(files: StateFiles) -> bytes:
-    """A state directory as it is in the backup, packed anew: what is no part of one stays behind."""
-    source, root = files.place
-    packed, linked = BytesIO(), dict[str, str]()
-    with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as target:
-        for path, written, opened, size, link in _parts(source, root):
-            about = tarfile.TarInfo(path)
-            about.mtime, about.mode = int(written), 0o600
-            if path not in files.contents:
-                continue
-            if link:  # to another part, wherever that lies in the archive
-                linked[path] = link
-                continue
-            about.size = size
-            with opened() as stream:
-                target.addfile(about, stream)
-        if linked:
-            _add_linked(target, source, linked)
-    return packed.getvalue()
-
-
-def _add_linked(target: tarfile.TarFile, source: Archive, linked: Mapping[str, str]) -> None:
-    """Add what hard links stand for, as `rsync --link-dest` makes them."""
-    for member in archives.members(source):
-        for path in (path for path, link in linked.items() if link == member.path and member.is_file):
-            about = tarfile.TarInfo(path)
-            about.size, about.mtime, about.mode = member.size, int(member.written), 0o600
-            with member.open() as stream:
-                target.addfile(about, stream)
-
-
-def _opened(path: Path) -> BinaryIO:
-    return path.open("rb")
-
-
-def _parts(source: Archive, root: str) -> Iterator[tuple[str, float, Callable[[], BinaryIO], int, str]]:
-    """The files of a state directory, by their paths in it; of a hard link also what it leads to."""
-    if isinstance(source, Path) and source.is_dir():
-        top = source / root
-        for path in sorted(top.rglob("*")):
-            if path.is_file() and not path.is_symlink():
-                about = path.stat()
-                yield str(path.relative_to(top)), about.st_mtime, partial(_opened, path), about.st_size, ""
-        return
-    for member in archives.members(source):
-        packed = PurePosixPath(member.path)
-        if (member.is_file or member.link) and packed.is_relative_to(root or "."):
-            yield str(packed.relative_to(root or ".")), member.written, member.open, member.size, member.link

@@ -28,7 +28,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     """Print what differs, object by object; as with diff(1), two that differ are a failure."""
-    keys = unlock.read(arguments)
+    keys = unlock.keys_in(unlock.read(arguments))
     before, after = (_state(backup, keys) for backup in (arguments.before, arguments.after))
     found = differences(before, after)
     if arguments.json:

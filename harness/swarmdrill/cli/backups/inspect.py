@@ -8,19 +8,18 @@ import sys
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from swarmdrill.backup.inspector.findings import Finding, Weight
 from swarmdrill.backup.inspector.inspection import Inspection, changes_of, inspect, state_at
 from swarmdrill.backup.inspector.several import together
-from swarmdrill.backup.inspector.source import read_backup
 from swarmdrill.backup.inspector.state_files import StateFiles
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, quoted, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.backups import unlock, words
+from swarmdrill.cli.backups.reading import read_all
 
 if TYPE_CHECKING:
     from swarmdrill.cli.backups.demands import Demands
@@ -53,9 +52,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     """Print what each backup is; one that cannot be restored, or is not what is demanded, is a failure."""
-    now, keys = datetime.now(UTC), unlock.read(arguments)
+    now, keys = datetime.now(UTC), unlock.keys_in(unlock.read(arguments))
     not_kept = _demands(arguments)
-    files, unread = _read(arguments.backups)
+    files, unread = read_all(arguments.backups)
+    if not files:
+        raise unread[0]
     backups = [inspect(state, now, unlock_keys=keys) for state in files]
     all_ = together(list(zip(files, backups, strict=True)), keys)
     problems = [*not_kept(backups, all_, now), *(problem.message for problem in unread)]
@@ -113,19 +114,6 @@ def _show_history(
         return
     for backup, changes in histories:
         words.show(words.of_history(backup, changes))
-
-
-def _read(backups: Sequence[Path]) -> tuple[list[StateFiles], list[UsageProblem]]:
-    """What can be read of the backups, and why others cannot. Raises UsageProblem where none can."""
-    files, problems = list[StateFiles](), list[UsageProblem]()
-    for backup in backups:
-        try:
-            files += read_backup(backup, problems)
-        except UsageProblem as problem:
-            problems.append(problem)
-    if not files:
-        raise problems[0]
-    return files, problems
 
 
 def _demands(arguments: argparse.Namespace) -> "Demands":

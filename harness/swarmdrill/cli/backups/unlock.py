@@ -28,37 +28,31 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--ask-unlock-key", action="store_true", help="ask for the unlock key on the terminal")
 
 
-def opening(arguments: argparse.Namespace, files: StateFiles) -> str:
-    """The key that opens this backup, as it was given; empty if none does.
-
-    Raises UsageProblem when the keys cannot be read from their file or from the terminal.
-    """
-    for text in in_text(_given(arguments)):
+def opening(given: str, files: StateFiles) -> str:
+    """The key in the `given` text that opens this backup; empty if none does."""
+    for text in in_text(given):
         with suppress(NoUnlockKey):
             read_keys(files.contents.get(PRIVATE_KEY, b""), [unlocking(text)])
             return text
     return ""
 
 
-def read(arguments: argparse.Namespace) -> tuple[bytes, ...]:
+def keys_in(given: str) -> tuple[bytes, ...]:
     """The keys that were given, all in one text: backups of different times can have different ones.
 
     Raises UsageProblem where one of them is none.
     """
     try:
-        return tuple(map(unlocking, in_text(_given(arguments))))
+        return tuple(map(unlocking, in_text(given)))
     except NoUnlockKey as problem:
         raise UsageProblem(said("{problem}", problem=problem)) from problem
 
 
-def _given(arguments: argparse.Namespace) -> str:
-    """What stands in the file, in the environment, or is typed. It is read once: the file can be a pipe."""
-    if not hasattr(arguments, "given_keys"):
-        arguments.given_keys = _fetched(arguments)
-    return str(arguments.given_keys)
+def read(arguments: argparse.Namespace) -> str:
+    """What stands in the file, in the environment, or is typed. Call it once: the file can be a pipe.
 
-
-def _fetched(arguments: argparse.Namespace) -> str:
+    Raises UsageProblem where it cannot be read.
+    """
     try:
         if arguments.unlock_key_file:
             return Path(arguments.unlock_key_file).read_text(encoding="utf-8")

@@ -2,20 +2,14 @@
 
 import argparse
 import dataclasses
-import os
-import secrets
-import sys
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager, nullcontext
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from swarmdrill.backup.inspector.findings import Weight
 from swarmdrill.backup.inspector.inspection import Inspection
 from swarmdrill.backup.inspector.policy import MOST_HOURS, Policy, breaches, read_policy
-from swarmdrill.backup.inspector.source import read_backup
-from swarmdrill.backup.inspector.state_files import StateFiles
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, of_error, said
@@ -23,20 +17,17 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.certify.verification.plan import (
     RestorePlan,
     Unrestorable,
-    crowded,
+    engine_of,
     expected,
     is_older,
     looked_into,
     nearest,
     plan,
 )
-from swarmdrill.certify.verification.report import STORED, LookedAt, Verification, lines
+from swarmdrill.certify.verification.report import STORED, BackupVerdict, LookedAt, Verification, lines
 from swarmdrill.cli.ages import read_age
-from swarmdrill.cli.backups import unlock
-from swarmdrill.cli.plugins import Registered
-from swarmdrill.machines import registry, subnets
-
-SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "restored.py"
+from swarmdrill.cli.backups import unlock, words
+from swarmdrill.cli.backups.reading import read_all
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -58,40 +49,61 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--policy", metavar="FILE", type=places.at_home, help="what is demanded, as for `inspect`")
     parser.add_argument("--json", action="store_true", help="print what was found as JSON, and nothing else")
+    parser.add_argument("--metrics", metavar="FILE", type=places.at_home, help="write the verdict for Prometheus")
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Look at the files, restore them, and say what is missing."""
     began, now = time.monotonic(), datetime.now(UTC)
-    keys = unlock.read(arguments)
-    files, unread = _read([Path(backup) for backup in arguments.backups])
-    looked = looked_into(files, now, keys)
-    described = tuple(map(_described, looked))
+    if arguments.metrics and not arguments.metrics.parent.is_dir():
+        raise UsageProblem(said("there is no {path}", path=arguments.metrics.parent))
+    found = Verification(BackupVerdict.UNKNOWN, offline=True, looked=now, engine="")
     try:
-        if not files:
-            raise Unrestorable(said("no backup can be read"))
-        chosen = plan(files, looked, keys)
+        found, status = _verified(arguments, settings, now)
+        found = dataclasses.replace(found, seconds=round(time.monotonic() - began, 1))
+        if arguments.json:
+            print(STORED.dump_json(found, indent=2).decode())
+        else:
+            words.show(lines(found))
+    finally:
+        # Also after a bad request: the verdict of an earlier run must not stay.
+        if arguments.metrics:
+            from swarmdrill.certify.verification import metrics  # noqa: PLC0415  (it loads prometheus-client)
+
+            metrics.write(found, arguments.metrics)
+    return status
+
+
+def _verified(arguments: argparse.Namespace, settings: Settings, now: datetime) -> tuple[Verification, ExitStatus]:
+    given = unlock.read(arguments)
+    keys = unlock.keys_in(given)
+    for backup in arguments.backups:
+        # A path can lead on into an archive.
+        if not backup.exists() and not any(map(Path.is_file, backup.parents)):
+            raise UsageProblem(said("there is no {path}", path=backup))
+    files, unread = read_all(arguments.backups)
+    looked, problems = looked_into(files, now, keys), [*map(of_error, unread)]
+    failed = Verification(BackupVerdict.FAILED, True, now, "", tuple(map(_described, looked)))
+    try:
+        chosen = plan(files, looked, keys) if files else None
     except Unrestorable as problem:
-        why = tuple(str(of_error(each)) for each in (problem, *unread))
-        _show(Verification(good=False, offline=True, looked=now, engine="", backups=described, problems=why), arguments)
-        return ExitStatus.FAILED
-    problems = [*map(of_error, unread), *_demanded(arguments, looked, chosen, now)]
+        chosen, problems = None, [of_error(problem), *problems]
+    if chosen is None:
+        return dataclasses.replace(failed, problems=tuple(map(str, problems))), ExitStatus.FAILED
+    problems += _demanded(arguments, looked, chosen, now)
     engine = _engine(arguments, settings, chosen)
-    found = Verification(
-        good=not problems,
-        offline=True,
-        looked=now,
+    found = dataclasses.replace(
+        failed,
+        verdict=BackupVerdict.FAILED if problems else BackupVerdict.GOOD,
         engine=engine,
-        backups=described,
         problems=tuple(map(str, problems)),
         notes=tuple(map(str, _noted(chosen, looked, engine, now))),
     )
-    status = ExitStatus.GOOD
-    if not arguments.offline:
-        found, status = _restore(arguments, settings, chosen, found)
-    found = dataclasses.replace(found, seconds=round(time.monotonic() - began, 1))
-    _show(found, arguments)
-    return status or (ExitStatus.GOOD if found.good else ExitStatus.FAILED)
+    if arguments.offline:
+        return found, found.verdict.status
+    from swarmdrill.cli.backups.restoring import restore  # noqa: PLC0415  (a look at the files does without pytest)
+
+    return restore(arguments, settings, chosen, found, given)
 
 
 def _engine(arguments: argparse.Namespace, settings: Settings, chosen: RestorePlan) -> str:
@@ -109,104 +121,6 @@ def _too_old(engine: str, chosen: RestorePlan) -> Message:
         engine=engine,
         own=chosen.engine,
     )
-
-
-def _show(found: Verification, arguments: argparse.Namespace) -> None:
-    print(STORED.dump_json(found, indent=2).decode() if arguments.json else "\n".join(lines(found)))
-
-
-def _read(backups: Sequence[Path]) -> tuple[list[StateFiles], list[UsageProblem]]:
-    """The state directories in the backups, and why others cannot be read. Raises UsageProblem for one not there."""
-    files, unread = list[StateFiles](), list[UsageProblem]()
-    for backup in backups:
-        try:
-            files += read_backup(backup, unread)
-        except UsageProblem as problem:
-            if not backup.exists():
-                raise
-            unread.append(problem)
-    return files, unread
-
-
-def _restore(
-    arguments: argparse.Namespace, settings: Settings, chosen: RestorePlan, offline: Verification
-) -> tuple[Verification, ExitStatus]:
-    """The same with what came back; a status where nothing can be said."""
-    # More than a second, which a look at the files does without.
-    import pytest  # noqa: PLC0415
-
-    from swarmdrill.certify.verification.restore import ASKED, Asked  # noqa: PLC0415
-    from swarmdrill.cli.drills.arguments import pytest_arguments  # noqa: PLC0415
-    from swarmdrill.cli.drills.drill import Ending  # noqa: PLC0415
-    from swarmdrill.cli.procedures.shape import require_whole  # noqa: PLC0415
-
-    require_whole(settings)
-    images = tuple(sorted(Path(arguments.images).glob("*.t*"))) if arguments.images else ()
-    if arguments.images and not images:
-        raise UsageProblem(said("--images {directory}: there is no archive in it", directory=arguments.images))
-    shape = dataclasses.replace(
-        settings,
-        engine=offline.engine,
-        managers=len(chosen.members),
-        workers=0,
-        client=None,
-        even_managers=True,
-        subnet=settings.subnet if settings.subnet != "auto" else _subnet(settings, chosen),
-        # It is a stranger's state: nobody keeps it, and nobody else's lab gets it.
-        reuse=False,
-        keep="never",
-        pause=None,
-        registry=False,
-        repeat=1,
-    )
-    asked = Asked(chosen, images, {each.address: unlock.opening(arguments, each.files) for each in chosen.members})
-    told = pytest_arguments(["-n0", "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
-    ending = Ending()
-    plugins = [ending, Registered(ASKED, asked)]
-    with _output_to_stderr() if arguments.json else nullcontext():
-        status = ending.status(pytest.main(told, plugins=plugins))
-    if asked.found is None or status:
-        why = str(said("the lab broke before it was known: {reports} says why", reports=settings.reports_dir))
-        broken = dataclasses.replace(offline, good=False, problems=(*offline.problems, why))
-        return broken, status or ExitStatus.LAB_BROKE
-    done = asked.found
-    passed = sum(map(len, done.traffic.passed.values()))
-    tried = sorted({address for each in done.traffic.tried.values() for address in each})
-    problems = (*offline.problems, *map(str, done.problems))
-    found = dataclasses.replace(
-        offline,
-        good=not problems and not passed,
-        offline=False,
-        problems=problems,
-        notes=(*offline.notes, *map(str, done.notes)),
-        objects=tuple(done.objects),
-        tried=tuple(tried),
-        passed=passed,
-    )
-    return found, ExitStatus.LAB_BROKE if passed else ExitStatus.GOOD
-
-
-@contextmanager
-def _output_to_stderr() -> Iterator[None]:
-    """Redirect the file descriptor: progress lines are written to it, past `sys.stdout`."""
-    sys.stdout.flush()
-    kept = os.dup(1)
-    os.dup2(2, 1)
-    try:
-        yield
-    finally:
-        sys.stdout.flush()
-        os.dup2(kept, 1)
-        os.close(kept)
-
-
-def _subnet(settings: Settings, chosen: RestorePlan) -> str:
-    """A free network for the lab in which no address of the backup lies; drawn, since others may look now too."""
-    addresses = [member.address for member in chosen.members] + list(chosen.others)
-    free = [str(each) for each in subnets.free(registry.asked_for(settings).host)]
-    if not (left := [each for each in free if not crowded(each, addresses)]):
-        raise UsageProblem(said("this host routes every network that a lab could have: name a free /24 with --subnet"))
-    return secrets.choice(left)
 
 
 def _demanded(
@@ -231,8 +145,20 @@ def _demanded(
 
 
 def _described(each: Inspection) -> LookedAt:
-    objects = len(each.state.objects) if each.state else None
-    return LookedAt(each.name, each.node, each.address, each.written, each.hot, each.locked, objects)
+    known = each.identity
+    return LookedAt(
+        each.name,
+        each.node,
+        each.address,
+        each.written,
+        each.hot,
+        each.locked,
+        objects=len(each.state.objects) if each.state else None,
+        cluster=known.cluster_id if known else "",
+        engine=engine_of(each),
+        certificate_from=known.valid_from if known else None,
+        certificate_until=known.valid_until if known else None,
+    )
 
 
 def _noted(chosen: RestorePlan, looked: Sequence[Inspection], engine: str, now: datetime) -> Iterator[Message]:

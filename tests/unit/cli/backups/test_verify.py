@@ -1,22 +1,22 @@
 """`swarmdrill verify --offline`: what a backup's files say before anything boots."""
 
-import argparse
 import json
 import os
-import tarfile
 import time
 from base64 import b64encode
-from io import BytesIO
+from datetime import datetime, timedelta
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from pretended.logs.archived import packed
 from pretended.logs.written_backup import (
     CONTENT,
     CREATED,
     DEK,
     NODE,
+    NOW,
     SECRET,
     SERVICE,
     UNLOCK_KEY,
@@ -78,7 +78,8 @@ def test_one_that_cannot_be_read_is_no_good(capsys: pytest.CaptureFixture[str], 
     cut_off.write_bytes(b"\x1f\x8b\x08")
     status, found = verified(capsys, cut_off)
     assert (status, found["good"], found["backups"]) == (ExitStatus.FAILED, False, [])
-    assert str(cut_off) in found["problems"][1]
+    (problem,) = found["problems"]
+    assert str(cut_off) in problem
     assert main(["verify", "--offline", str(tmp_path / "nowhere")]) == ExitStatus.BAD_REQUEST
 
 
@@ -94,6 +95,15 @@ def with_engines(directory: Path, manager: str, worker: str) -> Path:
 def test_the_engine_is_the_manager_s_own(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     _, found = verified(capsys, with_engines(tmp_path / "backup", manager="28.5.2", worker="20.10.24"))
     assert (found["engine"], found["notes"]) == ("28.5.2", [])
+
+
+def test_swarm_engine_and_certificate_are_told(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
+    backup = with_engines(tmp_path / "backup", manager="27.0.3", worker="20.10.24")
+    (one,) = verified(capsys, backup)[1]["backups"]
+    valid = [datetime.fromisoformat(one[name]) - NOW for name in ("certificate_from", "certificate_until")]
+    assert (one["cluster"], one["engine"], valid) == ("swarm1", "27.0.3", [timedelta(-90), timedelta(36500)])
+    main(["verify", "--offline", str(backup)])
+    assert "swarm swarm1, Docker 27.0.3, certificate from 2026-09-02 until 2126-11-07" in capsys.readouterr().out
 
 
 def test_an_engine_that_is_too_old_is_named(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
@@ -115,11 +125,7 @@ def test_one_of_another_time_fails(hours: int, words: str, capsys: pytest.Captur
 def test_one_that_is_cut_off_hides_no_other(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     archive = tmp_path / "all" / "manager1.tar.gz"
     archive.parent.mkdir()
-    with tarfile.open(archive, "w:gz") as packed:
-        for name, content in WrittenBackup(days=36500).all().items():
-            about = tarfile.TarInfo(name)
-            about.size = len(content)
-            packed.addfile(about, BytesIO(content))
+    packed(WrittenBackup(days=36500).put(tmp_path / "backup"), "w:gz").rename(archive)
     archive.with_name("manager2.tar.gz").write_bytes(archive.read_bytes()[:100])
     status, found = verified(capsys, archive.parent)
     assert (status, len(found["backups"])) == (ExitStatus.FAILED, 1)
@@ -146,22 +152,7 @@ def test_locked_ones_that_hold_different_things_fail(
     assert "not of one moment" in found["problems"][0]
 
 
-def test_of_several_keys_the_one_that_opens_it_is_typed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv(unlock.VARIABLE, f"SWMKEY-1-{b64encode(bytes(32)).decode().rstrip('=')} {UNLOCK_KEY}")
+def test_of_several_keys_the_one_that_opens_it_is_typed(tmp_path: Path) -> None:
+    given = f"SWMKEY-1-{b64encode(bytes(32)).decode().rstrip('=')} {UNLOCK_KEY}"
     (files,) = read_backup(WrittenBackup(locked=True).put(tmp_path / "backup"))
-    assert unlock.opening(argparse.Namespace(unlock_key_file=None, ask_unlock_key=False), files) == UNLOCK_KEY
-
-
-def test_a_key_file_is_read_once_as_a_pipe_can_be(tmp_path: Path) -> None:
-    (file := tmp_path / "key").write_text(UNLOCK_KEY, encoding="utf-8")
-    arguments = argparse.Namespace(unlock_key_file=file, ask_unlock_key=False)
-    (files,) = read_backup(WrittenBackup(locked=True).put(tmp_path / "backup"))
-    unlock.read(arguments)
-    file.write_text("", encoding="utf-8")
-    assert unlock.opening(arguments, files) == UNLOCK_KEY
-
-
-def test_a_locked_one_needs_its_key(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
-    backup = WrittenBackup(days=36500, locked=True).put(tmp_path / "backup")
-    assert main(["verify", "--offline", str(backup)]) == ExitStatus.BAD_REQUEST
-    assert "give its unlock key" in capsys.readouterr().err
+    assert unlock.opening(given, files) == UNLOCK_KEY

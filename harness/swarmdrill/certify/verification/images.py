@@ -1,0 +1,90 @@
+"""The images of a backup's services: those that were given, a stand-in for the others, and their digests."""
+
+import shlex
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from swarmdrill.backup.inspector.objects import StoredObject
+from swarmdrill.base import trace
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.swarm.cluster import WORKLOAD, Cluster
+from swarmdrill.swarm.machine import Machine
+
+LOAD_SECONDS = 300
+_ID_DIGITS = 64
+# All tasks at once, and no way back to the digest where a stand-in fails.
+_AT_ONCE = ("--update-parallelism=0", "--update-failure-action=continue")
+
+
+@dataclass(frozen=True)
+class ImagesHere:
+    """What the machines have of the images that services name.
+
+    Args:
+        exact: references, with their digests, that the machines have as they stand.
+        stand_ins: names under which another image lies.
+        absent: names under which nothing lies, since no image can be tagged so: an id, for example.
+    """
+
+    exact: Collection[str] = ()
+    stand_ins: Collection[str] = ()
+    absent: Collection[str] = ()
+
+
+def image_name(service: StoredObject) -> str:
+    """The image of a service without its digest; empty for a service that runs a plugin."""
+    return str(service.details["image"]).partition("@")[0]
+
+
+def give_images(cluster: Cluster, services: Sequence[StoredObject], archives: Sequence[Path]) -> ImagesHere:
+    """Load the archives, and tag a stand-in for each image that is missing. Raises UsageProblem for a bad archive."""
+    why = said("an image that the services want")
+    references = sorted({str(each.details["image"]) for each in services} - {""})
+    exact, stand_ins, absent = set[str](), set[str](), set[str]()
+
+    def give(machine: Machine) -> None:
+        def has(image: str) -> bool:
+            return machine.engine.docker("image", "inspect", "--format={{.Id}}", "--", image, why=why).done
+
+        for archive in archives:
+            reply = machine.engine.docker("load", "--quiet", "--input", str(archive), why=why, timeout=LOAD_SECONDS)
+            if not reply.done:
+                raise UsageProblem(said("{file} cannot be loaded: {why}", file=archive, why=reply.text))
+        found = set(filter(has, references))
+        exact.update(found)
+        names = sorted({each.partition("@")[0] for each in references if each not in found})
+        # All are looked for before any is tagged: `shop` and `shop:latest` are one image.
+        missing = [name for name in names if not has(name)]
+        for name in missing:
+            tagged = not _is_id(name) and machine.engine.docker("tag", "--", WORKLOAD, name, why=why).done
+            (stand_ins if tagged else absent).add(name)
+
+    with trace.phase("give the machines the images of the services"):
+        cluster.on_each(give, cluster.managers)
+    return ImagesHere(exact, stand_ins, absent)
+
+
+def _is_id(name: str) -> bool:
+    return name.startswith("sha256:") or (len(name) == _ID_DIGITS and not name.strip("0123456789abcdef"))
+
+
+def unpin(manager: Machine, service: StoredObject, images: ImagesHere) -> Message:
+    """Take the digest from a service, unless an image here has it. Returns what a reader should know, or UNSAID.
+
+    An engine finds an image by its digest only where it has that digest: `docker load` brings none to most engines.
+    """
+    name = image_name(service)
+    if service.details["image"] == name or service.details["image"] in images.exact:
+        return UNSAID
+    words = ("service", "update", "--detach", "--no-resolve-image", *_AT_ONCE, f"--image={name}", service.id)
+    # A new leader writes to services too. `typed` repeats an update that loses this race.
+    reply = manager.engine.typed(shlex.join(words), why=said("an image without its digest"))
+    if not reply.done:
+        return said("{service} keeps a digest that no image here has: {why}", service=service, why=reply.text)
+    if name in images.stand_ins:
+        return said("{service} is tried without its digest, on the stand-in", service=service)
+    return said(
+        "{service} is tried without its digest: {name} is here, but may be another build", service=service, name=name
+    )

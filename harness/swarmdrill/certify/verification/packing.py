@@ -1,0 +1,62 @@
+"""A state directory of a backup as one archive in memory: no copy of it is written on this host."""
+
+import tarfile
+from collections.abc import Callable, Iterator, Mapping
+from functools import partial
+from io import BytesIO
+from pathlib import Path, PurePosixPath
+from typing import BinaryIO
+
+from swarmdrill.backup.inspector import archives
+from swarmdrill.backup.inspector.archives import Archive
+from swarmdrill.backup.inspector.state_files import StateFiles
+
+
+def repacked(files: StateFiles) -> bytes:
+    """A state directory as it is in the backup, packed anew: what is no part of one stays behind."""
+    source, root = files.place
+    packed, linked = BytesIO(), dict[str, str]()
+    with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as target:
+        for path, written, opened, size, link in _parts(source, root):
+            about = tarfile.TarInfo(path)
+            about.mtime, about.mode = int(written), 0o600
+            if path not in files.contents:
+                continue
+            if link:  # to another part, wherever that lies in the archive
+                linked[path] = link
+                continue
+            about.size = size
+            with opened() as stream:
+                target.addfile(about, stream)
+        if linked:
+            _add_linked(target, source, linked)
+    return packed.getvalue()
+
+
+def _add_linked(target: tarfile.TarFile, source: Archive, linked: Mapping[str, str]) -> None:
+    """Add what hard links stand for, as `rsync --link-dest` makes them."""
+    for member in archives.members(source):
+        for path in (path for path, link in linked.items() if link == member.path and member.is_file):
+            about = tarfile.TarInfo(path)
+            about.size, about.mtime, about.mode = member.size, int(member.written), 0o600
+            with member.open() as stream:
+                target.addfile(about, stream)
+
+
+def _opened(path: Path) -> BinaryIO:
+    return path.open("rb")
+
+
+def _parts(source: Archive, root: str) -> Iterator[tuple[str, float, Callable[[], BinaryIO], int, str]]:
+    """The files of a state directory, by their paths in it; of a hard link also what it leads to."""
+    if isinstance(source, Path) and source.is_dir():
+        top = source / root
+        for path in sorted(top.rglob("*")):
+            if path.is_file() and not path.is_symlink():
+                about = path.stat()
+                yield str(path.relative_to(top)), about.st_mtime, partial(_opened, path), about.st_size, ""
+        return
+    for member in archives.members(source):
+        packed = PurePosixPath(member.path)
+        if (member.is_file or member.link) and packed.is_relative_to(root or "."):
+            yield str(packed.relative_to(root or ".")), member.written, member.open, member.size, member.link

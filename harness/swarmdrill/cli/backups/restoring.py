@@ -1,0 +1,125 @@
+"""The part of `swarmdrill verify` that boots a lab. Loading it takes more than a second."""
+
+import argparse
+import dataclasses
+import os
+import secrets
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+
+import pytest
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
+from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.base.settings import Settings
+from swarmdrill.certify.verification.plan import RestorePlan, crowded
+from swarmdrill.certify.verification.report import BackupVerdict, Verification
+from swarmdrill.certify.verification.restore import ASKED, Asked, RestoredBackup
+from swarmdrill.cli.backups import unlock
+from swarmdrill.cli.drills.arguments import pytest_arguments
+from swarmdrill.cli.drills.drill import Ending
+from swarmdrill.cli.plugins import Registered
+from swarmdrill.cli.procedures.shape import require_whole
+from swarmdrill.machines import registry, subnets
+
+SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "restored.py"
+
+
+def restore(
+    arguments: argparse.Namespace, settings: Settings, chosen: RestorePlan, offline: Verification, keys: str
+) -> tuple[Verification, ExitStatus]:
+    """What the files said and what came back, with the exit status. `keys` is the text with the unlock keys."""
+    require_whole(settings)
+    images = tuple(sorted(Path(arguments.images).glob("*.t*"))) if arguments.images else ()
+    if arguments.images and not images:
+        raise UsageProblem(said("--images {directory}: there is no archive in it", directory=arguments.images))
+    try:
+        shape = _shape(settings, chosen, offline.engine)
+    except LabBroken as problem:
+        return _unknown(offline, said("the lab broke: {problem}", problem=first_line_of(problem))), ExitStatus.LAB_BROKE
+    asked = Asked(chosen, images, {each.address: unlock.opening(keys, each.files) for each in chosen.members})
+    told = pytest_arguments(["-n0", "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
+    ending = Ending()
+    with _output_to_stderr() if arguments.json else nullcontext():
+        status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))
+    if asked.found is None or status:
+        why = said("the lab broke before it was known: {reports} says why", reports=settings.reports_dir)
+        # The scenario returns what is wrong with a backup. Where it fails itself, nothing is known.
+        return _unknown(offline, why), ExitStatus.LAB_BROKE if status in (
+            ExitStatus.GOOD,
+            ExitStatus.FAILED,
+        ) else status
+    found = _with_restored(offline, asked.found)
+    return found, found.verdict.status
+
+
+def _unknown(found: Verification, why: Message) -> Verification:
+    return dataclasses.replace(found, verdict=BackupVerdict.UNKNOWN, problems=(*found.problems, str(why)))
+
+
+def _with_restored(offline: Verification, done: RestoredBackup) -> Verification:
+    problems = (*offline.problems, *map(str, done.problems))
+    found = dataclasses.replace(
+        offline,
+        verdict=BackupVerdict.FAILED if problems else BackupVerdict.GOOD,
+        offline=False,
+        problems=problems,
+        notes=(*offline.notes, *map(str, done.notes)),
+        objects=tuple(done.objects),
+        tried=tuple(sorted({address for each in done.traffic.tried.values() for address in each})),
+        passed=sum(map(len, done.traffic.passed.values())),
+    )
+    for machine, addresses in done.traffic.passed.items():
+        why = said(
+            "the lab broke: packets left it, from {machine} to {addresses:,}", machine=machine, addresses=addresses
+        )
+        found = _unknown(found, why)
+    return found
+
+
+def _shape(settings: Settings, chosen: RestorePlan, engine: str) -> Settings:
+    return dataclasses.replace(
+        settings,
+        engine=engine,
+        managers=len(chosen.members),
+        workers=0,
+        client=None,
+        even_managers=True,
+        subnet=_subnet(settings, chosen),
+        # It is a stranger's state: nobody keeps it, and nobody else's lab gets it.
+        reuse=False,
+        keep="never",
+        pause=None,
+        registry=False,
+        repeat=1,
+    )
+
+
+def _subnet(settings: Settings, chosen: RestorePlan) -> str:
+    """A network for the lab in which no address of the backup lies; drawn, since others may look now too."""
+    addresses = [member.address for member in chosen.members] + list(chosen.others)
+    if settings.subnet != "auto":
+        if crowded(settings.subnet, addresses):
+            raise UsageProblem(said("a manager of the backup is in {subnet}: name another", subnet=settings.subnet))
+        return settings.subnet
+    free = [str(each) for each in subnets.free(registry.asked_for(settings).host)]
+    if not (left := [each for each in free if not crowded(each, addresses)]):
+        raise UsageProblem(said("this host routes every network that a lab could have: name a free /24 with --subnet"))
+    return secrets.choice(left)
+
+
+@contextmanager
+def _output_to_stderr() -> Iterator[None]:
+    """Redirect the file descriptor: progress lines are written to it, past `sys.stdout`."""
+    sys.stdout.flush()
+    kept = os.dup(1)
+    os.dup2(2, 1)
+    try:
+        yield
+    finally:
+        sys.stdout.flush()
+        os.dup2(kept, 1)
+        os.close(kept)

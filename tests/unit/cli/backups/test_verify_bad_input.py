@@ -1,0 +1,154 @@
+"""`swarmdrill verify` with bad input: one line names it, nothing boots, and the input stays as it is."""
+
+import gzip
+import json
+import tarfile
+from base64 import b64encode
+from collections.abc import Callable
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from pretended.logs.archived import packed
+from pretended.logs.written_backup import UNLOCK_KEY, WrittenBackup
+from swarmdrill.backup.inspector import identity
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.cli.backups import restoring, unlock
+from swarmdrill.cli.main import main
+
+Verify = Callable[..., tuple[int, str]]
+KEY = "swarm/certificates/swarm-node.key"
+
+
+def files_below(folder: Path) -> dict[Path, tuple[int, int, bytes]]:
+    return {
+        each: (each.lstat().st_mode, each.lstat().st_mtime_ns, each.read_bytes() if each.is_file() else b"")
+        for each in folder.rglob("*")
+    }
+
+
+@pytest.fixture
+def given(tmp_path: Path) -> Path:
+    """The folder of all input."""
+    (tmp_path / "given").mkdir()
+    return tmp_path / "given"
+
+
+@pytest.fixture
+def verify(given: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Verify:
+    """Runs the command; the value is its exit status and its one complaint."""
+    monkeypatch.setattr(restoring, "restore", lambda *_: pytest.fail("a lab was booted"))
+
+    def run(*words: object) -> tuple[int, str]:
+        before = files_below(given)
+        status = main(["verify", *map(str, words)])
+        out, err = capsys.readouterr()
+        assert files_below(given) == before
+        assert "✓" not in out
+        assert "SWMKEY-1-" + "A" * 43 not in out + err
+        (line,) = [*(each for each in out.splitlines() if each.startswith("✗")), *err.splitlines()]
+        return status, line
+
+    return run
+
+
+def archive_with(given: Path, name: str, kind: bytes = tarfile.REGTYPE, link: str = "") -> Path:
+    """A good backup as an archive, with one more member."""
+    archive = packed(WrittenBackup(days=36500).put(given / "backup"))
+    with tarfile.open(archive, "a") as file:
+        member = tarfile.TarInfo(name)
+        member.type, member.linkname = kind, link
+        file.addfile(member)
+    return archive
+
+
+@pytest.mark.parametrize(
+    ("name", "kind", "link", "words"),
+    [
+        (KEY, tarfile.SYMTYPE, "/etc/shadow", f"{KEY} is a link or a device"),
+        (KEY, tarfile.LNKTYPE, "/etc/shadow", f"{KEY} is a link to what is not there"),
+        (KEY, tarfile.LNKTYPE, "../shadow", "../shadow leads out of it"),
+        (KEY, tarfile.CHRTYPE, "", f"{KEY} is a link or a device"),
+        (KEY, tarfile.BLKTYPE, "", f"{KEY} is a link or a device"),
+        (KEY, tarfile.FIFOTYPE, "", f"{KEY} is a link or a device"),
+        ("swarm/../../escaped", tarfile.REGTYPE, "", "swarm/../../escaped leads out of it"),
+    ],
+)
+def test_a_member_that_is_no_plain_file_fails(
+    name: str, kind: bytes, link: str, words: str, verify: Verify, given: Path
+) -> None:
+    archive = archive_with(given, name, kind, link)
+    status, line = verify(archive)
+    assert (status, str(archive) in line, words in line) == (ExitStatus.FAILED, True, True), line
+
+
+@pytest.mark.parametrize(
+    ("megabytes", "words"), [(129, "a state directory of more than 128 MB"), (17 << 10, "larger than any state")]
+)
+def test_a_bomb_fails(megabytes: int, words: str, verify: Verify, given: Path) -> None:
+    member = tarfile.TarInfo(KEY)
+    member.size = megabytes << 20
+    (bomb := given / "bomb.tar.gz").write_bytes(gzip.compress(member.tobuf()) + gzip.compress(bytes(1 << 20)) * 130)
+    status, line = verify(bomb)
+    assert (status, str(bomb) in line, words in line) == (ExitStatus.FAILED, True, True), line
+
+
+@pytest.mark.parametrize(
+    ("key", "status", "words"),
+    [
+        ("SWMKEY-1-" + b64encode(bytes(32)).decode().rstrip("="), ExitStatus.FAILED, "unlock key"),
+        (UNLOCK_KEY[:-5], ExitStatus.BAD_REQUEST, "unlock key"),
+        ("", ExitStatus.BAD_REQUEST, "give its unlock key"),
+    ],
+    ids=["of another time", "cut off", "none"],
+)
+def test_a_locked_one_needs_its_own_key(
+    key: str, status: ExitStatus, words: str, verify: Verify, given: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(unlock.VARIABLE, key)
+    ended, line = verify(WrittenBackup(days=36500, locked=True).put(given / "backup"))
+    assert (ended, words in line) == (status, True), line
+
+
+def test_that_of_a_worker_fails(verify: Verify, given: Path) -> None:
+    backup = WrittenBackup(days=36500, role="worker").put(given / "backup")
+    assert verify(backup) == (ExitStatus.FAILED, f"✗ no backup can be restored: {backup}: it is a worker's")
+
+
+def test_those_of_two_swarms_are_refused(verify: Verify, given: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    read = identity.read_identity
+    monkeypatch.setattr(identity, "read_identity", lambda text: replace(read(text), cluster_id=read(text).node_id))
+    status, line = verify(*(WrittenBackup(node, days=36500).put(given / node) for node in ("n1", "n2")))
+    assert (status, "backups of different swarms" in line) == (ExitStatus.BAD_REQUEST, True), line
+
+
+@pytest.mark.parametrize(
+    ("policy", "status", "words"),
+    [
+        ("cold = ", ExitStatus.BAD_REQUEST, "policy.toml is no TOML"),
+        ("warm = true", ExitStatus.BAD_REQUEST, "policy.toml is no policy: warm"),
+        (None, ExitStatus.BAD_REQUEST, "policy.toml cannot be read"),
+        ('[contains]\nsecrets = ["tls"]', ExitStatus.FAILED, "it has no secret tls"),
+    ],
+)
+def test_a_policy_is_read_and_kept(
+    policy: str | None, status: ExitStatus, words: str, verify: Verify, given: Path
+) -> None:
+    if policy:
+        (given / "policy.toml").write_text(policy, encoding="utf-8")
+    backup = WrittenBackup(days=36500).put(given / "backup")
+    ended, line = verify("--offline", f"--policy={given / 'policy.toml'}", backup)
+    assert (ended, words in line) == (status, True), line
+
+
+def test_a_bad_request_prints_no_json(capsys: pytest.CaptureFixture[str], given: Path) -> None:
+    assert main(["verify", "--json", str(given / "nowhere")]) == ExitStatus.BAD_REQUEST
+    assert capsys.readouterr() == ("", f"swarmdrill: there is no {given / 'nowhere'}\n")
+
+
+def test_a_good_one_stays_as_it_is(capsys: pytest.CaptureFixture[str], given: Path) -> None:
+    archive = packed(WrittenBackup(days=36500).put(given / "backup"), "w:gz")
+    before = files_below(given)
+    assert main(["verify", "--offline", "--json", str(archive)]) == ExitStatus.GOOD
+    assert (json.loads(capsys.readouterr().out)["verdict"], files_below(given)) == ("good", before)

@@ -1,0 +1,128 @@
+"""`swarmdrill verify` keeps good, failed and unknown apart: in exit status, JSON, lines and metrics."""
+
+import json
+import os
+import time
+from collections.abc import Callable
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+from prometheus_client.parser import text_string_to_metric_families
+
+from pretended.logs.written_backup import UNLOCK_KEY, WrittenBackup
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.certify.verification.isolation import Traffic
+from swarmdrill.certify.verification.report import Lack, LackKind, Restored, RestoredAs
+from swarmdrill.certify.verification.restore import Asked
+from swarmdrill.cli.backups import restoring
+from swarmdrill.cli.main import main
+
+Lab = Callable[..., list[Asked]]
+FREE = "--subnet=10.213.7.0/24"
+
+
+@pytest.fixture
+def backup(tmp_path: Path) -> str:
+    return str(WrittenBackup(days=36500).put(tmp_path / "backup"))
+
+
+@pytest.fixture
+def lab(monkeypatch: pytest.MonkeyPatch) -> Lab:
+    """Says how the scenario ends and what it finds; the value gets what it was asked."""
+    monkeypatch.setattr(restoring, "require_whole", lambda _: None)
+    monkeypatch.setattr(restoring, "Registered", lambda _, asked: asked)
+
+    def ends(status: pytest.ExitCode = pytest.ExitCode.OK, **found: Any) -> list[Asked]:
+        got: list[Asked] = []
+        nothing = {"problems": [], "notes": [], "objects": [], "traffic": Traffic({}, {})}
+
+        def run(_: list[str], plugins: list[Any]) -> int:
+            got.append(plugins[-1])
+            plugins[-1].found = None if status else SimpleNamespace(**(nothing | found))
+            return status
+
+        monkeypatch.setattr(pytest, "main", run)
+        return got
+
+    return ends
+
+
+def samples(file: Path, name: str) -> dict[tuple[str, ...], float]:
+    families = text_string_to_metric_families(file.read_text(encoding="utf-8"))
+    found = (each for family in families for each in family.samples if each.name == f"swarmdrill_verify_{name}")
+    return {tuple(each.labels.values()): each.value for each in found}
+
+
+def verdicts(file: Path) -> list[str]:
+    found = samples(file, "verdict")
+    assert found.keys() == {("good",), ("failed",), ("unknown",)}
+    return [name for (name,), value in found.items() if value]
+
+
+@pytest.mark.parametrize(
+    ("ending", "status", "verdict"),
+    [
+        ({}, ExitStatus.GOOD, "good"),
+        ({"problems": ["secret tls did not come back"]}, ExitStatus.FAILED, "failed"),
+        ({"status": pytest.ExitCode.INTERNAL_ERROR}, ExitStatus.LAB_BROKE, "unknown"),
+        ({"status": pytest.ExitCode.TESTS_FAILED}, ExitStatus.LAB_BROKE, "unknown"),
+        ({"traffic": Traffic({}, {"manager1": ["192.0.2.1"]})}, ExitStatus.LAB_BROKE, "unknown"),
+    ],
+)
+def test_all_say_the_same(
+    ending: dict[str, Any], status: ExitStatus, verdict: str, lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    lab(**ending)
+    metrics = Path(backup).with_name("verify.prom")
+    assert main(["verify", "--json", FREE, f"--metrics={metrics}", backup]) == status
+    found = json.loads(capsys.readouterr().out)
+    assert (found["verdict"], found["good"], verdicts(metrics)) == (verdict, verdict == "good", [verdict])
+    assert bool(found["problems"]) == (verdict != "good")
+
+
+def test_a_packet_that_left_is_named(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
+    lab(traffic=Traffic({}, {"manager1": ["192.0.2.1"]}))
+    main(["verify", FREE, backup])
+    assert capsys.readouterr().out.splitlines()[-1] == "✗ the lab broke: packets left it, from manager1 to 192.0.2.1"
+
+
+def test_what_cannot_run_here_fails_nothing(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
+    lacks = [Lack(LackKind.STAND_IN, "it ended")]
+    lab(objects=[Restored("service", "web", "s1", RestoredAs.SAME, runs=False, lacks=lacks)])
+    assert main(["verify", FREE, backup]) == ExitStatus.GOOD
+    assert "what came back and cannot run here:\n  web: stand-in: it ended\n" in capsys.readouterr().out
+
+
+def test_the_lab_s_network_holds_no_manager(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
+    got = lab()
+    assert (main(["verify", "--subnet=10.0.0.0/24", backup]), got) == (ExitStatus.BAD_REQUEST, [])
+    assert "a manager of the backup is in 10.0.0.0/24" in capsys.readouterr().err
+
+
+def test_a_key_from_a_pipe_reaches_the_lab(lab: Lab, tmp_path: Path) -> None:
+    got, (reading, writing) = lab(), os.pipe()
+    os.write(writing, UNLOCK_KEY.encode())
+    os.close(writing)
+    backup = WrittenBackup(days=36500, locked=True).put(tmp_path / "backup")
+    status = main(["verify", FREE, f"--unlock-key-file=/proc/self/fd/{reading}", str(backup)])
+    os.close(reading)
+    assert (status, [each.unlock_keys for each in got]) == (ExitStatus.GOOD, [{"10.0.0.1": UNLOCK_KEY}])
+
+
+def test_metrics_have_the_times(backup: str, tmp_path: Path) -> None:
+    for file in Path(backup).rglob("*"):
+        os.utime(file, (1_700_000_000,) * 2)
+    began, metrics = time.time(), tmp_path / "verify.prom"
+    main(["verify", "--offline", f"--metrics={metrics}", backup])
+    assert began <= samples(metrics, "last_run_timestamp_seconds")[()] <= time.time()
+    assert samples(metrics, "backup_timestamp_seconds") == {(backup, "manager1"): 1_700_000_000}
+    assert samples(metrics, "certificate_end_timestamp_seconds")[backup, "manager1"] > began
+    assert samples(metrics, "offline") == {(): 1}
+
+
+def test_a_backup_that_has_gone_leaves_no_good_metric(backup: str, tmp_path: Path) -> None:
+    asked = ["verify", "--offline", f"--metrics={tmp_path / 'verify.prom'}"]
+    assert (main([*asked, backup]), verdicts(tmp_path / "verify.prom")) == (ExitStatus.GOOD, ["good"])
+    assert (main([*asked, f"{backup}2"]), verdicts(tmp_path / "verify.prom")) == (ExitStatus.BAD_REQUEST, ["unknown"])
