@@ -54,6 +54,7 @@ def drill(case: Case) -> JudgedCase:
         of=case.of,
         costs=next(iter(certificate["disasters"][0]["measured"]), {}),
         docker=tuple(certificate["disasters"][0]["docker"]),
+        status=status,
     )
 
 

@@ -60,7 +60,10 @@ class Case:
             return f"unknown: {'; '.join(certificate['disasters'][0]['remarks'])}"
         if missing := sorted(set(self.expect) - found):
             return f"not caught: {', '.join(missing)}; found {', '.join(sorted(found)) or 'nothing'}"
-        if wrong := sorted((found & set(self.absent) | heavy - {*self.expect, *self.also}) - set(self.widened)):
+        # A good one has only the warnings that it names. No mistake makes a copy hot by the way.
+        allowed = {*self.expect, *self.also, *about(GOOD / self.of / "drill.yaml", "It is warned of").split(", ")}
+        strict = heavy | found & {"hot-copy"} if self.change else found
+        if wrong := sorted((found & set(self.absent) | strict - allowed) - set(self.widened)):
             return f"wrongly said: {', '.join(wrong)}"
         weights = {"restores", *(each["severity"] for each in reasons)}
         if verdict != (due := [each for each in STATUSES if each in weights][-1]) or status != STATUSES[due]:
@@ -79,6 +82,12 @@ def cases(names: Sequence[str] = ()) -> Iterator[Case]:
     every = [*_good(), *(Case(name, **each) for table in tables for name, each in table.items())]
     by_name = {each.name: each for each in every}
     yield from (by_name[name] for name in names) if names else every
+
+
+def about(file: Path, words: str) -> str:
+    """What a good procedure says of itself, in the comment that begins with these words. Raises KeyError without it."""
+    comments = (line.removeprefix("# ").partition(": ") for line in file.read_text(encoding="utf-8").splitlines())
+    return {key: text for key, _, text in comments}[words]
 
 
 def _good() -> Iterator[Case]:

@@ -11,8 +11,9 @@ from typing import Annotated, Any
 from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
-from nightly.sabotage.cases import GOOD, ROOT, cases
+from nightly.sabotage.cases import GOOD, ROOT, about, cases
 from swarmdrill.base import places
+from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.stored import OPEN, Text
 from swarmdrill.base.text import between
 from swarmdrill.host import facts
@@ -40,11 +41,14 @@ class JudgedCase:
     costs: Annotated[Mapping[str, Any], Field(description="as in certificate.json")]
     of: Annotated[Text, Field(description="the procedure of examples/procedures")] = ""
     docker: Annotated[tuple[Text, ...], Field(description="lines of engines that say that Docker itself failed")] = ()
+    status: Annotated[
+        int | None, Field(description="of `swarmdrill certify`; null where it did not end, or is old")
+    ] = None
 
     @property
     def decided(self) -> bool:
-        """Whether there was a judgement: the lab did not break."""
-        return self.verdict not in ("", "unknown")
+        """Whether the judge answers for it: also for a refusal and a crash, but not for a lab that broke."""
+        return self.verdict != "unknown" and self.status != ExitStatus.LAB_BROKE
 
 
 STORED = TypeAdapter(tuple[JudgedCase, ...])
@@ -131,12 +135,6 @@ def _lines(records: Sequence[JudgedCase]) -> Iterable[str]:
     for each in last:
         if each.problem:
             yield f"- `{each.case}` at its last drill ({each.when[:10]}): {'; '.join((each.problem, *each.docker))}"
-
-
-def about(file: Path, words: str) -> str:
-    """What a good procedure says of itself, in the comment that begins with these words. Raises KeyError without it."""
-    comments = (line.removeprefix("# ").partition(": ") for line in file.read_text(encoding="utf-8").splitlines())
-    return {key: text for key, _, text in comments}[words]
 
 
 def _cells(file: Path, drills: Sequence[JudgedCase]) -> Iterable[str]:

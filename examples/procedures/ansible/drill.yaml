@@ -1,6 +1,7 @@
 # The same playbook backs up and restores, from a machine outside of the swarm, which has Ansible.
 # Use it where: Ansible already manages your machines.
 # It loses: What changed after the backup.
+# It is warned of: quorum-lost-in-backup
 version: 1
 name: an Ansible playbook
 stack: ../stack/compose.yaml

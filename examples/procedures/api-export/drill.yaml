@@ -1,6 +1,7 @@
 # No engine stops: a manager is asked for every object, and what is missing later is created from the answers.
 # Use it where: You want single objects back, or a backup that people can read.
 # It loses: Ids, subnets, nodes and join tokens. The content of secrets, which you have to keep elsewhere.
+# It is warned of: nothing
 version: 1
 name: exported through the API, and created again
 stack: ../stack/compose.yaml

@@ -2,6 +2,7 @@
 # Nothing that was there at the backup is lost, also where all managers are.
 # Use it where: The swarm may pause for a minute at night.
 # It loses: What changed after the backup.
+# It is warned of: quorum-lost-in-backup
 version: 1
 name: the document's procedure
 stack: ../stack/compose.yaml

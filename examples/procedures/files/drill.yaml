@@ -2,6 +2,7 @@
 # other ids, and what nobody wrote into a file is lost.
 # Use it where: Everything is deployed from files that you keep.
 # It loses: Ids, and all that nobody wrote into a file.
+# It is warned of: nothing
 version: 1
 name: deployed again from its files
 stack: ../stack/compose.yaml

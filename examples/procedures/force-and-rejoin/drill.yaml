@@ -2,6 +2,7 @@
 # after it is lost, and the other managers get new ids, and lose their labels.
 # Use it where: One manager may pause, and the swarm must not.
 # It loses: What changed after the backup. The other managers get new ids and lose their labels.
+# It is warned of: nothing
 version: 1
 name: one backup, a new cluster forced from it
 stack: ../stack/compose.yaml

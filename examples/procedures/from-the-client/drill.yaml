@@ -3,6 +3,7 @@
 # one, and let the others join.
 # Use it where: No backup may stay on a manager, and the swarm must not pause.
 # It loses: What changed after the backup. The other managers get new ids and lose their labels.
+# It is warned of: nothing
 version: 1
 name: ssh from outside, one manager after another
 stack: ../stack/compose.yaml

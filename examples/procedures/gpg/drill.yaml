@@ -1,6 +1,7 @@
 # No copy in the clear ever lies on a disk: tar writes into gpg, and the archive is all there is.
 # Use it where: Others can read the place where backups are kept.
 # It loses: What changed after the backup. Everything, without the passphrase.
+# It is warned of: quorum-lost-in-backup
 version: 1
 name: a stream through gpg
 stack: ../stack/compose.yaml

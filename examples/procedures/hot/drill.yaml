@@ -3,6 +3,7 @@
 # others join it: hot copies of several are never of one moment.
 # Use it where: No engine may ever stop, and the swarm changes seldom.
 # It loses: What changed after the backup. The other managers get new ids and lose their labels.
+# It is warned of: hot-copy
 version: 1
 name: copied again until it stays the same
 stack: ../stack/compose.yaml

@@ -2,6 +2,7 @@
 # from the copies, and each manager asks for it after every restart.
 # Use it where: A stolen disk or backup must open nothing.
 # It loses: What changed after the backup. Everything, without the unlock key.
+# It is warned of: quorum-lost-in-backup
 version: 1
 name: a locked swarm
 stack: ../stack/compose.yaml

@@ -1,6 +1,7 @@
 # As the document's, for machines with other names and addresses: each takes the address of the one that it stands for.
 # Use it where: The machines are gone, and new ones can take their addresses.
 # It loses: What changed after the backup.
+# It is warned of: quorum-lost-in-backup
 version: 1
 name: new machines with the old addresses
 stack: ../stack/compose.yaml

@@ -2,6 +2,7 @@
 # them is small. The managers are stopped until all three are read.
 # Use it where: You keep many backups, and for a long time.
 # It loses: What changed after the backup. Everything, without the repository's password.
+# It is warned of: quorum-lost-in-backup
 version: 1
 name: a restic repository
 stack: ../stack/compose.yaml

@@ -2,6 +2,7 @@
 # different moments, so only one is restored, the newest, and the others join it.
 # Use it where: Every manager should have a copy, and the swarm must not pause.
 # It loses: What changed after the backup. The other managers get new ids and lose their labels.
+# It is warned of: nothing
 version: 1
 name: a rolling backup, the newest copy forced
 stack: ../stack/compose.yaml

@@ -1,6 +1,7 @@
 # As people type it who learnt it on an older system: `service`, `sudo`, and a question before anything is deleted.
 # Use it where: People run the restore by hand, and should be asked first.
 # It loses: What changed after the backup.
+# It is warned of: quorum-lost-in-backup
 version: 1
 name: service and sudo, with a prompt
 stack: ../stack/compose.yaml

@@ -3,6 +3,7 @@
 # any: who still runs has the newer state, which wins.
 # Use it where: Backups travel, and may be damaged on the way.
 # It loses: What changed after the backup.
+# It is warned of: quorum-lost-in-backup
 version: 1
 name: tar with checksums
 stack: ../stack/compose.yaml

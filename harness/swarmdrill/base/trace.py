@@ -57,6 +57,7 @@ class Trace:
 
 TRACE = Trace()
 _current_step: ContextVar[int] = ContextVar("swarmdrill_step", default=0)
+_is_private: ContextVar[bool] = ContextVar("swarmdrill_private", default=False)
 _reword: ContextVar[Callable[[BaseException], None] | None] = ContextVar("swarmdrill_reword", default=None)
 _refusal: ContextVar[tuple[type[Exception], ...]] = ContextVar("swarmdrill_refusal", default=())
 
@@ -152,6 +153,16 @@ def first_line(problem: BaseException) -> str:
     return (str(problem).strip().splitlines() or [type(problem).__name__])[0]
 
 
+@contextmanager
+def private() -> Iterator[None]:
+    """What commands print within is not recorded: it can be a user's passwords. Their errors are."""
+    token = _is_private.set(True)
+    try:
+        yield
+    finally:
+        _is_private.reset(token)
+
+
 def command_finished(
     machine: str,
     command: str,
@@ -174,7 +185,7 @@ def command_finished(
             machine=machine,
             command=redact(command),
             exit_status=exit_status,
-            stdout=redact(stdout),
+            stdout="" if _is_private.get() else redact(stdout),
             stderr=redact(stderr),
             duration=duration,
             why=as_message(why).redacted(),

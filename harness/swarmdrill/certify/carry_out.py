@@ -2,17 +2,18 @@
 
 import hashlib
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
+from functools import partial
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
-from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.base.messages import first_line_of, said
 from swarmdrill.certify import measuring
 from swarmdrill.certify.beginning import begin
 from swarmdrill.certify.course import Course, Order
+from swarmdrill.certify.doubts import doubts
 from swarmdrill.certify.evidence import Evidence
 from swarmdrill.certify.judging import by_docker
-from swarmdrill.certify.judging.killed import killed
-from swarmdrill.certify.judging.reasons import Cause, DrillVerdict, Reason, Severity, verdict
+from swarmdrill.certify.judging.reasons import Cause, DrillVerdict, Reason, verdict
 from swarmdrill.certify.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
 from swarmdrill.certify.request.drill_file import Disaster
 from swarmdrill.certify.restoring import known, restore
@@ -22,11 +23,9 @@ from swarmdrill.certify.taking import back_up, look_at_backups
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 
-STILL_SECONDS = 30
+MARKED_SECONDS = 30
 # After these the managers still have a state: the wrong one.
 _STATE_GOES_ON = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOVED, Disaster.BAD_UPDATE)
-# What no engine brings about by being killed.
-_BY_NO_KILL = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
 
 
 def carry_out(order: Order, disaster: Disaster, cluster: Cluster, client: Machine) -> DrillOutcome:
@@ -52,6 +51,8 @@ def carry_out(order: Order, disaster: Disaster, cluster: Cluster, client: Machin
 
 def _bring_back(course: Course, disaster: Disaster) -> Costs:
     """The disaster, the user's restore, and the judge."""
+    since, what = course.backups[-1].began, said("a change is made that the backup can lack")
+    course.cast.cluster.wait(what, partial(course.pulse.marked_since, since), seconds=MARKED_SECONDS)
     before, struck = known(course), time.time()
     course.struck = True
     course.cast = strike(disaster, Scene(course.cast, tuple(course.order.stacks), before.state))
@@ -78,8 +79,7 @@ def _blame(course: Course, problem: ConditionNotMet | LabBroken) -> None:
     ]
     reached = cluster.of_machines([machine for machine in cluster.machines if machine.name not in cut_off])
     if cut_off:
-        why = said("the drill could not go on: {why}", why=first_line_of(problem))
-        course.found.append(Reason(Cause.NOT_RESTORED, why))
+        course.doubts.append(said("the drill could not go on: {why}", why=first_line_of(problem)))
     elif isinstance(problem, ConditionNotMet) and runs and not leader_of(reached):
         course.found.append(Reason(Cause.NO_LEADER, first_line_of(problem)))
     else:
@@ -93,34 +93,11 @@ def _is_reached(everybody: Sequence[Machine], name: str) -> bool:
         return False
 
 
-def _is_certain(course: Course, measured: Costs) -> bool:
-    """Whether a target is missed by more than what pages were asked for late."""
-    answers = course.pulse.until(time.time()).values()
-    late = max((each.late for several in answers for each in several), default=0.0)
-    targets = course.drill.targets
-    by_pages = {"rto": targets.rto, "service_outage": targets.service_outage}
-    eased = {name: seconds + late for name, seconds in by_pages.items() if seconds is not None}
-    return any(True for _ in measuring.missed(measured, targets.model_copy(update=eased)))
-
-
-def _doubts(course: Course, measured: Costs, docker: Sequence[by_docker.DockerFailure]) -> Iterator[Message]:
-    """Why this run cannot say whether the procedure is good; nothing where it can."""
-    blamed = {each.cause for each in course.found if each.severity is not Severity.WARNING}
-    if by_docker.explained(blamed, docker):
-        yield said("Docker itself failed, so this run cannot say whether the procedure is good")
-    if blamed and not blamed & _BY_NO_KILL and (names := killed(course.cast.cluster)):
-        yield said("the engines of {machines:,} were killed, by this host or by the procedure", machines=names)
-    if blamed == {Cause.TARGET_MISSED} and not _is_certain(course, measured):
-        yield said("this host was too busy to ask in time, so nobody knows whether a target was missed")
-    if not blamed:
-        yield from measuring.undecided(measured, course.drill.targets)
-
-
 def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float) -> DrillOutcome:
     way_back, logs = course.way_back, by_docker.engine_logs(course.cast.cluster)
-    # An interface that was in the way is removed within seconds: what still fails is not its fault, unless it is back.
-    docker = [*by_docker.in_logs(logs, time.time() - STILL_SECONDS), *by_docker.in_steps(course.steps.runs)]
-    doubts, evidence = [*_doubts(course, measured, docker)], Evidence(course, logs)
+    docker = [*by_docker.in_logs(logs, time.time() - by_docker.STILL_SECONDS), *by_docker.in_steps(course.steps.runs)]
+    reached = {*logs, *([course.client.name] if _is_reached([course.client], course.client.name) else [])}
+    unknown, evidence = [*course.doubts, *doubts(course, measured, docker, reached)], Evidence(course, logs)
     began, artifacts = way_back.began if way_back else 0.0, {}
     for name, copy in (course.backups[-1].copies if course.backups else {}).items():
         if copy.archive:
@@ -128,7 +105,7 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
                 artifacts[name] = hashlib.file_digest(archive, "sha256").hexdigest()
     return DrillOutcome(
         disaster,
-        DrillVerdict.UNKNOWN if doubts else verdict(course.found),
+        DrillVerdict.UNKNOWN if unknown else verdict(course.found),
         tuple(StoredReason.of(each, disaster, evidence.of(each)) for each in course.found),
         measured,
         tuple(
@@ -140,7 +117,7 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
             for run in course.steps.runs
         ),
         tuple(str(each.line) for each in docker),
-        tuple(map(str, (*course.steps.remarks, *doubts))),
+        tuple(map(str, (*course.steps.remarks, *unknown))),
         artifacts or None,
         round(seconds, 1),
         images=dict(course.images) or None,

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.backups.flaws import Watched
 from swarmdrill.certify.backups.kept import TakenBackup
 from swarmdrill.certify.judging.reasons import Reason
@@ -45,6 +45,7 @@ class Course:
         expected: how many answers of each probe have to be good.
         struck: whether the disaster has begun.
         found: the reasons so far.
+        doubts: why this drill cannot say whether the procedure is good, so far.
     """
 
     order: Order
@@ -62,6 +63,7 @@ class Course:
     struck: bool = False
     way_back: WayBack | None = None
     found: list[Reason] = field(default_factory=list)
+    doubts: list[Message] = field(default_factory=list)
 
     @classmethod
     def of(cls, order: Order, cluster: Cluster, client: Machine) -> "Course":
@@ -85,9 +87,9 @@ class Course:
         """Whether objects have to keep their ids: a restore, and no re-creation."""
         return self.drill.judge.ids == "same"
 
-    def wait_good(self) -> None:
-        """Wait until as many probes are good as have to be. Raises ConditionNotMet after 120 s (scaled)."""
+    def wait_good(self, seconds: float = RUNNING_SECONDS) -> None:
+        """Wait until as many probes are good as have to be. Raises ConditionNotMet after `seconds` (scaled)."""
         if self.expected:
             wait, expected = self.cast.cluster.wait, self.expected
             what = said("the probes are good")
-            wait(what, lambda: serving.good_now(self.pulse.fresh(), expected), seconds=RUNNING_SECONDS)
+            wait(what, lambda: serving.good_now(self.pulse.fresh(), expected), seconds=seconds)

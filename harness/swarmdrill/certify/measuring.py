@@ -90,7 +90,10 @@ def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
 
 
 def undecided(found: Costs, targets: Targets) -> Iterator[Message]:
-    """The targets of outages that had no end before the disaster: nobody knows whether they would have been met."""
+    """The targets of which nobody knows whether they are met: without a figure, or of an outage without an end."""
+    known = {name for name, _, _ in _figures(found)}
+    for name in (name for name, target in targets if target is not None and name not in known):
+        yield said("{target} was not measured", target=name)
     for name, outage in (("management_outage", found.management), ("service_outage", found.services)):
         if outage and not outage.ended and getattr(targets, name) is not None:
             yield said("{target} is {seconds} and had no end, so nobody knows it", target=name, seconds=outage.in_words)

@@ -9,9 +9,10 @@ from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.certify.backups import flaws, kept
 from swarmdrill.certify.backups.kept import TakenBackup
 from swarmdrill.certify.course import Course
+from swarmdrill.certify.judging import by_docker
 from swarmdrill.certify.judging.objects import changed_by_backup, users_state
 from swarmdrill.certify.judging.reasons import Cause, Reason
-from swarmdrill.certify.judging.way_back import WayBack
+from swarmdrill.certify.judging.way_back import SERVED_SECONDS, WayBack
 from swarmdrill.certify.stage.cast import Cast, leading
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.swarm.cluster import Cluster
@@ -36,7 +37,7 @@ def back_up(course: Course, number: int) -> bool:
         what = said("after backup {number} its engine is down", number=number)
         course.found += [Reason(Cause.ENGINE_LEFT_STOPPED, what, name) for name in stopped]
     if managed:
-        if not stopped:
+        if not stopped and not any(each.cause is Cause.CHANGED_THE_SWARM for each in course.found):
             _settle(course, number)
         course.found += changed_by_backup(before, users_state(leading(cluster)), number)
     paths, to = course.drill.keep, cluster.lab.directory / "kept" / str(number)
@@ -47,13 +48,21 @@ def back_up(course: Course, number: int) -> bool:
 
 
 def _settle(course: Course, number: int) -> None:
-    """Let the swarm come to itself, as it has a day or an hour for between two backups, or before it is lost."""
+    """Let the swarm come to itself, as it has a day or an hour for between two backups, or before it is lost.
+
+    One that does not is the backup's doing, unless Docker itself failed. A disaster could wipe that out unseen.
+    """
     try:
         with trace.phase("wait until all is well after backup {number}", number=number):
-            course.cast.cluster.wait_ready()
-            course.wait_good()
+            course.cast.cluster.wait_ready(SERVED_SECONDS)
+            course.wait_good(SERVED_SECONDS)
     except ConditionNotMet as problem:
-        course.steps.note(said("after backup {number}: {why}", number=number, why=first_line_of(problem)))
+        text = said("after backup {number}: {why}", number=number, why=first_line_of(problem))
+        failures = by_docker.in_logs(by_docker.engine_logs(course.cast.cluster), time.time() - by_docker.STILL_SECONDS)
+        if lines := [each.line for each in failures if each.explains]:
+            course.doubts += [text, *lines]
+        else:
+            course.found.append(Reason(Cause.CHANGED_THE_SWARM, text))
 
 
 def _is_managed(course: Course, number: int) -> bool:

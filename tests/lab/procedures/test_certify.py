@@ -71,15 +71,15 @@ def test_the_whole_format_works(product: Product) -> None:
         ("quorum-lost-in-backup", ""),
     }
     (disaster,) = found["disasters"]
-    assert disaster["images"].keys() == {"sleeper:1", "client:5000/shop:latest"}
-    assert disaster["images"]["sleeper:1"] == sleeper
+    assert disaster["each_trial"][0]["images"].keys() == {"sleeper:1", "client:5000/shop:latest"}
+    assert disaster["each_trial"][0]["images"]["sleeper:1"] == sleeper
     assert "--publish-as-host" in found["lab"]["ports"]
     first = [each["machine"] for each in disaster["steps"] if each["phase"] == "backup"][:9]
     leader, followers, any_follower, workers, everybody = first[0], first[1:3], first[3], first[4], first[5:]
     assert everybody == ["manager1", "manager2", "manager3", "worker1"]
     assert (sorted([leader, *followers]), any_follower in followers, workers) == (everybody[:3], True, "worker1")
     written = [(done.stdout + done.stderr).encode(), *(f.read_bytes() for f in reports.rglob("*") if f.is_file())]
-    assert not [each for each in written if PASSWORD.encode() in each]
+    assert not [each for each in written if PASSWORD.encode() in each or b"hunter2" in each]
 
 
 def initialised(product: Product, service: str) -> Path:

@@ -1,15 +1,20 @@
 """When something did not answer, and what that adds up to."""
 
+import re
+from pathlib import Path
+
 import pytest
 
+from pretended.cluster import cluster, machine
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.certify.judging.way_back import last_change
 from swarmdrill.certify.measuring import missed
 from swarmdrill.certify.outcome import Costs, Outage
-from swarmdrill.certify.request.drill_file import Targets
+from swarmdrill.certify.request.drill_file import Probe, Targets
 from swarmdrill.certify.verification.plan import crowded, expected, nearest
-from swarmdrill.certify.watch.pulse import Sample, outages
+from swarmdrill.certify.watch.pulse import Pulse, Sample, outages
 from swarmdrill.certify.watch.serving import together
+from swarmdrill.machines.ssh import Completed
 
 
 def samples(text: str) -> list[Sample]:
@@ -78,3 +83,18 @@ def test_where_no_change_came_back_any_rpo_is_missed() -> None:
 def test_an_outage_without_an_end_is_no_plain_number() -> None:
     (reason,) = missed(Costs(management=Outage(9.7, 9.7, ended=False)), Targets(management_outage=5))
     assert "more than 9.7 s" in str(reason.text)
+
+
+def test_each_answer_is_read_once_and_only_when_its_line_is_whole() -> None:
+    text = "2.0 0 0 0 good\n1.0 0 0 0 refused\n3.0 0 0 0 go"
+
+    def run(command: str) -> Completed:
+        first = re.search(r"tail --lines=\+(\d+)", command)
+        return Completed(0, "".join(text.splitlines(keepends=True)[int(first[1]) - 1 :]) if first else "", "", 0.0)
+
+    probes = [Probe(http="http://{node}/")]
+    pulse = Pulse(cluster(machine("manager1")), machine("client", run=run), probes, lambda _: (), Path())
+    pulse.ask_pages()
+    assert [*pulse.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, "")]]
+    text += "od\n"
+    assert [*pulse.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, ""), Sample(3.0, "")]]

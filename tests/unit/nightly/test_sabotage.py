@@ -50,7 +50,8 @@ LOSS, WARNING = "restores-with-losses", "warning"
     ("found", "problem"),
     [
         (certificate(LOSS, objects_lost=LOSS), ""),
-        (certificate(LOSS, objects_lost=LOSS, hot_copy=WARNING, not_serving=LOSS), ""),
+        (certificate(LOSS, objects_lost=LOSS, newer_state_still_ran=WARNING, not_serving=LOSS), ""),
+        (certificate(LOSS, objects_lost=LOSS, hot_copy=WARNING), "wrongly said: hot-copy"),
         (certificate(LOSS, objects_changed=LOSS), "not caught: objects-lost; found objects-changed"),
         (certificate("restores"), "not caught: objects-lost; found nothing"),
         (certificate(LOSS, objects_lost=LOSS, target_missed=LOSS), "wrongly said: target-missed"),
@@ -72,6 +73,17 @@ def test_a_wrong_exit_status_and_a_reason_without_evidence_are_wrong() -> None:
     assert case.problem(found, 0).endswith("with exit status 0")
     found["reasons"][0]["evidence"] = []
     assert case.problem(found, 1) == "without evidence: objects-lost"
+
+
+@pytest.mark.parametrize(("of", "problem"), [("tar", ""), ("rolling", "wrongly said: quorum-lost-in-backup")])
+def test_a_good_one_has_only_the_warnings_that_it_names(of: str, problem: str) -> None:
+    assert Case(of, of).problem(certificate("restores", quorum_lost_in_backup=WARNING), 0) == problem
+
+
+@pytest.mark.parametrize(("status", "counted"), [(2, 1), (None, 1), (3, 0)])
+def test_a_refusal_or_a_hang_counts_against_the_judge(status: int | None, counted: int) -> None:
+    refused = replace(judged("tar", good=True, problem="no certificate"), verdict="", status=status)
+    assert record.rates([refused])[1].startswith(f"specificity: 0 of {counted} ")
 
 
 def test_docker_s_failures_are_counted_apart_from_the_lab_s() -> None:

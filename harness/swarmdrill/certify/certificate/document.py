@@ -26,7 +26,10 @@ PROVES = (
     said("what was compared is every object with its content, the members, and whether tasks find each other"),
 )
 PROBED = said("your probes were good before it, and are good again, from as many machines")
-UNSEEN = said("what is in secrets that no container uses: they were made anew, and nobody can read them")
+UNSEEN = (
+    said("what is in secrets that no container uses: they were made anew, and nobody can read them"),
+    said("the subnets of networks, the addresses of services, and join tokens: they are handed out anew"),
+)
 DOES_NOT_PROVE = (
     said(
         "that your backups are made every night, or can be read when they are needed: `swarmdrill verify` looks at one"
@@ -133,7 +136,7 @@ def certificate(
     results = [_result(disaster, outcomes, trials) for disaster in disasters]
     verdict = worst(each.verdict for each in results)
     proven = (*PROVES, *([PROBED] if drill.drill.probes else [])) if verdict is DrillVerdict.RESTORES else ()
-    unseen = [] if drill.drill.judge.ids == "same" else [UNSEEN]
+    unseen = () if drill.drill.judge.ids == "same" else UNSEEN
     return Certificate(
         FORMAT,
         drill.drill.name,
@@ -184,13 +187,16 @@ def drilled_files(
 ) -> Iterator[DrilledFile]:
     """The drill, what it carries and loads, what its stacks are made of, and the class that it names, as they are now.
 
-    `coded` has the file of that class, by the name of its module.
+    `coded` has the file of that class, by the name of its module. The files of secrets and environments are left out:
+    a password can be found from its digest.
     """
     named = [drill.file.path, *(drill.path(each) for each in (*drill.drill.carry, *drill.drill.images))]
     named += [path for compose in stacks.values() for path in compose.named_files()]
     files = [file for path in named for file in (sorted(path.rglob("*")) if path.is_dir() else [path])]
+    private = {path.resolve() for compose in stacks.values() for path in compose.private_files()}
     for file in dict.fromkeys(file.resolve() for file in files if file.is_file()):
-        yield DrilledFile(_relative(file, drill.directory.resolve()), _digest(file))
+        if file not in private:
+            yield DrilledFile(_relative(file, drill.directory.resolve()), _digest(file))
     for name, file in coded.items():
         yield DrilledFile(name, _digest(file))
 

@@ -107,7 +107,7 @@ def _cells(costs: Costs) -> Iterator[str]:
 def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
     """The phases of each trial's recovery, as SVG; a trial that came to no restore has none."""
 
-    def say(text: Message) -> Message:
+    def shown(text: Message) -> Message:
         return said("{text}", text=translated(text, language))
 
     # An older certificate has those of the last trial alone.
@@ -115,10 +115,10 @@ def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
         number: each.phases for number, each in enumerate(result.each_trial, 1)
     } or {result.trials: result.phases}
     for number, phases in trials.items():
-        spans = tuple(Span(say(_stored(each.name)), each.began, each.ended) for each in phases)
+        spans = tuple(Span(shown(_stored(each.name)), each.began, each.ended) for each in phases)
         if spans:
             title = _of_trial(said("from the first step of the restore"), number, result)
-            yield timeline.svg(Timed(at=0, step=0, title=say(title), spans=spans))
+            yield timeline.svg(Timed(at=0, step=0, title=shown(title), spans=spans))
 
 
 def _artifacts(result: DisasterResult) -> list[tuple[Message, str]]:

@@ -14,6 +14,8 @@ from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
 
 # docs/findings.md, "A new leader can lose its office at once".
 CUT_ELECTION = "node lost leader status"
+# An interface that was in the way is removed within seconds: it explains nothing, unless it is back.
+STILL_SECONDS = 30
 # What an engine that cannot make its networks can bring about.
 _WITHOUT_NETWORKS = frozenset({Cause.NOT_SERVING, Cause.DISCOVERY_SPLIT})
 # What a restore leaves that ends at a refused command.

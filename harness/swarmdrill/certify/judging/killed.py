@@ -1,4 +1,4 @@
-"""Engines that were killed: by the host that they run on, or by a procedure, and nobody can tell which from here."""
+"""Engines that were killed or are silent: by the host or by a procedure, and nobody can tell which from here."""
 
 from collections.abc import Sequence
 
@@ -6,8 +6,10 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, TOLD_TO_END
+from swarmdrill.swarm import listing
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import ENDED, Machine
+from swarmdrill.swarm.replies import EngineError, EngineSilent
 
 
 def killed(cluster: Cluster) -> Sequence[str]:
@@ -22,6 +24,24 @@ def require_none(cluster: Cluster) -> None:
     """Raise LabBroken where an engine was killed: what is missing then is no fault of what was asked for."""
     if names := killed(cluster):
         raise LabBroken(said("the engines of {machines:,} were killed, by whom is not known", machines=names))
+
+
+def silent(cluster: Cluster) -> Sequence[str]:
+    """The machines whose engines run and do not say in time what they are in the swarm, which needs no leader."""
+
+    def is_silent(machine: Machine) -> bool:
+        try:
+            listing.swarm(machine.engine, why=said("read its own part in the swarm"))
+        except (EngineError, LabBroken) as problem:
+            return is_late(problem)
+        return False
+
+    return [name for name, found in cluster.on_each(is_silent, cluster.machines).items() if found]
+
+
+def is_late(problem: Exception) -> bool:
+    """Whether an engine is there and did not answer. One that has gone without being killed gave up."""
+    return isinstance(problem, EngineSilent) and not problem.is_gone
 
 
 def _was_killed(machine: Machine) -> bool:

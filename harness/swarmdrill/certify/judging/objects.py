@@ -1,9 +1,13 @@
 """What of the user's is on a swarm, and what became of it: his objects by kind and name, and the swarm's members."""
 
+import hmac
+import secrets
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
+from swarmdrill.base import trace
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.judging.reasons import Cause, Reason
 from swarmdrill.certify.watch.pulse import OWN
@@ -32,12 +36,31 @@ _OF_A_NEW_OBJECT = (
 )
 _ID = "ID"
 _SHOWN = 3
+# It ends with this process, so nobody can try out what a digest is of.
+_KEY = secrets.token_bytes()
 
 
 def users_state(manager: Machine) -> ClusterState:
-    """What a manager holds of the user's, and of the swarm itself. Raises ConditionNotMet where it cannot be read."""
-    state = state_of(manager.engine).without(_OF_HISTORY)
-    return ClusterState(tuple(each for each in state.objects if not each.name.startswith(OWN)))
+    """What a manager holds of the user's, and of the swarm itself. Raises ConditionNotMet where it cannot be read.
+
+    It has digests in the place of what configs and variables hold, and no report gets the engine's answers.
+    """
+    with trace.private():
+        state = state_of(manager.engine).without(_OF_HISTORY)
+    own = (each for each in state.objects if not each.name.startswith(OWN))
+    return ClusterState(tuple(replace(each, fields=_veiled(each.fields)) for each in own))
+
+
+def _veiled(value: Any, field: str = "") -> Any:
+    """The same with a digest for each text that can be a password; `field` is the name under which it stands."""
+    if isinstance(value, Mapping):
+        return {name: _veiled(each, name) for name, each in value.items()}
+    if isinstance(value, list):
+        return [_veiled(each, field) for each in value]
+    if isinstance(value, str) and field in ("Env", "Data"):
+        name = value.partition("=")[0] + "=" if field == "Env" else ""
+        return f"{name}<digest {hmac.new(_KEY, value.encode(errors='replace'), 'sha256').hexdigest()[:12]}>"
+    return value
 
 
 def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
@@ -80,11 +103,15 @@ def _listed(name: str, was: Collection[str], now: Collection[str]) -> tuple[str,
 def _objects(state: ClusterState, *, same_ids: bool) -> Mapping[str, Mapping[str, Any]]:
     """What is compared of each object, by kind and name."""
     names = {each.id: str(each) for each in state.objects}
-    kept = [each for each in state.objects if each.kind != "node" and (same_ids or each.kind != "cluster")]
+    kept = [each for each in state.objects if each.kind != "node"]
     if same_ids:
         return {str(each): each.fields for each in kept}
     made_anew = ClusterState(tuple(kept)).without(_OF_A_NEW_OBJECT)
-    return {str(each): _by_name(each.fields, names) for each in made_anew.objects}
+    # Of a new swarm only the settings can be the same, such as auto-lock.
+    return {
+        str(each): {"Spec": each.fields["Spec"]} if each.kind == "cluster" else _by_name(each.fields, names)
+        for each in made_anew.objects
+    }
 
 
 def _by_name(value: Any, names: Mapping[str, str]) -> Any:

@@ -135,7 +135,9 @@ class _SomebodyLeads:
             return Done(leader)
         why = in_turn(view.describe() for view in seen)
         states = self.cluster.on_each(lambda machine: swarm_state(machine.engine), self.cluster.managers)
-        if any(state.state in ("active", "pending", "error") for state in states.values()):
+        # An engine that runs and says nothing may be starting.
+        starts = (processes(each) for each in self.cluster.managers if not states[each.name].state)
+        if any(state.state in ("active", "pending", "error") for state in states.values()) or any(starts):
             self.inactive_since = None
             return NotYet(why)
         if self.inactive_since is None:

@@ -2,7 +2,7 @@
 
 import copy
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -82,9 +82,13 @@ class ComposeFile:
         """Those that it names by their whole path: the client looks for them there."""
         yield from (named for named in self._names() if named.is_absolute())
 
-    def _names(self) -> Iterator[Path]:
+    def private_files(self) -> Iterator[Path]:
+        """Those of secrets and environments."""
+        yield from (self.file.path.parent / named for named in self._names(("secrets",)))
+
+    def _names(self, kinds: Sequence[str] = ("configs", "secrets")) -> Iterator[Path]:
         data = self.file.data
-        for kind in ("configs", "secrets"):
+        for kind in kinds:
             for each in (data.get(kind) or {}).values():
                 if isinstance(each, Mapping) and each.get("file"):
                     yield Path(self.filled(each["file"]))

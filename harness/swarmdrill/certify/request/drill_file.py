@@ -180,6 +180,12 @@ class Drill(_Part):
                 raise ValueError(f"say procedure or {name}, not both")
         return self
 
+    @model_validator(mode="after")
+    def _can_be_measured(self) -> "Drill":
+        if self.targets.service_outage is not None and not self.probes:
+            raise ValueError("the target service_outage needs probes")
+        return self
+
     @property
     def all_stacks(self) -> tuple[StackFile, ...]:
         """Every stack; a single one without a name is called `app`."""

@@ -101,6 +101,7 @@ def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
     machine.shell.quietly(f"rm -f {_SCRATCH}/{name}.output; systemctl restart swarmdrill-watch@{name}")
 
 
-def written(machine: Machine, name: str) -> list[str]:
-    """The lines that a watcher has written so far; none where it never ran."""
-    return machine.shell.quietly(f"cat {_SCRATCH}/{name}.output 2>/dev/null || true").splitlines()
+def written(machine: Machine, name: str, known: int = 0) -> list[str]:
+    """The whole lines that a watcher has written so far, after the first `known` ones; none where it never ran."""
+    text = machine.shell.quietly(f"tail --lines=+{known + 1} {_SCRATCH}/{name}.output 2>/dev/null || true")
+    return text.split("\n")[:-1]

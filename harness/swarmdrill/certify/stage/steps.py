@@ -1,5 +1,6 @@
 """The steps of a user's procedure, run on machines as a person or a cron job would run them."""
 
+import re
 import shlex
 import time
 from collections.abc import Mapping, Sequence
@@ -18,6 +19,8 @@ from swarmdrill.swarm.machine import Machine
 DIRECTORY = "/opt/procedure"
 # Of a rolling step, how long the next machine waits for the swarm.
 READY_SECONDS = 180
+# Variables whose values no report has, also where a script prints them (`set -x`).
+_PRIVATE = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
@@ -122,6 +125,9 @@ def run_line(machine: Machine, line: str, told: Mapping[str, str], *, timeout: f
         status, problem, output = run_script(machine, name, timeout)
     except MachineUnreachable as gone:  # nothing is known of the step after its start
         status, problem, output, cut_off = None, first_line_of(gone), "", True
+    for variable, value in told.items():
+        if value and _PRIVATE.search(variable):
+            output = output.replace(value, f"${variable}")
     trace.command_finished(
         machine.name,
         line,

@@ -4,15 +4,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
-from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
-from swarmdrill.certify.judging.killed import require_none
+from swarmdrill.certify.judging.killed import is_late, require_none, silent
 from swarmdrill.certify.verification.report import Restored, RestoredAs
 from swarmdrill.swarm import listing
 from swarmdrill.swarm.api.lists import CONFIGS, NETWORKS, NODES, SECRETS, SERVICES, Document, Listed, Row
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import EngineError, EngineRefused, EngineSilent
+from swarmdrill.swarm.replies import EngineError, EngineRefused
 
 
 def _version(document: Document) -> str:
@@ -67,7 +67,7 @@ def listings(cluster: Cluster) -> tuple[dict[str, ManagerListing], dict[str, Mes
         cluster.wait_for_each(said("every manager lists what it has"), objection, seconds=ELECTION_SECONDS)
     except ConditionNotMet:
         require_none(cluster)
-        for problem in filter(_is_late, failed.values()):
+        for problem in filter(is_late, failed.values()):
             raise problem from None
     return dict(sorted(found.items())), {name: first_line_of(problem) for name, problem in sorted(failed.items())}
 
@@ -75,17 +75,8 @@ def listings(cluster: Cluster) -> tuple[dict[str, ManagerListing], dict[str, Mes
 def require_answers(cluster: Cluster) -> None:
     """Raise LabBroken where an engine was killed, or runs and does not answer: it needs no leader to answer this."""
     require_none(cluster)
-    for machine in cluster.managers:
-        try:
-            listing.swarm(machine.engine, why=said("read its own part in the swarm"))
-        except EngineError as problem:
-            if _is_late(problem):
-                raise
-
-
-def _is_late(problem: EngineError) -> bool:
-    """An engine that has gone without being killed gave up, and that can be the backup's fault."""
-    return isinstance(problem, EngineSilent) and not problem.is_gone
+    if names := silent(cluster):
+        raise LabBroken(said("the engines of {machines:,} run and do not answer in time", machines=names))
 
 
 def _listing(machine: Machine) -> ManagerListing:

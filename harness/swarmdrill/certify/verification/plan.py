@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from swarmdrill.backup.inspector.inspection import Inspection, inspect
+from swarmdrill.backup.inspector.inspection import Inspection, changes_of, inspect
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill.backup.inspector.several import BackupSet, together
 from swarmdrill.backup.inspector.state_files import StateFiles
@@ -199,3 +199,14 @@ def expected(names: Sequence[str], objects: Sequence[StoredObject]) -> Mapping[s
         if name.partition("=")[0] not in kinds or not name.partition("=")[2]:
             raise UsageProblem(said("--expect {name!r}: say stack=web or secret=tls", name=name))
     return {name: name in there for name in names}
+
+
+def unsettled(chosen: RestorePlan, keys: Sequence[bytes]) -> frozenset[str]:
+    """The ids of the objects that a log changes after the newest entry that is known to be committed.
+
+    A new leader commits such a change or drops it, and either is right (Raft paper, section 5.4.2).
+    """
+    known = max((each.inspection.state.index for each in chosen.members if each.inspection.state), default=0)
+    longer = (each for each in chosen.members if each.inspection.log and each.inspection.log.last_index > known)
+    later = (change for each in longer for change in changes_of(each.files, unlock_keys=keys) if change.index > known)
+    return frozenset(change.object.id for change in later if isinstance(change.object, StoredObject))

@@ -2,7 +2,7 @@
 
 import shlex
 from base64 import b64encode
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -18,7 +18,7 @@ from swarmdrill.certify.verification.images import ImagesHere, give_images, imag
 from swarmdrill.certify.verification.isolation import Traffic, isolate, traffic
 from swarmdrill.certify.verification.packing import repacked
 from swarmdrill.certify.verification.plan import RestorePlan
-from swarmdrill.certify.verification.report import Lack, LackKind, Restored
+from swarmdrill.certify.verification.report import Lack, LackKind, Restored, RestoredAs
 from swarmdrill.certify.verification.running import TriedServices, foreseen
 from swarmdrill.observe.engine_state import swarm_state
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
@@ -33,11 +33,15 @@ _SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
 
 @dataclass
 class Asked:
-    """A backup that is to be restored, with its images, and unlock keys by address; `found` is there at the end."""
+    """A backup that is to be restored, with its images, and unlock keys by address; `found` is there at the end.
+
+    `unsettled` are the ids of the objects that were being changed when it was made (`plan.unsettled`).
+    """
 
     plan: RestorePlan
     images: tuple[Path, ...] = ()
     unlock_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
+    unsettled: Collection[str] = ()
     found: "RestoredBackup | None" = None
 
 
@@ -47,6 +51,7 @@ class RestoredBackup:
     def __init__(self, asked: Asked, cluster: Cluster) -> None:
         self._plan, self._cluster, self._images, self._keys = asked.plan, cluster, asked.images, asked.unlock_keys
         self._members = dict(zip(cluster.managers, asked.plan.members, strict=True))
+        self._unsettled = asked.unsettled
         self.problems: list[Message] = []
         self.notes: list[Message] = []
         self.objects: list[Restored] = []
@@ -138,11 +143,16 @@ class RestoredBackup:
         seen = {member.name: found[machine.name] for machine, member in self._members.items() if machine.name in found}
         for restored, problem in compared(self._plan.objects, seen) if seen else ():
             self.objects.append(restored)
-            self.problems += [problem] if problem else []
+            if problem and restored.id in self._unsettled:
+                self.notes.append(said("{what}: that change was on its way when the backup was made", what=problem))
+            elif problem:
+                self.problems.append(problem)
 
     def _try(self, services: Sequence[StoredObject], images: ImagesHere) -> None:
         """See which services run here. It changes those that pin a digest, so it comes after the comparison."""
         cluster, manager = self._cluster, through(self._cluster)
+        lost = {each.id for each in self.objects if each.state is RestoredAs.LOST}  # their removal was on its way
+        services = [each for each in services if each.id not in lost]
         wanted = {each.id: each for each in services if _has_tasks(each)}
         nodes = [member.node_id for member in self._plan.members]
         blocked = foreseen(cluster, manager, self._plan.objects, nodes)

@@ -17,6 +17,7 @@ from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineRefused
 from swarmdrill.workload.objects import without_leader
+from swarmdrill.workload.services import containers
 
 RUNNING_SECONDS = 60
 # A task whose program ends at once is running for a moment too.
@@ -99,6 +100,8 @@ class TriedServices:
     restored: Collection[str]
     earlier: Collection[str]
     _tasks: Sequence[Row] | None = field(default=None, init=False)
+    # The tasks that have a container, as the machines themselves say: a manager also lists what ran at the backup.
+    _contained: Collection[str] = field(default=(), init=False)
 
     def idle(self, cluster: Cluster, manager: Machine) -> dict[str, Lack]:
         """Why services run no task, by id. Waits up to 60 s (scaled), and not for a task that can never start.
@@ -107,18 +110,19 @@ class TriedServices:
         """
         what = said("every service runs a task")
         try:
-            cluster.wait(what, lambda: self._settled(manager), seconds=RUNNING_SECONDS)
-            cluster.stays(what, lambda: self._settled(manager), seconds=STEADY_SECONDS)
+            cluster.wait(what, lambda: self._settled(cluster, manager), seconds=RUNNING_SECONDS)
+            cluster.stays(what, lambda: self._settled(cluster, manager), seconds=STEADY_SECONDS)
         except ConditionNotMet:
             if self._tasks is None:
                 raise
         return {each: self._final(each) or self._so_far(each) for each in self.names if not self._runs(each)}
 
-    def _settled(self, manager: Machine) -> Answer[Message]:
+    def _settled(self, cluster: Cluster, manager: Machine) -> Answer[Message]:
         found = _listed(manager, _TASKS)
         if not isinstance(found, Done):
             return found
         self._tasks = found.value
+        self._contained = {each.task for own in cluster.on_each(containers, cluster.managers).values() for each in own}
         left = [name for each, name in self.names.items() if not self._runs(each) and not self._final(each)]
         return NotYet(said("{names:,} do not run", names=left)) if left else Done(said("each runs, or can never start"))
 
@@ -129,7 +133,8 @@ class TriedServices:
         return sorted(here, key=lambda task: task["Made"], reverse=True)
 
     def _runs(self, service: str) -> bool:
-        return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in self._of(service))
+        own = (task for task in self._tasks or () if task["ServiceID"] == service and task["ID"] in self._contained)
+        return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in own)
 
     def _final(self, service: str) -> Lack | None:
         """Why a task has failed, where the next one would fail alike."""

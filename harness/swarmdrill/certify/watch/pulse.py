@@ -7,6 +7,7 @@ stopped engine.
 import json
 import threading
 import time
+from bisect import insort
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -19,6 +20,7 @@ from pathlib import Path
 
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.certify.request.drill_file import Probe
 from swarmdrill.certify.stage.background import start_watcher, written
 from swarmdrill.swarm.api.lists import NODES
@@ -40,6 +42,8 @@ PAGES_PER_SECOND = 20
 LONGEST_INTERVAL = 0.5
 # An answer may take 2 s, and a busy client longer.
 SILENCE_SECONDS = 20
+# A command is tried on one machine after another, and no machine answers while it is rebuilt.
+COMMAND_SILENCE_SECONDS = 180
 
 
 @dataclass(frozen=True)
@@ -98,6 +102,7 @@ class Pulse:
     _over: threading.Event = field(default_factory=threading.Event)
     _threads: list[threading.Thread] = field(default_factory=list)
     _pages: list[str] = field(default_factory=list)
+    _answers: dict[str, list[Sample]] = field(default_factory=dict)
     _asked_since: float = 0.0
     _numbers: Iterator[int] = field(default_factory=lambda: count(1))
     _earlier: Samples = field(default_factory=dict)
@@ -129,6 +134,7 @@ class Pulse:
             for machine in (self.cluster.machines if "{node}" in probe.http else self.cluster.machines[:1])
         ]
         self._pages = [name for name, _, _ in pages]
+        self._answers = {name: [] for name in self._pages}
         if pages:
             interval = min(len(pages) / self.rate, LONGEST_INTERVAL)
             asked = [[address, probe.contains, probe.equals] for _, probe, address in pages]
@@ -150,12 +156,19 @@ class Pulse:
         }
 
     def fresh(self) -> Samples:
-        """Every answer. Raises LabBroken where pages are no longer asked for: the last answers say nothing of now."""
+        """Every answer. Raises LabBroken where a probe is no longer asked: the last answers say nothing of now."""
         found = self.samples()
         asked = [found[name][-1].at for name in self._pages if found[name]]
         if self._pages and max([self._asked_since, *asked]) < time.time() - SILENCE_SECONDS:
             raise LabBroken(said("{machine} has stopped asking for pages", machine=self.client))
+        oldest = time.time() - self.cluster.clock.seconds(COMMAND_SILENCE_SECONDS)
+        if old := [name for name, answers in self.commands.items() if found[name] and answers[-1].at < oldest]:
+            raise LabBroken(said("{probes:,} can no longer be asked", probes=old))
         return found
+
+    def marked_since(self, moment: float) -> Answer[None]:
+        """A mark was made since that moment, in seconds since the epoch."""
+        return Done(None) if any(at >= moment for at, _ in self.marks) else NotYet(said("no manager takes a config"))
 
     def until(self, moment: float) -> Samples:
         """The answers up to a moment, also of machines that have gone since."""
@@ -166,14 +179,13 @@ class Pulse:
 
     def samples(self) -> Samples:
         """Every answer of the machines that there are, by what was asked for: a page on one, a command in a service."""
-        found: dict[str, list[Sample]] = {name: [] for name in self._pages}
-        for line in written(self.client, "ask-pages") if self._pages else ():
+        # Only what is new: a wait asks twice a second, and there are twenty more answers in each.
+        known = sum(map(len, self._answers.values()))
+        for line in written(self.client, "ask-pages", known) if self._pages else ():
             at, number, late, took, said_ = line.split(" ", 4)
             answer = Sample(float(at), "" if said_ == "good" else said_, float(late), float(took))
-            found[self._pages[int(number)]].append(answer)
-        for answers in found.values():  # they came in another order
-            answers.sort(key=attrgetter("at"))
-        return {**found, **self.commands}
+            insort(self._answers[self._pages[int(number)]], answer, key=attrgetter("at"))  # they come in another order
+        return {name: [*answers] for name, answers in {**self._answers, **self.commands}.items()}
 
     def _manage(self) -> None:
         """Ask whether anybody leads, and make a mark from time to time."""
@@ -237,6 +249,6 @@ class Pulse:
                         return ""
                     answers = "answers something else" if reply.done else f"says {short(reply.stderr)}"
                     problem = f"{each.container[:12]} on {machine.name} {answers}"
-            except EngineError:
-                continue
+            except EngineError as error:
+                problem = f"{machine.name} says {short(error.stderr)}"
         return problem

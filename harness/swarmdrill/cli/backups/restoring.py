@@ -15,7 +15,7 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.verification.plan import RestorePlan, crowded
+from swarmdrill.certify.verification.plan import RestorePlan, crowded, unsettled
 from swarmdrill.certify.verification.report import BackupVerdict, Verification
 from swarmdrill.certify.verification.restore import ASKED, Asked, RestoredBackup
 from swarmdrill.cli.backups import unlock
@@ -40,7 +40,8 @@ def restore(
         shape = _shape(settings, chosen, offline.engine)
     except LabBroken as problem:
         return _unknown(offline, said("the lab broke: {problem}", problem=first_line_of(problem))), ExitStatus.LAB_BROKE
-    asked = Asked(chosen, images, {each.address: unlock.opening(keys, each.files) for each in chosen.members})
+    opening = {each.address: unlock.opening(keys, each.files) for each in chosen.members}
+    asked = Asked(chosen, images, opening, unsettled(chosen, unlock.keys_in(keys)))
     told = pytest_arguments(["-n0", "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
     ending = Ending()
     with _output_to_stderr() if arguments.json else nullcontext():
@@ -48,10 +49,8 @@ def restore(
     if asked.found is None or status:
         why = said("the lab broke before it was known: {reports} says why", reports=settings.reports_dir)
         # The scenario returns what is wrong with a backup. Where it fails itself, nothing is known.
-        return _unknown(offline, why), ExitStatus.LAB_BROKE if status in (
-            ExitStatus.GOOD,
-            ExitStatus.FAILED,
-        ) else status
+        is_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
+        return _unknown(offline, why), ExitStatus.LAB_BROKE if is_verdict else status
     found = _with_restored(offline, asked.found)
     return found, found.verdict.status
 

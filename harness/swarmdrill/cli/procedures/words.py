@@ -22,18 +22,20 @@ _MARKS = {
 def of_certificate(found: Certificate, directory: Path, language: str = "en") -> str:
     """The verdict of each disaster with its reasons, and that of all. Ids of the format are never translated."""
 
-    def say(text: Message) -> str:
+    def shown(text: Message) -> str:
         return translated(text, language)
 
-    lines = [say(said("certificate: {name}", name=found.name))]
+    lines = [shown(said("certificate: {name}", name=found.name))]
     for result in found.disasters:
         lines.append(f"  {_MARKS[result.verdict]} {result.disaster.value}: {result.verdict.value}")
-        lines += [f"      {say(line)}" for line in _details(found, result)]
+        lines += [f"      {shown(line)}" for line in _details(found, result)]
     left_out = [said("{disaster}: not drilled this time", disaster=each.value) for each in found.left_out]
-    lines += [f"  - {say(each)}" for each in left_out]
+    lines += [f"  - {shown(each)}" for each in left_out]
     signed = said("signed: {file}", file=directory / files.ENVELOPE)
     page = said("to read and print: {file}", file=directory / files.PAGE)
-    return "\n".join([*lines, f"{_MARKS[found.verdict]} {found.verdict.value}", f"  {say(signed)}", f"  {say(page)}"])
+    return "\n".join(
+        [*lines, f"{_MARKS[found.verdict]} {found.verdict.value}", f"  {shown(signed)}", f"  {shown(page)}"]
+    )
 
 
 def of_dropped(disasters: Sequence[Disaster], language: str = "en") -> str:

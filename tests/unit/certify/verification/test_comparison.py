@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable
+from datetime import UTC, datetime
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any, cast
@@ -10,10 +11,12 @@ import pytest
 
 from pretended.cluster import managers
 from pretended.engine import PretendedEngine
+from pretended.logs.written_backup import SECRET, SERVICE, WrittenBackup, an_object
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
+from swarmdrill.backup.inspector.source import read_backup
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.certify.verification import comparison
-from swarmdrill.certify.verification.plan import BackedUpManager
+from swarmdrill.certify.verification.plan import BackedUpManager, looked_into, plan, unsettled
 from swarmdrill.certify.verification.restore import Asked, RestoredBackup
 
 OBJECTS = (
@@ -30,7 +33,7 @@ def is_node(engine: PretendedEngine, node: str, swarm: str = "c1") -> None:
     engine.knows("info", json.dumps({"NodeID": node, "Cluster": {"ID": swarm, "Spec": {"Name": "default"}}}))
 
 
-def compared(change: Callable[[PretendedEngine], object]) -> RestoredBackup:
+def compared(change: Callable[[PretendedEngine], object], *unsettled: str) -> RestoredBackup:
     """Two managers that have all of the backup, until the second one is changed."""
     engines = {name: PretendedEngine(name) for name in ("manager1", "manager2")}
     members = []
@@ -42,7 +45,8 @@ def compared(change: Callable[[PretendedEngine], object]) -> RestoredBackup:
         look = SimpleNamespace(identity=SimpleNamespace(node_id=node.id))
         members.append(BackedUpManager(node.name, "", cast(Any, Path()), cast(Any, look)))
     change(engines["manager2"])
-    restored = RestoredBackup(Asked(cast(Any, SimpleNamespace(members=members, objects=OBJECTS))), managers(engines))
+    plan = cast(Any, SimpleNamespace(members=members, objects=OBJECTS))
+    restored = RestoredBackup(Asked(plan, unsettled=unsettled), managers(engines))
     restored.compare()
     return restored
 
@@ -75,6 +79,21 @@ def test_what_differs_on_one_manager_is_found(listed: str, row: dict[str, str], 
     (line,) = found.problems
     assert line.endswith(problem)
     assert [(each.kind, each.state) for each in found.objects if each.problem] == [(listed, state)]
+
+
+@pytest.mark.parametrize(("unsettled", "problems", "notes"), [("s1", 0, 1), ("x1", 1, 0)])
+def test_a_change_that_was_on_its_way_is_no_fault(unsettled: str, problems: int, notes: int) -> None:
+    found = compared(lambda engine: engine.lists("service ls", WEB | {"Replicas": "1"}), unsettled)
+    assert (len(found.problems), len(found.notes)) == (problems, notes)
+
+
+@pytest.mark.parametrize(("behind", "ids"), [(0, set()), (1, {"x1"})])
+def test_what_a_log_changes_after_its_last_commit_is_unsettled(behind: int, ids: set[str], tmp_path: Path) -> None:
+    written = WrittenBackup(days=36500)
+    written.change(SERVICE, an_object("s1", "web", 3))
+    written.change(SECRET, an_object("x1", "tls", 4))
+    files = read_backup(written.put(tmp_path / "backup", committed=written.last - behind))
+    assert unsettled(plan(files, looked_into(files, datetime.now(UTC), ()), ()), ()) == ids
 
 
 def test_another_swarm_or_node_is_found() -> None:

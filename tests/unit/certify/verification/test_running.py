@@ -99,7 +99,8 @@ def task(state: str, error: str = "", **others: str) -> dict[str, str]:
     return {**own, "CurrentState": state, "Error": error, **others}
 
 
-def idle(engine: PretendedEngine, stand_ins: list[str]) -> list[str]:
+def idle(engine: PretendedEngine, stand_ins: list[str], contained: tuple[str, ...] = ("t2",)) -> list[str]:
+    engine.lists("ps", *({"ID": f"c-{each}", "Service": "web", "Task": each} for each in contained))
     cluster = managers({"manager1": engine})
     found = TriedServices({"s1": "web"}, stand_ins, ["n1"], ["t1"]).idle(cluster, cluster.managers[0])
     return [each.kind for each in found.values()]
@@ -119,7 +120,7 @@ def idle(engine: PretendedEngine, stand_ins: list[str]) -> list[str]:
         # What the backup says of its own time says nothing of these machines.
         (task("Running", ID="t1"), [], ["other"], True),
         (task("Failed", EXITED, ID="t1"), ["s1"], ["other"], True),
-        (task("Running", NodeID="worker"), [], ["other"], True),
+        (task("Running", ID="t3", NodeID="worker"), [], ["other"], True),
     ],
 )
 def test_tasks_say_the_rest(
@@ -129,6 +130,15 @@ def test_tasks_say_the_rest(
     engine.lists("service ps", row)
     assert idle(engine, stand_ins) == kinds
     assert (sum(pretended_time.slept) > SOON.seconds(RUNNING_SECONDS) / 2) == waits
+
+
+@pytest.mark.parametrize(("id_", "contained", "kinds"), [("t2", (), ["other"]), ("t1", ("t1",), [])])
+def test_the_machines_say_what_runs(
+    id_: str, contained: tuple[str, ...], kinds: list[str], pretended_time: PretendedTime
+) -> None:
+    engine = PretendedEngine("manager1")
+    engine.lists("service ps", task("Running", ID=id_))
+    assert idle(engine, [], contained) == kinds
 
 
 def test_a_task_that_runs_for_a_moment_does_not_run(pretended_time: PretendedTime) -> None:

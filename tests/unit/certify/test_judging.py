@@ -1,0 +1,103 @@
+"""What decides a verdict: a fault of the lab is none of the procedure, damage is not wiped out, no password is told."""
+
+import time
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from pretended.clock import PretendedTime
+from pretended.cluster import cluster, machine
+from pretended.world.deaths import Death
+from pretended.world.lab import lab
+from swarmdrill.base.errors import ConditionNotMet, LabBroken
+from swarmdrill.base.messages import UNSAID, said
+from swarmdrill.certify import taking
+from swarmdrill.certify.doubts import doubts
+from swarmdrill.certify.judging import objects
+from swarmdrill.certify.judging.reasons import Cause, Reason
+from swarmdrill.certify.outcome import Costs
+from swarmdrill.certify.request.drill_file import Targets
+from swarmdrill.certify.stage import steps
+from swarmdrill.certify.watch.pulse import Pulse, Sample
+from swarmdrill.observe.state import ClusterState, SwarmObject
+from swarmdrill.swarm.cluster import Cluster
+
+ALL = ("manager1", "manager2", "manager3")
+
+
+def course(machines: Cluster, *causes: Cause, **targets: int) -> Any:
+    return SimpleNamespace(
+        cast=SimpleNamespace(cluster=machines, everybody=machines.machines),
+        found=[Reason(each, UNSAID) for each in causes],
+        doubts=[],
+        drill=SimpleNamespace(targets=Targets(**targets)),
+    )
+
+
+@pytest.mark.parametrize(("cause", "doubted"), [(Cause.NO_LEADER, 1), (Cause.NESTED_COPY, 0), (Cause.HOT_COPY, 0)])
+@pytest.mark.parametrize("death", [Death.KILLED, Death.HANGS, None])
+def test_what_a_broken_lab_can_bring_about_is_doubted(
+    cause: Cause, doubted: int, death: Death | None, pretended_time: PretendedTime
+) -> None:
+    world, machines = lab(pretended_time)
+    assert [*doubts(course(machines, cause), Costs(), [], ALL)] == []
+    if death:
+        world.die("manager2", death)
+    reached = ALL if death else ("manager1", "manager3")
+    assert ["manager2" in each for each in doubts(course(machines, cause), Costs(), [], reached)] == [True] * doubted
+
+
+def test_a_target_without_a_figure_is_not_met() -> None:
+    assert [*doubts(course(cluster(), rpo=60), Costs(rto=3), [], ())] == ["rpo was not measured"]
+    assert [*doubts(course(cluster(), rpo=60), Costs(rpo=3), [], ())] == []
+
+
+def test_a_swarm_that_is_not_well_after_a_backup_is_the_backup_s_doing(pretended_time: PretendedTime) -> None:
+    def never(_: float) -> None:
+        raise ConditionNotMet(said("no probe was answered"))
+
+    drilled = course(lab(pretended_time)[1])
+    drilled.wait_good = never
+    taking._settle(drilled, 2)
+    assert [(each.cause, each.text) for each in drilled.found] == [
+        (Cause.CHANGED_THE_SWARM, "after backup 2: no probe was answered")
+    ]
+
+
+def test_an_old_answer_to_a_command_says_nothing_of_now() -> None:
+    pulse = Pulse(cluster(), machine("client"), [], lambda _: (), Path())
+    pulse.commands["web: true"] = [Sample(time.time() - 3600, "")]
+    with pytest.raises(LabBroken, match="web: true can no longer be asked"):
+        pulse.fresh()
+
+
+def state(password: str, *, locked: bool = True) -> ClusterState:
+    return ClusterState(
+        (
+            SwarmObject("cluster", "", "c", {"Spec": {"EncryptionConfig": {"AutoLockManagers": locked}}}),
+            SwarmObject("config", "db", "x", {"Spec": {"Data": f"password: {password}"}}),
+            SwarmObject("service", "db", "s", {"Spec": {"ContainerSpec": {"Env": [f"DB_PASSWORD={password}"]}}}),
+        )
+    )
+
+
+def test_a_password_that_differs_is_found_and_not_told(monkeypatch: pytest.MonkeyPatch) -> None:
+    read = iter([state("hunter2"), state("hunter2"), state("hunter3")])
+    monkeypatch.setattr(objects, "state_of", lambda _: next(read))
+    before, same, after = (objects.users_state(machine("manager1")) for _ in range(3))
+    assert [*objects.compare(before, same, same_ids=True)] == []
+    told = [" ".join((each.text, *each.evidence)) for each in objects.compare(before, after, same_ids=True)]
+    assert [("DB_PASSWORD" in each, "hunter" in each) for each in told] == [(False, False), (True, False)]
+
+
+def test_a_swarm_that_is_made_anew_keeps_its_settings() -> None:
+    (reason,) = objects.compare(state("a"), state("a", locked=False), same_ids=False)
+    assert (reason.cause, "AutoLockManagers" in reason.text) == (Cause.OBJECTS_CHANGED, True)
+
+
+def test_a_passphrase_that_a_step_prints_is_not_kept(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(steps, "run_script", lambda *_: (2, UNSAID, "+ gpg --passphrase hunter2 /srv"))
+    ended = steps.run_line(machine("manager1"), "./backup.sh", {"PASSPHRASE": "hunter2", "DIR": "/srv"}, timeout=1)
+    assert ended.output == "+ gpg --passphrase $PASSPHRASE /srv"
