@@ -28,7 +28,7 @@ class Case:
     expect: Sequence[str] = ()
     absent: Sequence[str] = ()
     also: Sequence[str] = ()
-    widened: Sequence[str] = ()
+    revised: str = ""
     shape: str = ""
     needs: Sequence[str] = ()
 
@@ -63,7 +63,7 @@ class Case:
         # A good one has only the warnings that it names. No mistake makes a copy hot by the way.
         allowed = {*self.expect, *self.also, *about(GOOD / self.of / "drill.yaml", "It is warned of").split(", ")}
         strict = heavy | found & {"hot-copy"} if self.change else found
-        if wrong := sorted((found & set(self.absent) | strict - allowed) - set(self.widened)):
+        if wrong := sorted(found & set(self.absent) | strict - allowed):
             return f"wrongly said: {', '.join(wrong)}"
         weights = {"restores", *(each["severity"] for each in reasons)}
         if verdict != (due := [each for each in STATUSES if each in weights][-1]) or status != STATUSES[due]:

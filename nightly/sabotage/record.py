@@ -96,7 +96,7 @@ def rates(records: Sequence[JudgedCase]) -> Sequence[str]:
 
 
 def history(records: Sequence[JudgedCase]) -> Iterable[str]:
-    """What the rates of the last drills leave out: earlier drills, widened expectations, cases without a drill."""
+    """What the rates of the last drills leave out: earlier drills, revised cases, cases without a drill."""
     decided = [each for each in records if each.decided]
     yield (
         f"of all {len(records)} recorded drills {sum(bool(each.problem) for each in decided)} did not come out as was "
@@ -104,7 +104,7 @@ def history(records: Sequence[JudgedCase]) -> Iterable[str]:
     )
     known, drilled = [*cases()], {each.case for each in records}
     named = {
-        "expectations that were widened after a drill": [each.name for each in known if each.widened],
+        "changed after a drill (`revised` says how)": [each.name for each in known if each.revised],
         "never drilled": [each.name for each in known if each.name not in drilled],
     }
     for what, names in named.items():

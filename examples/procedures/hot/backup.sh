@@ -1,6 +1,9 @@
 #!/bin/bash
 set -euo pipefail
 state=/var/lib/docker/swarm
+# That the last change is committed gets onto the disk only with the next one, and a forced new cluster drops what is not
+# known to be committed. So the last change is one that changes nothing.
+docker node update "$(docker info --format '{{.Swarm.NodeID}}')" > /dev/null
 for _ in $(seq 50); do
     rm -rf /srv/backup
     cp -a "$state" /srv/backup

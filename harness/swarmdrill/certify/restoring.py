@@ -23,7 +23,7 @@ def known(course: Course) -> Before:
     return Before(
         last.state,
         secret_digests(cluster, last.state),
-        [name for at, name in course.pulse.marks if at < last.began],
+        [name for _, name in course.pulse.marks if course.pulse.acknowledged[name] < last.began],
         node_ids(cluster),
         newest,
         course.expected,

@@ -20,7 +20,7 @@ ALL = tuple(cases([]))
 def test_each_can_be_drilled(tmp_path: Path, case: Case) -> None:
     drill = read_drill(case.write(tmp_path)).drill
     assert case.disaster in list(drill.disasters), "it would be refused"
-    assert {*case.expect, *case.absent, *case.also, *case.widened} <= {each.value for each in Cause}
+    assert {*case.expect, *case.absent, *case.also} <= {each.value for each in Cause}
     assert not {*case.expect, *case.also} & set(case.absent)
     assert bool(case.change) == bool(case.expect)
 

@@ -87,7 +87,7 @@ class Pulse:
     """The threads that ask, from `begin` to `end`; `cluster` is exchanged with its machines.
 
     `services` gives the full names of a service that a probe names; `mark_file` is what marks are made of; `rate` is
-    how many pages are asked for in a second.
+    how many pages are asked for in a second. `marks` has when each was asked for, `acknowledged` when it was there.
     """
 
     cluster: Cluster
@@ -99,6 +99,7 @@ class Pulse:
     management: list[Sample] = field(default_factory=list)
     commands: dict[str, list[Sample]] = field(default_factory=dict)
     marks: list[tuple[float, str]] = field(default_factory=list)
+    acknowledged: dict[str, float] = field(default_factory=dict)
     _over: threading.Event = field(default_factory=threading.Event)
     _threads: list[threading.Thread] = field(default_factory=list)
     _pages: list[str] = field(default_factory=list)
@@ -224,6 +225,7 @@ class Pulse:
         began = time.time()
         words = ("config", "create", f"--label={LABEL}=mark", name, str(self.mark_file))
         if machine.engine.docker(*words, why=said("a change whose time is known")).done:
+            self.acknowledged[name] = time.time()
             self.marks.append((began, name))
 
     def _execute(self, probes: Sequence[Probe]) -> None:
