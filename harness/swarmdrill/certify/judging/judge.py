@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from swarmdrill.backup.inspector import identity
-from swarmdrill.backup.layout import SWARM_DIR
+from swarmdrill.backup.layout import SWARM_DIR, WAL
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import Message, first_line_of, in_turn, said
@@ -28,6 +28,7 @@ from swarmdrill.workload.probes import Probed
 
 ALIKE_SECONDS = 30
 _OF_OBJECTS = (Cause.OBJECTS_LOST, Cause.OBJECTS_CHANGED, Cause.OBJECTS_EXTRA)
+_HAS_LOG = f"find {SWARM_DIR}/{WAL} -name '*.wal' 2>/dev/null || true"
 _HAS_PARTS = f"find {SWARM_DIR} -mindepth 2 -maxdepth 7 -name docker-state.json -printf '%P\\n' 2>/dev/null | head -n 1"
 
 
@@ -183,9 +184,10 @@ class Judge:
     def _disagreeing(self) -> Iterator[Reason]:
         """Managers whose own logs are not the leader's and do not become so."""
         cluster = self._cast.cluster
-        # One that is empty is lost, and disagrees with nobody.
+        # One that is empty or has no log is lost, and disagrees with nobody.
         have_state = node_ids(cluster)
-        managers = [each for each in self._recovery.managers() if each.name in have_state]
+        running = [each for each in self._recovery.managers() if each.name in have_state]
+        managers = [each for each in running if each.shell.quietly(_HAS_LOG).strip()]
         listed = {node.hostname for view in views(cluster) for node in view.nodes if node.reachability}
         logs_alike = partial(_logs_alike, cluster, [each for each in managers if each.name in listed])
         try:
