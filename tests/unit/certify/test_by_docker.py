@@ -11,6 +11,7 @@ from swarmdrill.certify.judging.reasons import Cause
 from swarmdrill.certify.outcome import Costs, Outage
 from swarmdrill.certify.request.drill_file import Step, Targets
 from swarmdrill.certify.stage.steps import LineEnd, StepRun
+from swarmdrill.observe.vouching import FIRST_WORDS
 from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
 
 SINCE = 1000
@@ -27,7 +28,9 @@ def log(words: str, *times: int) -> dict[str, str]:
         (log(LEFT_OVER, 900, 1001), True, True),
         (log(LEFT_OVER, 900), True, False),
         (log(DETACHED, 900, 1001), True, True),
-        (log(DETACHED, 900), False, False),
+        (log(DETACHED, 700, 825), True, True),
+        (log(DETACHED, 900, 902), False, False),
+        ({"manager2": f"{log(DETACHED, 700, 825)['manager2']}\n{FIRST_WORDS}"}, False, False),
         (log(DETACHED, 1001), False, False),
         (log("something else", 900, 1001), False, False),
     ],

@@ -8,6 +8,7 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.judging.reasons import Cause
 from swarmdrill.certify.stage.steps import StepRun
+from swarmdrill.observe.vouching import FIRST_WORDS
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
@@ -45,19 +46,21 @@ def engine_logs(cluster: Cluster) -> Mapping[str, str]:
 def in_logs(logs: Mapping[str, str], since: float) -> Iterator[DockerFailure]:
     """Engines that could not make their networks (libnetwork#1765, moby#34864).
 
-    One explains something where it has said so `since` that moment, in seconds since the epoch. Every engine that
-    starts or stops may say for a moment that its swarm is not active: that is named only where it lasts.
+    An interface in the way explains something where the engine has said so `since` that moment, in seconds since the
+    epoch. Every engine may say for a moment that its swarm is not active. One that says it again after `STILL_SECONDS`
+    stays so until it is restarted, though it says so less and less often: it gets fewer tasks.
     """
     for name, text in logs.items():
-        for words in (LEFT_OVER, DETACHED):
-            times = [(_time_of(line), line) for line in text.splitlines() if words in line]
-            if not times:
-                continue
-            at, last = times[-1]
-            lasts = at >= since and (words == LEFT_OVER or times[0][0] < since)
-            if lasts or words == LEFT_OVER:
-                line = said("{machine}: {line}", machine=name, line=last.partition(" msg=")[2] or last)
-                yield DockerFailure(line, _WITHOUT_NETWORKS if lasts else frozenset())
+        if in_the_way := [line for line in text.splitlines() if LEFT_OVER in line]:
+            lasts = _time_of(in_the_way[-1]) >= since
+            yield DockerFailure(_told(name, in_the_way[-1]), _WITHOUT_NETWORKS if lasts else frozenset())
+        refused = [line for line in text.rpartition(FIRST_WORDS)[2].splitlines() if DETACHED in line]
+        if refused and _time_of(refused[-1]) - _time_of(refused[0]) > STILL_SECONDS:
+            yield DockerFailure(_told(name, refused[-1]), _WITHOUT_NETWORKS)
+
+
+def _told(machine: str, line: str) -> Message:
+    return said("{machine}: {line}", machine=machine, line=line.partition(" msg=")[2] or line)
 
 
 def in_steps(runs: Sequence[StepRun]) -> Iterator[DockerFailure]:

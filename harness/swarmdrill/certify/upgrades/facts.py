@@ -4,6 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from swarmdrill.base import trace
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.certify.stage.cast import leading
@@ -46,5 +47,7 @@ def of_context(docker: str, context: str) -> SwarmFacts:
 def of_lab(cluster: Cluster) -> SwarmFacts:
     """The same of a lab, on which the user's stack runs."""
     engine, why = leading(cluster).engine, said("read what is checked before an upgrade")
-    nodes, services, networks = (engine.listed(kind.whole, why=why).documents() for kind in (NODES, SERVICES, NETWORKS))
+    with trace.private():
+        listed = [engine.listed(kind.whole, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)]
+    nodes, services, networks = listed
     return SwarmFacts(nodes, services, networks)

@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from urllib.parse import urlsplit
 
+from swarmdrill.base import trace
 from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.certify.request.compose_file import ComposeFile, PublishedPort
@@ -110,7 +111,9 @@ def _always_running(cluster: Cluster) -> list[str]:
     One whose tasks are started again after a minute or more has a timetable.
     """
     why, found = said("list the services"), []
-    for each in cluster.client.listed(SERVICES.whole, why=why).documents():
+    with trace.private():
+        services = cluster.client.listed(SERVICES.whole, why=why).documents()
+    for each in services:
         spec = each["Spec"]
         policy = spec["TaskTemplate"].get("RestartPolicy") or {}
         always = policy.get("Condition", "any") == "any" and policy.get("Delay", 0) < TIMETABLE_SECONDS * 10**9

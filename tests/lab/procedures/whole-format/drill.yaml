@@ -23,7 +23,7 @@ backup:
   - {run: test "$ROLE $WORKERS" = "worker $ADDRESS", on: workers}
   - {run: test "$NODE $PWD $(id -u) $GREETING" = "$(hostname) /opt/procedure 0 it's \$HOME", on: all, order: one-by-one}
   - {run: read -r answer && test "$answer" = yes, on: client, stdin: "yes\n"}
-  - {run: read -r -p "sure? " answer, on: worker1, allow_failure: true}
+  - {run: 'read -r -p "sure? " answer', on: worker1, allow_failure: true}
   - {run: setsid sleep 1001 & sleep 1002, on: worker1, allow_failure: true, timeout: 3s}
   - {run: sleep 1003 &, on: worker1, timeout: 30s}
   - {run: "! grep -qa '^sleep.100[12]' /proc/*/cmdline && grep -qa '^sleep.1003' /proc/*/cmdline", on: worker1}
