@@ -29,7 +29,7 @@ def begin(course: Course) -> None:
         raise LabBroken(said("{machines:,} cannot be reached", machines=cut_off))
     if failed := [run for run in prepared if not run.done and not run.step.allow_failure]:
         raise UsageProblem(next(flaws.of_steps(failed)).text)
-    logins.log_in(order.drill, cast)
+    logins.log_in(order.drill, cast, order.environment)
     _create_own(course)
     furnishing.deploy(drill, order.stacks, cast, as_host=order.as_host)
     course.pulse.begin()

@@ -25,12 +25,13 @@ RUNNING_SECONDS = 120
 
 @dataclass(frozen=True)
 class Order:
-    """The user's drill, with its compose files by stack and the class that it names."""
+    """The user's drill, with its compose files by stack and the class that it names; `environment` has passwords."""
 
     drill: ReadDrill
     stacks: Mapping[str, ComposeFile]
     as_host: bool = False
     coded: CodedBackup | None = None
+    environment: Mapping[str, str] = field(default_factory=dict, repr=False)
 
 
 @dataclass

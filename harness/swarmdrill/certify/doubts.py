@@ -33,8 +33,8 @@ def doubts(
 def _of_machines(course: Course, reached: Collection[str]) -> Iterator[Message]:
     """A procedure can do each of these, and so can a host that is short of something."""
     cluster = course.cast.cluster
-    if names := [machine.name for machine in course.cast.everybody if machine.name not in reached]:
-        yield said("{machines:,} cannot be reached, by a fault of this host or of the procedure", machines=names)
+    if away := [machine.name for machine in course.cast.everybody if machine.name not in reached]:
+        yield said("{machines:,} cannot be reached, by a fault of this host or of the procedure", machines=away)
     if names := killed(cluster):
         yield said("the engines of {machines:,} were killed, by this host or by the procedure", machines=names)
     if names := silent(cluster):

@@ -162,7 +162,7 @@ class Pulse:
         asked = [found[name][-1].at for name in self._pages if found[name]]
         if self._pages and max([self._asked_since, *asked]) < time.time() - SILENCE_SECONDS:
             raise LabBroken(said("{machine} has stopped asking for pages", machine=self.client))
-        oldest = time.time() - self.cluster.clock.seconds(COMMAND_SILENCE_SECONDS)
+        oldest = time.time() - COMMAND_SILENCE_SECONDS
         if old := [name for name, answers in self.commands.items() if found[name] and answers[-1].at < oldest]:
             raise LabBroken(said("{probes:,} can no longer be asked", probes=old))
         return found

@@ -12,7 +12,7 @@ import pytest
 from swarmdrill.base import languages, places
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
-from swarmdrill.base.settings import Settings
+from swarmdrill.base.settings import Settings, variables
 from swarmdrill.certify.certificate import files, signature
 from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files
 from swarmdrill.certify.judging.reasons import DrillVerdict
@@ -72,7 +72,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     able, why = registry.asked_for(settings).can(SERVICE_VIPS)
     serving.require_reachable(drill, stacks, mesh="" if able or arguments.publish_as_host else why)
     serving.require_images(drill, stacks, () if settings.registry else (WORKLOAD, WORKLOAD.partition(":")[0]))
-    require_passwords(drill)
+    require_passwords(drill, variables())
     chosen = _chosen(arguments, drill)
     _require_possible(drill, chosen, stacks, settings)
     key = _key(arguments, settings)

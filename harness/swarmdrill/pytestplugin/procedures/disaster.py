@@ -6,6 +6,7 @@ import pytest
 
 from swarmdrill.base.errors import ClaimRefuted, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
+from swarmdrill.base.settings import variables
 from swarmdrill.certify.carry_out import carry_out
 from swarmdrill.certify.course import Order
 from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
@@ -39,7 +40,7 @@ def test_disaster(
     cluster.lab.use_up()
     assert cluster.outside is not None, "the lab was booted without a client"
     coded = loading.named(drill.drill.procedure) if drill.drill.procedure else None
-    order = Order(drill, stacks, as_host=pytestconfig.getini(AS_HOST) == "yes", coded=coded)
+    order = Order(drill, stacks, as_host=pytestconfig.getini(AS_HOST) == "yes", coded=coded, environment=variables())
     try:
         outcome = carry_out(order, disaster, cluster, cluster.outside)
     except UsageProblem as problem:

@@ -3,6 +3,7 @@
 import pytest
 
 from swarmdrill.base.messages import said
+from swarmdrill.base.settings import variables
 from swarmdrill.certify.course import Order
 from swarmdrill.certify.upgrades.asked import ASKED, AskedUpgrade
 from swarmdrill.machines.capabilities import ENGINE_CHANGE
@@ -19,5 +20,11 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     cluster.lab.use_up()
     assert cluster.outside is not None, "the lab was booted without a client"
     name = asked.drill.drill.procedure
-    order = Order(asked.drill, asked.stacks, as_host=asked.as_host, coded=loading.named(name) if name else None)
+    order = Order(
+        asked.drill,
+        asked.stacks,
+        as_host=asked.as_host,
+        coded=loading.named(name) if name else None,
+        environment=variables(),
+    )
     asked.done.carry_out(order, cluster, cluster.outside)

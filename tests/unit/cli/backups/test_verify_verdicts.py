@@ -29,8 +29,9 @@ def backup(tmp_path: Path) -> str:
 
 
 @pytest.fixture
-def lab(monkeypatch: pytest.MonkeyPatch) -> Lab:
+def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Lab:
     """Says how the scenario ends and what it finds; the value gets what it was asked."""
+    monkeypatch.setenv("SWARMDRILL_REPORTS_DIR", str(tmp_path / "reports"))
     monkeypatch.setattr(restoring, "require_whole", lambda _: None)
     monkeypatch.setattr(restoring, "Registered", lambda _, asked: asked)
 
