@@ -11,7 +11,6 @@ from pathlib import Path
 
 from bench.sides import ROOT
 from bench.today import Seconds, Subject
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import quoted
 from swarmdrill.certify.stage.background import install, start_watcher, written
@@ -42,7 +41,7 @@ def _in_turn(scratch: Path, rounds: int) -> Iterator[Seconds]:
         assert subject.cluster is not None
         yield from ({"probes": _probing(subject.cluster.managers[0])} for _ in range(rounds))
         subject.cluster.stop_docker(subject.cluster.managers)
-        backups = [_packed(machine, subject.lab.ssh_config, scratch) for machine in subject.cluster.managers]
+        backups = [subject.packed(machine.name, scratch) for machine in subject.cluster.managers]
     finally:
         subject.down()
     for number in range(rounds):
@@ -72,14 +71,6 @@ def _parts(reports: Path) -> Seconds:
     (disaster,) = json.loads((reports / "certificate.json").read_bytes())["disasters"]
     discovery = [each["ended"] - each["began"] for each in disaster["phases"] if each["name"] == "discovery whole"]
     return {"certify, own": scenario["seconds"] - scenario["waited"], "certify, discovery": sum(discovery)}
-
-
-def _packed(machine: Machine, ssh_config: Path, to: Path) -> str:
-    """A tar of the machine's state directory, on this host."""
-    with (backup := to / f"{machine.name}.tar").open("wb") as file:
-        pack = ["ssh", "-F", str(ssh_config), machine.name, f"sudo tar -C {SWARM_DIR} -c ."]
-        subprocess.run(pack, stdout=file, check=True, timeout=60)
-    return str(backup)
 
 
 def _probing(machine: Machine) -> float:

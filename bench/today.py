@@ -114,12 +114,15 @@ class Subject:
         machine = self._booted().managers[0]
         machine.stop_docker()
         with tempfile.TemporaryDirectory() as scratch:
-            backup = Path(scratch, "manager1.tar")
-            pack = ["ssh", "-F", str(self.lab.ssh_config), machine.name, f"sudo tar -C {SWARM_DIR} -c ."]
-            with backup.open("wb") as file:
-                subprocess.run(pack, stdout=file, check=True, timeout=60)
-            look = [sys.executable, "-m", "swarmdrill", "inspect", str(backup)]
+            look = [sys.executable, "-m", "swarmdrill", "inspect", self.packed(machine.name, Path(scratch))]
             return {"inspect": timed(lambda: subprocess.run(look, check=True, capture_output=True), 3)}
+
+    def packed(self, machine: str, to: Path) -> str:
+        """Write a tar of that machine's state directory into a directory of this host; return its path."""
+        with (backup := to / f"{machine}.tar").open("wb") as file:
+            pack = ["ssh", "-F", str(self.lab.ssh_config), machine, f"sudo tar -C {SWARM_DIR} -c ."]
+            subprocess.run(pack, stdout=file, check=True, timeout=60)
+        return str(backup)
 
     def long_log(self) -> Seconds:
         """The same of a log as long as few swarms have."""

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any
 
 from nightly.sabotage import record
-from nightly.sabotage.cases import ROOT, Case, cases
+from nightly.sabotage.cases import ROOT, Case, cases, provider
 from nightly.sabotage.record import JudgedCase
 
 WORK = ROOT / ".swarmdrill" / "sabotage"
@@ -31,9 +31,9 @@ def drill(case: Case) -> JudgedCase:
     command: list[str | Path] = [ROOT / ".venv" / "bin" / "swarmdrill", "certify", drill_file]
     command += [f"--disaster={case.disaster}", f"--reports-dir={reports}", f"--state-dir={ROOT / '.swarmdrill'}"]
     reports.mkdir()
-    status = None
+    status, where = None, provider()
     with (reports / "output").open("wb") as output, suppress(subprocess.TimeoutExpired):
-        status = subprocess.call(command, stdout=output, stderr=subprocess.STDOUT, timeout=SECONDS)
+        status = subprocess.call(command, stdout=output, stderr=subprocess.STDOUT, timeout=SECONDS * where.pace())
     certificate: dict[str, Any] = {"verdict": "", "reasons": [], "disasters": [{"measured": [], "docker": []}]}
     try:
         certificate = json.loads((reports / "certificate.json").read_bytes())
@@ -55,6 +55,7 @@ def drill(case: Case) -> JudgedCase:
         costs=next(iter(certificate["disasters"][0]["measured"]), {}),
         docker=tuple(certificate["disasters"][0]["docker"]),
         status=status,
+        provider=where.name,
     )
 
 

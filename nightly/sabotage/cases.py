@@ -8,8 +8,10 @@ from pathlib import Path
 from typing import Any
 
 from swarmdrill.base.settings import Settings, ini_file
+from swarmdrill.certify.request.coded import coded_in, needs_of
 from swarmdrill.certify.request.drill_file import read_drill
-from swarmdrill.machines import registry
+from swarmdrill.machines import capabilities, registry
+from swarmdrill.machines.provider import Provider
 
 ROOT = Path(__file__).resolve().parents[2]
 GOOD = ROOT / "examples" / "procedures"
@@ -47,9 +49,8 @@ class Case:
 
     def lacking(self) -> str:
         """Why the machines of this host cannot drill it; empty where they can."""
-        provider = registry.asked_for(Settings.read({}, ini_file())) if self.needs else None
-        answers = [(need, *provider.can(need)) for need in self.needs] if provider else []
-        return "; ".join(f"it needs {need}: {why}" for need, able, why in answers if not able)
+        why = capabilities.lacking(provider(), self.needs) if self.needs else ""
+        return f"it needs {why}" if why else ""
 
     def problem(self, certificate: Mapping[str, Any], status: int | None) -> str:
         """Why the judge was wrong; empty where it was right. `status` is that of `swarmdrill certify`."""
@@ -84,6 +85,11 @@ def cases(names: Sequence[str] = ()) -> Iterator[Case]:
     yield from (by_name[name] for name in names) if names else every
 
 
+def provider() -> Provider:
+    """Where they are drilled: SWARMDRILL_PROVIDER says it."""
+    return registry.asked_for(Settings.read({}, ini_file()))
+
+
 def about(file: Path, words: str) -> str:
     """What a good procedure says of itself, in the comment that begins with these words. Raises KeyError without it."""
     comments = (line.removeprefix("# ").partition(": ") for line in file.read_text(encoding="utf-8").splitlines())
@@ -93,7 +99,7 @@ def about(file: Path, words: str) -> str:
 def _good() -> Iterator[Case]:
     """Each good procedure with each disaster that it lists."""
     for path in sorted(GOOD.glob("*/drill.yaml")):
-        first, *others = read_drill(path).drill.disasters
-        name = path.parent.name
-        yield Case(name, name, first.value)
-        yield from (Case(f"{name}-{each.value}", name, each.value) for each in others)
+        drill, name = read_drill(path), path.parent.name
+        (first, *others), needs = drill.drill.disasters, needs_of(coded_in(drill))
+        yield Case(name, name, first.value, needs=needs)
+        yield from (Case(f"{name}-{each.value}", name, each.value, needs=needs) for each in others)

@@ -44,6 +44,7 @@ class JudgedCase:
     status: Annotated[
         int | None, Field(description="of `swarmdrill certify`; null where it did not end, or is old")
     ] = None
+    provider: Text = "docker"
 
     @property
     def decided(self) -> bool:
@@ -141,7 +142,8 @@ def _cells(file: Path, drills: Sequence[JudgedCase]) -> Iterable[str]:
     """A procedure's row, by its drills that went well."""
     yield f"[{file.parent.name}](../{file.relative_to(ROOT)})"
     yield from (about(file, words) for words in ("Use it where", "It loses"))
-    yield ", ".join(each.disaster for each in drills) or "not drilled"
+    where = (each.disaster if each.provider == "docker" else f"{each.disaster} ({each.provider})" for each in drills)
+    yield ", ".join(where) or "not drilled"
     costs = [each.costs for each in drills]
     for outage in ("management", "services"):
         yield _spread([(each.get(outage) or {}).get("longest") for each in costs], "{:.0f}", "s")

@@ -95,7 +95,7 @@ def _is_reached(everybody: Sequence[Machine], name: str) -> bool:
 
 def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float) -> DrillOutcome:
     way_back, logs = course.way_back, by_docker.engine_logs(course.cast.cluster)
-    docker = [*by_docker.in_logs(logs, time.time() - by_docker.STILL_SECONDS), *by_docker.in_steps(course.steps.runs)]
+    docker = [*by_docker.in_logs(logs), *by_docker.in_steps(course.steps.runs)]
     reached = {*logs, *([course.client.name] if _is_reached([course.client], course.client.name) else [])}
     unknown, evidence = [*course.doubts, *doubts(course, measured, docker, reached)], Evidence(course, logs)
     began, artifacts = way_back.began if way_back else 0.0, {}

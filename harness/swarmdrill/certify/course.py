@@ -8,10 +8,11 @@ from swarmdrill.certify.backups.flaws import Watched
 from swarmdrill.certify.backups.kept import TakenBackup
 from swarmdrill.certify.judging.reasons import Reason
 from swarmdrill.certify.judging.way_back import WayBack
+from swarmdrill.certify.request.coded import CodedBackup
 from swarmdrill.certify.request.compose_file import ComposeFile
 from swarmdrill.certify.request.drill_file import Drill, ReadDrill
 from swarmdrill.certify.stage.cast import Cast
-from swarmdrill.certify.stage.procedure import CodedBackup, DrilledProcedure, drilled
+from swarmdrill.certify.stage.procedure import DrilledProcedure, drilled
 from swarmdrill.certify.stage.steps import StepRunner
 from swarmdrill.certify.watch import serving
 from swarmdrill.certify.watch.canary import DrawnCanaries

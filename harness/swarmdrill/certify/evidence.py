@@ -9,11 +9,13 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.backups import flaws
 from swarmdrill.certify.course import Course
+from swarmdrill.certify.judging.by_docker import EngineLog
 from swarmdrill.certify.judging.judge import node_ids
 from swarmdrill.certify.judging.reasons import Cause, Reason
+from swarmdrill.certify.stage.cast import views
 from swarmdrill.raft.elections import starts
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.views import describe_members, view_of
+from swarmdrill.swarm.views import describe_members
 
 MOST_LINES = 20
 # Lines with the name of the machine that they are of; no name where they are of the whole swarm.
@@ -29,8 +31,8 @@ _WATCHED = {
 class Evidence:
     """Collects it at the end of a drill. It only looks, and each thing once; `logs` are the engines' by machine."""
 
-    def __init__(self, course: Course, logs: Mapping[str, str]) -> None:
-        self._course, self._logs = course, logs
+    def __init__(self, course: Course, logs: Mapping[str, EngineLog]) -> None:
+        self._course, self._logs = course, {name: log.text for name, log in logs.items()}
 
     def of(self, reason: Reason) -> Sequence[str]:
         """What its detector saw; else the last `MOST_LINES` lines of its kind, of its machine where it has one."""
@@ -109,9 +111,9 @@ class Evidence:
     @cached_property
     def _views(self) -> _Lines:
         """What each manager lists, and the line with which its engine ended, if it did."""
-        cluster, why, found = self._reached, said("see who leads"), []
-        views = cluster.on_each(lambda machine: view_of(machine.engine, why=why), cluster.managers)
-        for name, view in views.items():
+        found = []
+        for view in views(self._reached):
+            name = view.manager
             found.append(("", view.describe()))
             if view.nodes:
                 found.append(("", said("{machine} lists {nodes}", machine=name, nodes=describe_members(view.nodes))))

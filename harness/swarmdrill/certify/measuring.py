@@ -1,12 +1,12 @@
 """What a drill cost and what it lost: changes, seconds without service, seconds until all was back."""
 
-import math
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from swarmdrill.base import trace
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.backups.kept import TakenBackup
+from swarmdrill.certify.figures import by_target
 from swarmdrill.certify.judging.reasons import Cause, Reason
 from swarmdrill.certify.judging.way_back import WayBack, last_change
 from swarmdrill.certify.outcome import Costs, Outage
@@ -43,9 +43,9 @@ def measured(
     # Discovery is whole later than users of published ports notice, and is a phase of its own.
     rto = (last_change(after) if after else ended) - recovery.began
     since = taken[-1].began
-    later = [(at, name) for at, name in pulse.marks if since <= at < struck]
-    lost = [at for at, name in later if name not in back]
-    restored = [at for at, name in pulse.marks if at < struck and name in back]
+    later = [each for each in pulse.marks if since <= each.asked < struck]
+    lost = [each for each in later if each.name not in back]
+    restored = [each.asked for each in pulse.marks if each.asked < struck and each.name in back]
     return Costs(
         rto=round(max(rto, 0.0), 1) if whole else None,
         more_than=round(time.time() - recovery.began, 1) if late else None,
@@ -67,7 +67,7 @@ def _rpo(later: Sequence[object], lost: Sequence[object], restored: Sequence[flo
 
 def _size(taken: TakenBackup) -> int | None:
     copies = taken.copies.values()
-    return sum(file.size for copy in copies for file in copy.new(taken.began)) if copies else None
+    return sum(file.size for copy in copies for file in copy.new) if copies else None
 
 
 def _outage(samples: Sequence[Sample], taken: Sequence[TakenBackup], struck: float) -> Outage:
@@ -82,33 +82,18 @@ def _outage(samples: Sequence[Sample], taken: Sequence[TakenBackup], struck: flo
 
 def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
     """The targets of the drill that were not met, each with by how much."""
-    for name, seconds, words in _figures(found):
-        target = getattr(targets, name)
-        if target is not None and seconds > target:
+    for name, figure in by_target(found).items():
+        target, words = getattr(targets, name), figure.in_words
+        if target is not None and figure.seconds > target:
             text = said("{target} is {seconds}, {wanted:g} s are wanted", target=name, seconds=words, wanted=target)
             yield Reason(Cause.TARGET_MISSED, text)
 
 
 def undecided(found: Costs, targets: Targets) -> Iterator[Message]:
-    """The targets of which nobody knows whether they are met: without a figure, or of an outage without an end."""
-    known = {name for name, _, _ in _figures(found)}
-    for name in (name for name, target in targets if target is not None and name not in known):
-        yield said("{target} was not measured", target=name)
-    for name, outage in (("management_outage", found.management), ("service_outage", found.services)):
-        if outage and not outage.ended and getattr(targets, name) is not None:
-            yield said("{target} is {seconds} and had no end, so nobody knows it", target=name, seconds=outage.in_words)
-
-
-def _figures(found: Costs) -> Iterator[tuple[str, float, Message]]:
-    """What was measured, by the name of its target: in seconds, and in words."""
-    if found.rto is not None:
-        yield "rto", found.rto, said("{seconds:.1f} s", seconds=found.rto)
-    elif found.more_than is not None:
-        yield "rto", found.more_than, said("more than {seconds:.0f} s", seconds=found.more_than)
-    if found.rpo is not None:
-        yield "rpo", found.rpo, said("{seconds:.1f} s", seconds=found.rpo)
-    elif found.changes_lost:
-        yield "rpo", math.inf, said("without a limit (no change came back)")
-    for name, outage in (("management_outage", found.management), ("service_outage", found.services)):
-        if outage:
-            yield name, outage.longest, outage.in_words
+    """The targets of which nobody knows whether they are met: without a figure, or with one that had no end."""
+    known = by_target(found)
+    for name in (name for name, target in targets if target is not None):
+        if (figure := known.get(name)) is None:
+            yield said("{target} was not measured", target=name)
+        elif figure.is_exceeded:
+            yield said("{target} is {seconds} and had no end, so nobody knows it", target=name, seconds=figure.in_words)

@@ -6,7 +6,6 @@ from dataclasses import field
 from pydantic import ConfigDict, TypeAdapter
 from pydantic.dataclasses import dataclass
 
-from swarmdrill.base.messages import Message, said
 from swarmdrill.base.stored import ShownText
 from swarmdrill.certify.judging.reasons import DrillVerdict, Reason, Severity
 from swarmdrill.certify.request.drill_file import Disaster
@@ -53,13 +52,6 @@ class Outage:
     total: float
     longest: float
     ended: bool
-
-    @property
-    def in_words(self) -> Message:
-        """The longest one; one without an end is never a plain number."""
-        if self.ended:
-            return said("{seconds:.1f} s", seconds=self.longest)
-        return said("more than {seconds:.1f} s", seconds=self.longest)
 
 
 @dataclass(frozen=True, config=_STRICT)

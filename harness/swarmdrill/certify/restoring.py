@@ -1,19 +1,17 @@
 """The user's restore, and the judge of what it comes to: after a disaster, or on the way back from an upgrade."""
 
 import time
-from collections.abc import Mapping
 
 from swarmdrill.base import trace
 from swarmdrill.certify.backups import flaws, kept
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.judging.judge import Before, Judge, node_ids
 from swarmdrill.certify.judging.objects import secret_digests
+from swarmdrill.certify.judging.starts import StartsSince
 from swarmdrill.certify.judging.way_back import WayBack
 from swarmdrill.certify.stage import furnishing
 from swarmdrill.certify.stage.cast import leading
 from swarmdrill.observe.logs_held import held_by
-from swarmdrill.raft.elections import StartPosition, starts
-from swarmdrill.swarm.cluster import Cluster
 
 
 def known(course: Course) -> Before:
@@ -23,7 +21,7 @@ def known(course: Course) -> Before:
     return Before(
         last.state,
         secret_digests(cluster, last.state),
-        [name for _, name in course.pulse.marks if course.pulse.acknowledged[name] < last.began],
+        [each.name for each in course.pulse.marks if each.acknowledged < last.began],
         node_ids(cluster),
         newest,
         course.expected,
@@ -39,27 +37,18 @@ def restore(course: Course, before: Before, *, state_goes_on: bool) -> Judge:
     with trace.phase("give back what was kept"):
         _lay(course)
     cluster = course.cast.cluster
+    started = StartsSince.now(cluster)
     course.way_back = WayBack(cluster, course.pulse, time.time())
     with trace.phase("restore"):
         course.found += flaws.of_steps(course.procedure.restore(course.cast))
-    course.found += flaws.of_starts(_started_on(cluster, course.way_back.began))
+    course.found += flaws.of_starts(started.first_with_a_log())
     if state_goes_on:
         names = [each.name for each in cluster.managers]
         course.found += flaws.of_restarts(flaws.watched(cluster), names, course.way_back.began)
-    judge = Judge(before, course.cast, course.way_back, same_ids=course.same_ids, state_goes_on=state_goes_on)
+    judge = Judge(before, course.cast, course.way_back, started if state_goes_on else None, same_ids=course.same_ids)
     judge.look(course.service)
     course.found += judge.reasons
     return judge
-
-
-def _started_on(cluster: Cluster, since: float) -> Mapping[str, StartPosition]:
-    """Where the log of each manager stood that was started since then, at its first start; not of one without any."""
-    logs = cluster.on_each(lambda machine: machine.engine_log(0), cluster.managers)
-
-    def first(log: str) -> StartPosition | None:
-        return next((each for each in starts(log) if each.time >= since and each.last_index), None)
-
-    return {name: found for name, log in logs.items() if (found := first(log))}
 
 
 def _lay(course: Course) -> None:

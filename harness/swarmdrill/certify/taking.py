@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Sequence
+from functools import partial
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
@@ -29,6 +30,8 @@ def back_up(course: Course, number: int) -> bool:
     """
     cluster = course.cast.cluster
     course.cast = Cast.now(cluster, course.client, course.cast.any_follower)
+    paths, to = course.drill.keep, cluster.lab.directory / "kept" / str(number)
+    earlier = cluster.on_each(partial(kept.listed, paths=paths), course.cast.everybody) if paths else {}
     before, began = users_state(leading(cluster)), time.time()
     with trace.phase("backup {number}", number=number):
         course.found += flaws.of_steps(course.procedure.backup(course.cast))
@@ -40,8 +43,6 @@ def back_up(course: Course, number: int) -> bool:
         if not stopped and not any(each.cause is Cause.CHANGED_THE_SWARM for each in course.found):
             _settle(course, number)
         course.found += changed_by_backup(before, users_state(leading(cluster)), number)
-    paths, to = course.drill.keep, cluster.lab.directory / "kept" / str(number)
-    earlier = course.backups[-1].copies if course.backups else {}
     copies = kept.carry_off(course.cast.everybody, paths, to, earlier) if paths else {}
     course.backups.append(TakenBackup(before, began, ended, copies))
     return managed
@@ -58,7 +59,7 @@ def _settle(course: Course, number: int) -> None:
             course.wait_good(SERVED_SECONDS)
     except ConditionNotMet as problem:
         text = said("after backup {number}: {why}", number=number, why=first_line_of(problem))
-        failures = by_docker.in_logs(by_docker.engine_logs(course.cast.cluster), time.time() - by_docker.STILL_SECONDS)
+        failures = by_docker.in_logs(by_docker.engine_logs(course.cast.cluster))
         if lines := [each.line for each in failures if each.explains]:
             course.doubts += [text, *lines]
         else:
@@ -100,8 +101,8 @@ def look_at_backups(course: Course) -> None:
             of_engines.setdefault((reason.cause, reason.machine), reason)
     second = course.backups[-1]
     if course.drill.keep:
-        course.found += flaws.of_copies(second.copies, second.began, state_expected=course.same_ids)
-        looked = {name: kept.look_into(copy, second.began) for name, copy in second.copies.items()}
+        course.found += flaws.of_copies(second.copies, state_expected=course.same_ids)
+        looked = {name: kept.look_into(copy) for name, copy in second.copies.items()}
         course.found += flaws.of_contents(looked)
         for reason in flaws.copied_hot(looked, course.watched, second.began, second.ended):
             of_engines.setdefault((reason.cause, reason.machine), reason)

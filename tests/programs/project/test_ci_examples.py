@@ -126,7 +126,7 @@ def test_no_job_is_hidden_from_the_schema(example: str) -> None:
 @pytest.mark.parametrize("example", [*DRILLING, "examples/ci/gitlab/certify.yml", "action.yml"])
 def test_shell_is_shell(example: str) -> None:
     found = list(snippets(read(example)))
-    assert any("swarmdrill drill" in each or "certify" in each for each in found)
+    assert any(re.search(r'swarmdrill (drill|certify)\b|/in-debian" \S+/certify-signed"', each) for each in found)
     assert [problem for each in found if (problem := shell_problem(each))] == []
 
 

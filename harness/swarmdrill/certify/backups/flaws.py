@@ -44,13 +44,13 @@ def of_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
             continue
         line, last = run.step.run.strip().splitlines()[0], run.result.output.strip().splitlines()[-_OUTPUT_LINES:]
         seen = (f"$ {run.step.run.strip()}", *last)
-        if run.result.status is None:
+        if run.result.problem:
             text = said("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.problem)
-            yield Reason(Cause.STEP_TIMED_OUT, text, run.machine, run.step.allow_failure, seen)
         else:
             text = said("{phase}: `{line}`: exit status {status}", phase=run.phase, line=line, status=run.result.status)
             text = said("{text}: {words}", text=text, words=last[-1]) if last else text
-            yield Reason(Cause.STEP_FAILED, text, run.machine, run.step.allow_failure, seen)
+        cause = Cause.STEP_TIMED_OUT if run.result.status is None else Cause.STEP_FAILED
+        yield Reason(cause, text, run.machine, run.step.allow_failure, seen)
 
 
 def of_engines(watched: Watched, managers: Sequence[str], began: float, ended: float) -> Iterator[Reason]:
@@ -134,13 +134,13 @@ def _fewest(watched: Watched, managers: Sequence[str], began: float, ended: floa
     return fewest
 
 
-def of_copies(copies: Mapping[str, Copy], since: float, *, state_expected: bool) -> Iterator[Reason]:
-    """Whether the second backup left anything new, over all machines together; `since` is when it began.
+def of_copies(copies: Mapping[str, Copy], *, state_expected: bool) -> Iterator[Reason]:
+    """Whether the second backup left anything new, over all machines together.
 
     `state_expected` is whether it has to hold the keys of managers.
     """
     files = [file for copy in copies.values() for file in copy.files]
-    new = [file for copy in copies.values() for file in copy.new(since)]
+    new = [file for copy in copies.values() for file in copy.new]
     size = sum(file.size for file in new)
     if not files:
         yield Reason(Cause.NOTHING_BACKED_UP, said("nothing lies where backups are kept"))

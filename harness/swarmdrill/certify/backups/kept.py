@@ -5,7 +5,7 @@ import tarfile
 from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -27,8 +27,8 @@ COPY_SECONDS = 600
 class KeptFile:
     """A file that a backup left.
 
-    `changed` is when it was written there, whatever time it claims to be of; `identity` is by what it is known again
-    under another name: its inode, time and size.
+    `changed` is when it was written there, by that machine's clock, whatever time it claims to be of; `identity` is by
+    what it is known again under another name: its inode, time and size.
     """
 
     path: str
@@ -41,21 +41,21 @@ class KeptFile:
 class Copy:
     """What one machine kept: its files, and the archive of them on this host, None where there is nothing.
 
-    `earlier` has the paths of what was there after the backup before, by identity.
+    `earlier` is what lay there when the backup began.
     """
 
     machine: str
     files: tuple[KeptFile, ...]
     archive: Path | None
-    earlier: Mapping[str, str] = field(default_factory=dict)
+    earlier: tuple[KeptFile, ...] = ()
 
-    def new(self, since: float) -> tuple[KeptFile, ...]:
-        """The files written since a moment, in seconds since the epoch; one that only got a new name is none."""
-
-        def is_new(file: KeptFile) -> bool:
-            return file.changed >= since and self.earlier.get(file.identity, file.path) == file.path
-
-        return tuple(filter(is_new, self.files))
+    @property
+    def new(self) -> tuple[KeptFile, ...]:
+        """The files that the backup wrote; one that only got a new name is none. No clock has to be right for that."""
+        untouched, paths = set(self.earlier), {file.identity: file.path for file in self.earlier}
+        return tuple(
+            file for file in self.files if file not in untouched and paths.get(file.identity, file.path) == file.path
+        )
 
 
 @dataclass(frozen=True)
@@ -68,25 +68,27 @@ class TakenBackup:
     copies: Mapping[str, Copy]
 
 
+def listed(machine: Machine, paths: Sequence[str]) -> tuple[KeptFile, ...]:
+    """The files that lie at or below these paths now."""
+    find = 'find -H "$path" -type f -printf "%s %C@ %i-%T@-%s %p\\0"'
+    found = machine.shell.quietly(f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || {find}; done')
+    return tuple(_file(each) for each in found.split("\0") if each)
+
+
 def carry_off(
-    machines: Sequence[Machine], paths: Sequence[str], to: Path, before: Mapping[str, Copy]
+    machines: Sequence[Machine], paths: Sequence[str], to: Path, earlier: Mapping[str, tuple[KeptFile, ...]]
 ) -> Mapping[str, Copy]:
     """Copy the `paths` of each machine to files in the directory `to`, one for each; the machines stay as they are.
 
-    `before` is what was carried off after the backup before.
+    `earlier` is what `listed` said before the backup, by machine.
     """
     to.mkdir(mode=0o700, parents=True, exist_ok=True)
     copies = [_carry_off(machine, paths, to / f"{machine.name}.tar.gz") for machine in machines]
-    known = {name: {file.identity: file.path for file in copy.files} for name, copy in before.items()}
-    return {copy.machine: replace(copy, earlier=known.get(copy.machine, {})) for copy in copies}
+    return {copy.machine: replace(copy, earlier=earlier.get(copy.machine, ())) for copy in copies}
 
 
 def _carry_off(machine: Machine, paths: Sequence[str], archive: Path) -> Copy:
-    there = " ".join(shlex.quote(path) for path in paths)
-    listed = machine.shell.quietly(
-        f'for path in {there}; do [ ! -e "$path" ] || find -H "$path" -type f -printf "%s %C@ %i-%T@-%s %p\\\\0"; done'
-    )
-    files = tuple(_file(each) for each in listed.split("\0") if each)
+    there, files = shlex.join(paths), listed(machine, paths)
     # A directory without files is kept too: scripts ask whether it is there.
     pack = (
         f"set -o pipefail; cd / && found=(); for path in {there}; do "
@@ -124,11 +126,11 @@ class LookedInto:
     cut_off: tuple[Message, ...]
 
 
-def look_into(copy: Copy, since: float) -> LookedInto:
-    """Read what a machine kept since a moment, as far as it is a state directory, or an archive of one."""
+def look_into(copy: Copy) -> LookedInto:
+    """Read what a backup wrote on a machine, as far as it is a state directory, or an archive of one."""
     if copy.archive is None:
         return LookedInto((), ())
-    new = {each.path.lstrip("/") for each in copy.new(since)}
+    new = {each.path.lstrip("/") for each in copy.new}
     states: list[Inspection] = []
     cut_off: list[Message] = []
     with (

@@ -183,19 +183,19 @@ def _reasons(outcomes: Sequence[DrillOutcome]) -> Iterable[StoredReason]:
 
 
 def drilled_files(
-    drill: ReadDrill, stacks: Mapping[str, ComposeFile], coded: Mapping[str, Path]
+    drill: ReadDrill, stacks: Mapping[str, ComposeFile], coded: Mapping[str, Path], *, private: bool = False
 ) -> Iterator[DrilledFile]:
     """The drill, what it carries and loads, what its stacks are made of, and the class that it names, as they are now.
 
-    `coded` has the file of that class, by the name of its module. The files of secrets and environments are left out:
-    a password can be found from its digest.
+    `coded` has the file of that class, by the name of its module. The files of secrets and environments are left out
+    without `private`: a password can be found from its digest.
     """
     named = [drill.file.path, *(drill.path(each) for each in (*drill.drill.carry, *drill.drill.images))]
     named += [path for compose in stacks.values() for path in compose.named_files()]
     files = [file for path in named for file in (sorted(path.rglob("*")) if path.is_dir() else [path])]
-    private = {path.resolve() for compose in stacks.values() for path in compose.private_files()}
+    unlisted = {path.resolve() for compose in stacks.values() for path in compose.private_files()}
     for file in dict.fromkeys(file.resolve() for file in files if file.is_file()):
-        if file not in private:
+        if private or file not in unlisted:
             yield DrilledFile(_relative(file, drill.directory.resolve()), _digest(file))
     for name, file in coded.items():
         yield DrilledFile(name, _digest(file))

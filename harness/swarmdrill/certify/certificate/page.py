@@ -6,7 +6,8 @@ from functools import partial
 from swarmdrill.base.events import Span, Timed
 from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import Message, quoted, said
-from swarmdrill.certify.certificate import sentences, spread
+from swarmdrill.certify import figures
+from swarmdrill.certify.certificate import sentences
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.outcome import Costs, StoredPhase
@@ -94,11 +95,11 @@ def _heading(found: Certificate) -> Iterator[Message]:
 
 def _cells(costs: Costs) -> Iterator[str]:
     """The figures of one trial, in the order of the table's columns."""
-    rto, rpo = spread.rto(costs), spread.rpo(costs)
+    rto, rpo = figures.rto(costs), figures.rpo(costs)
     yield rto.in_words if rto else _NOTHING
     lost = said("{lost} of {changes} changes", lost=costs.changes_lost, changes=costs.changes)
     yield said("{lost}; RPO {rpo}", lost=lost, rpo=rpo.in_words) if rpo else lost
-    for outage in (costs.management, costs.services):
+    for outage in map(figures.longest, (costs.management, costs.services)):
         yield outage.in_words if outage else _NOTHING
     size = costs.backup_bytes
     yield _NOTHING if size is None else said("{megabytes:.1f} MB", megabytes=size / 1_000_000)

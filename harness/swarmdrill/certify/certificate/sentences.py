@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.certificate import spread
 from swarmdrill.certify.certificate.document import DisasterResult
+from swarmdrill.certify.figures import longest, rpo, rto
 from swarmdrill.certify.judging.reasons import DrillVerdict
 
 VERDICTS = {
@@ -32,10 +33,10 @@ def of_trials(result: DisasterResult) -> Iterator[Message]:
     has_probes = any(each.services for each in measured)
     served = said("until users were served again (RTO)") if has_probes else said("until services ran again (RTO)")
     for name, figures in (
-        (served, [spread.rto(each) for each in measured]),
-        (said("age of the last change that came back (RPO)"), [spread.rpo(each) for each in measured]),
-        (said("no management during backups"), [spread.longest(each.management) for each in measured]),
-        (said("no service during backups"), [spread.longest(each.services) for each in measured]),
+        (served, [rto(each) for each in measured]),
+        (said("age of the last change that came back (RPO)"), [rpo(each) for each in measured]),
+        (said("no management during backups"), [longest(each.management) for each in measured]),
+        (said("no service during backups"), [longest(each.services) for each in measured]),
     ):
         if found := spread.spread(figures, result.trials):
             yield said(

@@ -9,6 +9,7 @@ from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.judging.reasons import Cause
 from swarmdrill.certify.stage.steps import StepRun
 from swarmdrill.observe.vouching import FIRST_WORDS
+from swarmdrill.swarm import clock
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
@@ -31,30 +32,38 @@ class DockerFailure:
     explains: frozenset[Cause] = frozenset()
 
 
-def engine_logs(cluster: Cluster) -> Mapping[str, str]:
+@dataclass(frozen=True)
+class EngineLog:
+    """What an engine has logged, and what time it was then by its machine's clock, in seconds since the epoch."""
+
+    text: str
+    read_at: float
+
+
+def engine_logs(cluster: Cluster) -> Mapping[str, EngineLog]:
     """The log of each machine that can be reached, by its name: a procedure can cut one off."""
 
-    def log(machine: Machine) -> str | None:
+    def log(machine: Machine) -> EngineLog | None:
         try:
-            return machine.engine_log(0)
+            return EngineLog(machine.engine_log(0), clock.read(machine))
         except LabBroken:
             return None
 
-    return {name: text for name, text in cluster.on_each(log, cluster.machines).items() if text is not None}
+    return {name: found for name, found in cluster.on_each(log, cluster.machines).items() if found}
 
 
-def in_logs(logs: Mapping[str, str], since: float) -> Iterator[DockerFailure]:
+def in_logs(logs: Mapping[str, EngineLog]) -> Iterator[DockerFailure]:
     """Engines that could not make their networks (libnetwork#1765, moby#34864).
 
-    An interface in the way explains something where the engine has said so `since` that moment, in seconds since the
-    epoch. Every engine may say for a moment that its swarm is not active. One that says it again after `STILL_SECONDS`
+    An interface in the way explains something where the engine has said so in the last `STILL_SECONDS`.
+    Every engine may say for a moment that its swarm is not active. One that says it again after `STILL_SECONDS`
     stays so until it is restarted, though it says so less and less often: it gets fewer tasks.
     """
-    for name, text in logs.items():
-        if in_the_way := [line for line in text.splitlines() if LEFT_OVER in line]:
-            lasts = _time_of(in_the_way[-1]) >= since
+    for name, log in logs.items():
+        if in_the_way := [line for line in log.text.splitlines() if LEFT_OVER in line]:
+            lasts = _time_of(in_the_way[-1]) >= log.read_at - STILL_SECONDS
             yield DockerFailure(_told(name, in_the_way[-1]), _WITHOUT_NETWORKS if lasts else frozenset())
-        refused = [line for line in text.rpartition(FIRST_WORDS)[2].splitlines() if DETACHED in line]
+        refused = [line for line in log.text.rpartition(FIRST_WORDS)[2].splitlines() if DETACHED in line]
         if refused and _time_of(refused[-1]) - _time_of(refused[0]) > STILL_SECONDS:
             yield DockerFailure(_told(name, refused[-1]), _WITHOUT_NETWORKS)
 

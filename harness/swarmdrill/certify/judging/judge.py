@@ -12,13 +12,13 @@ from swarmdrill.base.messages import Message, first_line_of, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.certify.judging import objects
 from swarmdrill.certify.judging.reasons import Cause, Reason
+from swarmdrill.certify.judging.starts import StartsSince
 from swarmdrill.certify.judging.way_back import WayBack, active
 from swarmdrill.certify.stage.cast import Cast, members, through, views
 from swarmdrill.certify.watch.canary import DrawnCanaries
 from swarmdrill.certify.watch.pulse import MARK
 from swarmdrill.observe.logs_held import compare
 from swarmdrill.observe.state import ClusterState
-from swarmdrill.raft.elections import starts
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineError
@@ -71,10 +71,12 @@ def node_ids(cluster: Cluster) -> Mapping[str, str]:
 class Judge:
     """Judges one restore; `cast` has the machines as they are now. What it finds is in `reasons`."""
 
-    def __init__(self, before: Before, cast: Cast, way_back: WayBack, *, same_ids: bool, state_goes_on: bool) -> None:
-        """`state_goes_on` is whether the managers still have a state after the disaster, which a restore replaces."""
+    def __init__(
+        self, before: Before, cast: Cast, way_back: WayBack, started: StartsSince | None, *, same_ids: bool
+    ) -> None:
+        """`started` is None unless the managers still have a state after the disaster, which a restore replaces."""
         self._before, self._cast, self._recovery = before, cast, way_back
-        self._same_ids, self._state_goes_on = same_ids, state_goes_on
+        self._same_ids, self._started = same_ids, started
         self._former = {new: old for new, (old, _) in cast.former.items()}
         self.reasons: list[Reason] = []
         self.marks: frozenset[str] = frozenset()
@@ -117,8 +119,8 @@ class Judge:
             self.reasons.append(Reason(Cause.NOT_SERVING, self._recovery.problems["services run"]))
         if self.reasons:
             self.reasons += self._nested()
-        if self._same_ids and self._state_goes_on and any(each.cause in _OF_OBJECTS for each in self.reasons):
-            self.reasons += self._not_restored()
+        if self._same_ids and self._started and any(each.cause in _OF_OBJECTS for each in self.reasons):
+            self.reasons += self._not_restored(self._started)
         self.reasons += self._strangers()
 
     def _of_own(self, service: Probed) -> Iterator[Reason]:
@@ -127,7 +129,7 @@ class Judge:
         is_back = service.name in names_of(through(cluster).engine, "service")
         if self._same_ids and not is_back:
             yield Reason(Cause.OBJECTS_LOST, said("{object} is lost", object=f"service/{service.name}"))
-        if not self._recovery.found(service):
+        if not self._recovery.found(service if is_back else None):
             yield Reason(Cause.DISCOVERY_SPLIT, self._recovery.problems["discovery whole"])
         elif canaries and is_back:
             yield from (
@@ -205,11 +207,9 @@ class Judge:
                     Cause.NESTED_COPY, said("{path} lies in {directory}", path=path, directory=SWARM_DIR), name
                 )
 
-    def _not_restored(self) -> Iterator[Reason]:
+    def _not_restored(self, started: StartsSince) -> Iterator[Reason]:
         """Managers that went on with what they had when the disaster came."""
-        cluster, since = self._cast.cluster, self._recovery.began
-        for name, log in cluster.on_each(lambda machine: machine.engine_log(0), cluster.managers).items():
-            found = [each for each in starts(log) if each.time >= since]
+        for name, found in started.read().items():
             if not found:
                 yield Reason(Cause.NOT_RESTORED, said("{machine} was not started anew", machine=name), name)
             elif all((each.last_term, each.last_index) >= self._before.newest for each in found):

@@ -15,13 +15,12 @@ from swarmdrill.base.events import Span
 from swarmdrill.base.messages import Message, first_line_of, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill.certify.stage.cast import leading, views
-from swarmdrill.certify.watch.pulse import Pulse, Sample
+from swarmdrill.certify.watch.pulse import OWN, Pulse, Sample
 from swarmdrill.certify.watch.serving import good_now, none_idle
 from swarmdrill.observe.engine_state import processes, swarm_state
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, READY_SECONDS, Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.views import NodeView
-from swarmdrill.workload.objects import names_of
 from swarmdrill.workload.probes import WHOLE_SECONDS, Probed
 
 # An engine that starts says nothing of a swarm for a moment.
@@ -29,6 +28,7 @@ SETTLED_SECONDS = 10
 SERVED_SECONDS = 180
 # Where a service is lost, its users get no answer however long they wait.
 LOST_SECONDS = 15
+_AGAIN = f"{OWN}probe-again"
 
 
 @dataclass
@@ -107,14 +107,12 @@ class WayBack:
     def _good_now(self, expected: Mapping[str, int]) -> Answer[None]:
         return good_now(self.pulse.fresh(), expected)
 
-    def found(self, service: Probed) -> bool:
-        """Wait until every machine finds each task of the harness's own service by name."""
-        there, first = active(self.cluster), led_first(self.cluster)
+    def found(self, service: Probed | None) -> bool:
+        """Wait until every machine finds each task of the harness's own service by name; without one, of a new one."""
+        there = active(self.cluster)
 
         def wait() -> None:
-            probed = service
-            if service.name not in names_of(first.client, "service"):
-                probed = Probed.create(first, f"{service.name}-again", f"{service.network}-again", published=False)
+            probed = service or Probed.create(led_first(self.cluster), _AGAIN, _AGAIN, published=False)
             probed.wait_running(there, WHOLE_SECONDS)
             probed.wait_found(there)
 

@@ -150,7 +150,7 @@ class Drill(_Part):
     variables: dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w*$")], Text] = {}
     prepare: list[Step] = []
     procedure: str | None = None
-    """A Python class instead of the steps `backup` and `restore`: its name among the entry points
+    """A Python class instead of the steps `backup` and `restore`: `file.py:Class`, or its name among the entry points
     `swarmdrill.procedures`."""
     backup: list[Step] = []
     keep: list[Annotated[str, Field(pattern="^/.*[^/.]")]] = []

@@ -1,5 +1,6 @@
 """What the harness has machines run beside its commands: steps that nobody waits at a pipe for, and watchers."""
 
+from collections.abc import Sequence
 from functools import partial
 from importlib.resources import files
 from itertools import count
@@ -14,7 +15,13 @@ from swarmdrill.swarm.machine import Machine
 SHOWN_BYTES = 4000
 _FILES = files("swarmdrill.certify") / "on_machines"
 _UNITS = ("swarmdrill-step@.service", "swarmdrill-watch@.service")
-_SCRATCH = "/run/swarmdrill"
+# Of steps: in memory, so that a disk may be full. Of watchers: on the disk, so that a machine may reboot.
+_SCRATCH, _WATCHED = "/run/swarmdrill", "/var/lib/swarmdrill"
+# Set aside for what a watcher writes, before anything fills the disk.
+_RESERVED = "1MiB"
+# What `systemctl is-system-running` says of a machine that goes down or comes up.
+_GOES_DOWN = "stopping"
+_UNDER_WAY = {_GOES_DOWN, "initializing", "starting"}
 # What members of the swarm always run.
 WATCHERS = ("watch-engine", "free-networks")
 _numbers = count(1)
@@ -23,8 +30,8 @@ _numbers = count(1)
 def install(machine: Machine) -> None:
     """Lay the units of both kinds on a machine."""
     for name in _UNITS:
-        machine.shell.quietly(f"cat > /run/systemd/system/{name}", (_FILES / name).read_text(encoding="utf-8"))
-    machine.shell.quietly(f"install -d -m 0700 {_SCRATCH}; systemctl daemon-reload")
+        machine.shell.quietly(f"cat > /etc/systemd/system/{name}", (_FILES / name).read_text(encoding="utf-8"))
+    machine.shell.quietly(f"install -d -m 0700 {_WATCHED}; systemctl daemon-reload")
 
 
 def next_name() -> str:
@@ -34,29 +41,21 @@ def next_name() -> str:
 
 def lay_script(machine: Machine, name: str, script: str, stdin: str) -> None:
     """Lay what `run_script` runs, with what it reads. Raises MachineUnreachable."""
-    if not machine.shell.quietly(f"[ ! -d {_SCRATCH} ] || echo there"):
-        install(machine)  # it has booted since
-        for watcher in WATCHERS:
-            start_watcher(machine, watcher)
     ends = f"touch {_SCRATCH}/{name}.started\n{script}\necho $? > {_SCRATCH}/{name}.status\n"
-    machine.shell.quietly(f"cat > {_SCRATCH}/{name}.sh", ends)
+    machine.shell.quietly(f"install -d -m 0700 {_SCRATCH}; cat > {_SCRATCH}/{name}.sh", ends)
     machine.shell.quietly(f"cat > {_SCRATCH}/{name}.input", stdin)
 
 
 def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None, Message, str]:
-    """Run a script in bash without a terminal; return its exit status, why it has none, and the end of its output.
+    """Run a script in bash without a terminal; return its exit status, what cut it short, and the end of its output.
 
-    One that is late is ended with all that it started. `timeout` in seconds before scaling. Raises MachineUnreachable
-    where the machine is lost, and does not answer again for as long.
+    One that is late has no status, and is ended with all that it started. One that reboots its machine ends when that
+    has booted. `timeout` in seconds before scaling. Raises MachineUnreachable where the machine is lost, and does not
+    answer again for as long.
     """
     unit, status, problem = f"swarmdrill-step@{name}", None, UNSAID
     try:
-        ran = f"systemctl start {unit} 2>/dev/null; cat {_SCRATCH}/{name}.status 2>/dev/null || true"
-        try:
-            ended = machine.shell.quietly(ran, timeout=timeout).strip()
-        except MachineUnreachable as lost:
-            ended = _end_of(machine, unit, name, timeout, lost)
-        status, problem = (int(ended), UNSAID) if ended else (1, said("its shell was killed"))
+        status, problem = _run_to_its_end(machine, unit, name, timeout)
     except (CommandTimeout, ConditionNotMet):
         problem = said("no end after {seconds:g} s", seconds=timeout)
         machine.run(f"systemctl kill --kill-who=all --signal=KILL {unit}; systemctl stop {unit}", check=False)
@@ -68,40 +67,65 @@ def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None,
         return status, problem, ""  # how it ended is known
 
 
-def _end_of(machine: Machine, unit: str, name: str, timeout: float, lost: MachineUnreachable) -> str:
-    """Wait for the end of a step whose connection was cut, since it goes on without one; return its exit status.
-
-    That is empty where it has none, since its shell was killed. Raises ConditionNotMet, and the loss itself where the
-    step never began, or the machine knows of none: it was started anew.
-    """
-    what = said("a step ends whose connection was cut")
-    return wait_until(what, partial(_step_ended, machine, unit, name, lost), timeout=timeout, clock=machine.shell.clock)
-
-
-def _step_ended(machine: Machine, unit: str, name: str, lost: MachineUnreachable) -> Answer[str]:
-    """The step has ended; the value is its exit status. Raises `lost` where the machine knows of no such step."""
-    state = f"systemctl show {unit} --property=ActiveState --value"
-    there = f"[ ! -e {_SCRATCH}/{name}.started ] || echo started; cat {_SCRATCH}/{name}.status 2>/dev/null || true"
+def _run_to_its_end(machine: Machine, unit: str, name: str, timeout: float) -> tuple[int, Message]:
+    """A step goes on without its connection. Raises CommandTimeout or ConditionNotMet where it is late."""
+    seen: list[str] = []
+    line = f"systemctl start {unit} 2>/dev/null; {_look(unit, name)}"
     try:
-        found = machine.shell.quietly(f"{state}; {there}").split()
+        seen = machine.shell.quietly(line, timeout=timeout).split()
+        if _GOES_DOWN not in seen:
+            return _end(seen)
+        lost = None
+    except MachineUnreachable as gone:
+        lost = gone
+    what, ended = said("a step ends whose connection was cut"), partial(_step_ended, machine, unit, name)
+    last = wait_until(what, ended, timeout=timeout, clock=machine.shell.clock)
+    if lost and "laid" in last and "started" not in last:
+        raise lost
+    # A step whose last command asks for a reboot has ended before the machine goes down.
+    return _end(seen if seen and seen[-1].isdigit() else last)
+
+
+def _look(unit: str, name: str) -> str:
+    """A line that prints the states of machine and unit, then `laid`, `started` and the exit status, as far as true."""
+    path = f"{_SCRATCH}/{name}"
+    return (
+        f"systemctl is-system-running; systemctl show {unit} --property=ActiveState --value; "
+        f"[ ! -e {path}.sh ] || echo laid; [ ! -e {path}.started ] || echo started; "
+        f"cat {path}.status 2>/dev/null || true"
+    )
+
+
+def _step_ended(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
+    """The step does not run, and the machine neither goes down nor comes up; the value is what `_look` prints."""
+    try:
+        seen = machine.shell.quietly(_look(unit, name)).split()
     except MachineUnreachable as gone:
         return NotYet(first_line_of(gone))
-    if not found or found[0] in ("activating", "started"):
-        return NotYet(said("it runs on"))
-    if "started" not in found:
-        raise lost
-    return Done("".join(found[found.index("started") + 1 :]))
+    # While systemd does not answer, the unit has no state.
+    has_ended = bool({"inactive", "failed"} & set(seen)) and not _UNDER_WAY & set(seen)
+    return Done(seen) if has_ended else NotYet(said("it runs on"))
+
+
+def _end(seen: Sequence[str]) -> tuple[int, Message]:
+    if "laid" not in seen:
+        return 1, said("the machine rebooted while it ran")
+    return (int(seen[-1]), UNSAID) if seen[-1].isdigit() else (1, said("its shell was killed"))
 
 
 def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
-    """Start one of the programs of `on_machines`, or start it anew; `written` has what it says."""
-    program = (_FILES / name).read_text(encoding="utf-8")
-    machine.shell.quietly(f"cat > {_SCRATCH}/{name}.py", program)
-    machine.shell.quietly(f"cat > {_SCRATCH}/{name}.input", stdin)
-    machine.shell.quietly(f"rm -f {_SCRATCH}/{name}.output; systemctl restart swarmdrill-watch@{name}")
+    """Start one of the programs of `on_machines`, or start it anew, and at every boot; `written` has what it says."""
+    program, path, unit = (_FILES / name).read_text(encoding="utf-8"), f"{_WATCHED}/{name}", f"swarmdrill-watch@{name}"
+    machine.shell.quietly(f"cat > {path}.py", program)
+    machine.shell.quietly(
+        f"set -e; cat > {path}.input; rm -f {path}.output; touch {path}.output; "
+        f"fallocate --keep-size --length={_RESERVED} {path}.output || true; "
+        f"systemctl enable --no-reload --quiet {unit}; systemctl restart {unit}",
+        stdin,
+    )
 
 
 def written(machine: Machine, name: str, known: int = 0) -> list[str]:
     """The whole lines that a watcher has written so far, after the first `known` ones; none where it never ran."""
-    text = machine.shell.quietly(f"tail --lines=+{known + 1} {_SCRATCH}/{name}.output 2>/dev/null || true")
+    text = machine.shell.quietly(f"tail --lines=+{known + 1} {_WATCHED}/{name}.output 2>/dev/null || true")
     return text.split("\n")[:-1]

@@ -3,17 +3,17 @@
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, Protocol
+from typing import Protocol
 
 from swarmdrill.backup.backup import Backup
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, HarnessError, LabBroken, MachineErrors, Told, UnfaithfulCopy
 from swarmdrill.base.messages import UNSAID, first_line_of, said
+from swarmdrill.certify.request.coded import CodedBackup
 from swarmdrill.certify.request.drill_file import Drill, Step
 from swarmdrill.certify.stage.cast import Cast
 from swarmdrill.certify.stage.steps import LineEnd, StepRun, StepRunner
 from swarmdrill.machines.ssh import CommandTimeout
-from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.shell import CommandFailed
 
 
@@ -25,14 +25,6 @@ class DrilledProcedure(Protocol):
 
     def restore(self, cast: Cast) -> tuple[StepRun, ...]:
         """Restore the last backup. Raises LabBroken."""
-
-
-class CodedBackup(Protocol):
-    """What is needed of a user's class: `procedures.interface.Procedure`, without what scenarios ask beside that."""
-
-    def backup(self, cluster: Cluster) -> Backup: ...
-
-    def restore(self, cluster: Cluster, backup: Backup) -> Any: ...
 
 
 class WrittenProcedure:
@@ -49,7 +41,7 @@ class WrittenProcedure:
 
 
 class CodedProcedure:
-    """A class of the entry points `swarmdrill.procedures`; each of its two methods counts as a step.
+    """A user's class; each of its two methods counts as a step.
 
     What it raises is a step that failed, on the machines where it did: its own mistakes too. Only a lab that breaks is
     raised again.

@@ -98,7 +98,7 @@ class StepRunner:
 
 @dataclass(frozen=True)
 class LineEnd:
-    """How a shell line ended: its exit status, or why it has none, and the end of what it printed on both streams.
+    """How a shell line ended: its exit status, what cut it short, and the end of what it printed on both streams.
 
     `cut_off` is whether the machine could not be reached any more.
     """

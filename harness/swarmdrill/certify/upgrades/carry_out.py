@@ -76,7 +76,7 @@ class DrilledUpgrade:
             self._forward(course, before)
             self._engines_back(course)
             self._backup_back(course, before)
-            self.docker = [each.line for each in by_docker.in_logs(by_docker.engine_logs(cluster), time.time())]
+            self.docker = [each.line for each in by_docker.in_logs(by_docker.engine_logs(cluster))]
         except UsageProblem as problem:
             self.refused = problem.message
             raise
@@ -192,7 +192,7 @@ class DrilledUpgrade:
         """The backup of before, restored on the old version."""
         cluster = course.cast.cluster
         since, until = course.backups[-1].ended, time.time()
-        later = {name for at, name in course.pulse.marks if since < at < until}
+        later = {each.name for each in course.pulse.marks if since < each.asked < until}
 
         def back() -> Sequence[Message]:
             course.found = []

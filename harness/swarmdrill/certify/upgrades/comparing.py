@@ -39,7 +39,7 @@ def changes(course: Course, before: ClusterState) -> Iterator[Message]:
             cluster.wait(said("every service runs"), partial(none_idle, led), seconds=RUNNING_SECONDS)
         except ConditionNotMet as problem:
             yield said("not every service runs: {why}", why=first_line_of(problem))
-    marks = [name for _, name in course.pulse.marks]
+    marks = [each.name for each in course.pulse.marks]
     there = names_of(through(cluster).engine, "config")
     if lost := [name for name in marks if name not in there]:
         yield said("{number} changes were acknowledged and are lost", number=len(lost))

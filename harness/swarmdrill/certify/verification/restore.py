@@ -9,7 +9,7 @@ from pathlib import Path
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.errors import ConditionNotMet, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill.certify.stage.cast import through, views
@@ -43,6 +43,7 @@ class Asked:
     unlock_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
     unsettled: Collection[str] = ()
     found: "RestoredBackup | None" = None
+    refused: UsageProblem | None = None
 
 
 class RestoredBackup:

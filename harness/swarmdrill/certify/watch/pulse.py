@@ -64,6 +64,15 @@ class Sample:
         return not self.problem
 
 
+@dataclass(frozen=True)
+class KnownChange:
+    """A config of the drill's: when it was `asked` for, and when `acknowledged`, in seconds since the epoch."""
+
+    name: str
+    asked: float
+    acknowledged: float
+
+
 Samples = Mapping[str, Sequence[Sample]]
 
 
@@ -87,7 +96,7 @@ class Pulse:
     """The threads that ask, from `begin` to `end`; `cluster` is exchanged with its machines.
 
     `services` gives the full names of a service that a probe names; `mark_file` is what marks are made of; `rate` is
-    how many pages are asked for in a second. `marks` has when each was asked for, `acknowledged` when it was there.
+    how many pages are asked for in a second.
     """
 
     cluster: Cluster
@@ -98,8 +107,7 @@ class Pulse:
     rate: float = PAGES_PER_SECOND
     management: list[Sample] = field(default_factory=list)
     commands: dict[str, list[Sample]] = field(default_factory=dict)
-    marks: list[tuple[float, str]] = field(default_factory=list)
-    acknowledged: dict[str, float] = field(default_factory=dict)
+    marks: list[KnownChange] = field(default_factory=list)
     _over: threading.Event = field(default_factory=threading.Event)
     _threads: list[threading.Thread] = field(default_factory=list)
     _pages: list[str] = field(default_factory=list)
@@ -169,7 +177,8 @@ class Pulse:
 
     def marked_since(self, moment: float) -> Answer[None]:
         """A mark was made since that moment, in seconds since the epoch."""
-        return Done(None) if any(at >= moment for at, _ in self.marks) else NotYet(said("no manager takes a config"))
+        is_made = any(each.asked >= moment for each in self.marks)
+        return Done(None) if is_made else NotYet(said("no manager takes a config"))
 
     def until(self, moment: float) -> Samples:
         """The answers up to a moment, also of machines that have gone since."""
@@ -225,8 +234,7 @@ class Pulse:
         began = time.time()
         words = ("config", "create", f"--label={LABEL}=mark", name, str(self.mark_file))
         if machine.engine.docker(*words, why=said("a change whose time is known")).done:
-            self.acknowledged[name] = time.time()
-            self.marks.append((began, name))
+            self.marks.append(KnownChange(name, began, time.time()))
 
     def _execute(self, probes: Sequence[Probe]) -> None:
         """Run the commands in containers, wherever those are."""

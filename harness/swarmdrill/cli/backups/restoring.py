@@ -46,6 +46,8 @@ def restore(
     ending = Ending()
     with _output_to_stderr() if arguments.json else nullcontext():
         status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))
+    if asked.refused:
+        raise asked.refused
     if asked.found is None or status:
         why = said("the lab broke before it was known: {reports} says why", reports=settings.reports_dir)
         # The scenario returns what is wrong with a backup. Where it fails itself, nothing is known.

@@ -5,6 +5,7 @@ import inspect
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -17,6 +18,7 @@ from swarmdrill.certify.certificate import files, signature
 from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
+from swarmdrill.certify.request.coded import coded_in, needs_of
 from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
 from swarmdrill.certify.request.drill_file import Disaster, ReadDrill, read_drill
 from swarmdrill.certify.request.fields import MACHINE_NAME, On
@@ -27,8 +29,7 @@ from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.shape import settings_of
 from swarmdrill.machines import registry
-from swarmdrill.machines.capabilities import SERVICE_VIPS
-from swarmdrill.procedures import loading
+from swarmdrill.machines.capabilities import SERVICE_VIPS, lacking
 from swarmdrill.report import summary
 from swarmdrill.swarm.cluster import WORKLOAD
 
@@ -77,7 +78,8 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     _require_possible(drill, chosen, stacks, settings)
     key = _key(arguments, settings)
     previous = files.digest_of_last(settings.reports_dir)
-    drilled = tuple(drilled_files(drill, stacks, _coded(drill)))
+    as_they_are = partial(drilled_files, drill, stacks, _coded(drill))
+    drilled, before = tuple(as_they_are()), set(as_they_are(private=True))
     collector = Outcomes()
     ending = Ending()
     status = ending.status(pytest.main(_arguments(arguments, settings, drill, chosen), plugins=[collector, ending]))
@@ -86,7 +88,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
         raise UsageProblem(quoted(collector.outcomes[0].bad_request))
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
         return status
-    if changed := set(drilled) - set(drilled_files(drill, stacks, _coded(drill))):
+    if changed := before - set(as_they_are(private=True)):
         names = sorted({each.name for each in changed})
         raise LabBroken(said("{files:,} changed while it was drilled, so nobody knows what was", files=names))
     found = certificate(
@@ -140,11 +142,8 @@ def _require_possible(
     drill: ReadDrill, chosen: Sequence[Disaster], stacks: Mapping[str, ComposeFile], settings: Settings
 ) -> None:
     """Raise UsageProblem for a disaster that cannot happen to such a swarm, and for a step that has no machine."""
-    if drill.drill.procedure:
-        try:
-            loading.named(drill.drill.procedure)
-        except UsageProblem as problem:
-            raise drill.file.problem(("procedure",), problem.message) from None
+    if why := lacking(registry.asked_for(settings), needs_of(coded_in(drill))):
+        raise drill.file.problem(("procedure",), said("it needs {what}", what=why))
     there = {f"manager{number}" for number in range(1, settings.managers + 1)}
     there |= {f"worker{number}" for number in range(1, settings.workers + 1)}
     for phase in ("prepare", "backup", "restore"):
@@ -185,11 +184,11 @@ def _key(arguments: argparse.Namespace, settings: Settings) -> Path:
 
 
 def _coded(drill: ReadDrill) -> Mapping[str, Path]:
-    """The file of the class that the drill names, by `module:Class`."""
-    if drill.drill.procedure is None:
+    """The file of the class that the drill names, by `module:Class` or `file.py:Class`."""
+    if (coded := coded_in(drill)) is None:
         return {}
-    made = type(loading.named(drill.drill.procedure))
-    return {f"{made.__module__}:{made.__qualname__}": Path(inspect.getfile(made))}
+    made, named = type(coded), str(drill.drill.procedure)
+    return {named if ":" in named else f"{made.__module__}:{made.__qualname__}": Path(inspect.getfile(made))}
 
 
 def _lab(settings: Settings, *, as_host: bool) -> dict[str, str]:

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import Message, quoted, said
+from swarmdrill.certify import figures
 from swarmdrill.certify.certificate import files, sentences
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
@@ -80,10 +81,9 @@ def _of_costs(measured: Costs) -> Iterator[Message]:
         yield said("users were not served again within {seconds:.0f} s", seconds=measured.more_than)
     elif measured.more_than is not None:
         yield said("services were not running again within {seconds:.0f} s", seconds=measured.more_than)
-    if measured.management:
-        longest = measured.management.in_words
-        yield said("during the backups nobody could manage the swarm for {longest} at a time", longest=longest)
-    if measured.services:
-        yield said("and its services did not answer for {longest} at a time", longest=measured.services.in_words)
+    if found := figures.longest(measured.management):
+        yield said("during the backups nobody could manage the swarm for {longest} at a time", longest=found.in_words)
+    if found := figures.longest(measured.services):
+        yield said("and its services did not answer for {longest} at a time", longest=found.in_words)
     if measured.backup_bytes is not None:
         yield said("the second backup wrote {megabytes:.1f} MB", megabytes=measured.backup_bytes / 1_000_000)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.certify.verification.restore import ASKED, Asked, RestoredBackup
 from swarmdrill.pytestplugin.markers import scenario
@@ -15,6 +16,10 @@ def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     assert isinstance(asked, Asked)
     cluster.lab.use_up()
     restored = RestoredBackup(asked, cluster)
-    restored.run()
+    try:
+        restored.run()
+    except UsageProblem as problem:
+        asked.refused = problem
+        raise
     # Not sooner: what is found is believed.
     asked.found = restored

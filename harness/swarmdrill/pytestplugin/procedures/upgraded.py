@@ -5,9 +5,9 @@ import pytest
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import variables
 from swarmdrill.certify.course import Order
+from swarmdrill.certify.request.coded import coded_in
 from swarmdrill.certify.upgrades.asked import ASKED, AskedUpgrade
 from swarmdrill.machines.capabilities import ENGINE_CHANGE
-from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
 
@@ -19,12 +19,11 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     assert isinstance(asked, AskedUpgrade)
     cluster.lab.use_up()
     assert cluster.outside is not None, "the lab was booted without a client"
-    name = asked.drill.drill.procedure
     order = Order(
         asked.drill,
         asked.stacks,
         as_host=asked.as_host,
-        coded=loading.named(name) if name else None,
+        coded=coded_in(asked.drill),
         environment=variables(),
     )
     asked.done.carry_out(order, cluster, cluster.outside)

@@ -1,0 +1,60 @@
+"""The Python class that a drill names in the place of steps: one in a file beside it, or an entry point."""
+
+import importlib.util
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Any, Protocol
+
+from swarmdrill.backup.backup import Backup
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.certify.request.drill_file import ReadDrill
+from swarmdrill.procedures import loading
+from swarmdrill.swarm.cluster import Cluster
+
+
+class CodedBackup(Protocol):
+    """What is needed of a user's class: `procedures.interface.Procedure`, without what scenarios ask beside that.
+
+    It may have `needs`: what the machines must be able to do, as in `machines.capabilities.NEEDS`.
+    """
+
+    def backup(self, cluster: Cluster) -> Backup: ...
+
+    def restore(self, cluster: Cluster, backup: Backup) -> Any: ...
+
+
+def coded_in(drill: ReadDrill) -> CodedBackup | None:
+    """Make the procedure that the drill names; None where it has steps. Its module runs on this host.
+
+    Raises UsageProblem, with the line of the drill, where there is none of that name or it cannot be made.
+    """
+    if (name := drill.drill.procedure) is None:
+        return None
+    file, _, called = name.rpartition(":")
+    try:
+        return _from_file(drill.path(file), called) if file else loading.named(name)
+    except UsageProblem as problem:
+        raise drill.file.problem(("procedure",), problem.message) from None
+
+
+def needs_of(coded: CodedBackup | None) -> Sequence[str]:
+    """What the machines must be able to do for it."""
+    return tuple(getattr(coded, "needs", ()))
+
+
+def _from_file(path: Path, called: str) -> CodedBackup:
+    spec = importlib.util.spec_from_file_location(f"drilled_{path.stem}", path)
+    if spec is None or spec.loader is None or not path.is_file():
+        raise UsageProblem(said("there is no Python file {file}", file=path))
+    module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    try:
+        spec.loader.exec_module(module)
+        made: CodedBackup = getattr(module, called)()
+    except Exception as problem:  # whatever the user's code raises is a mistake in the request
+        why = f"{type(problem).__name__}: {problem}"
+        raise UsageProblem(said("{file} cannot be loaded: {why}", file=path, why=why)) from problem
+    if not all(callable(getattr(made, verb, None)) for verb in ("backup", "restore")):
+        raise UsageProblem(said("{name} needs the methods backup(cluster) and restore(cluster, backup)", name=called))
+    return made
