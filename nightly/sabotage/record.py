@@ -16,6 +16,7 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.stored import OPEN, Text
 from swarmdrill.base.text import between
+from swarmdrill.certify.doubts import DOCKER_FAILED
 from swarmdrill.host import facts
 
 KEPT = ROOT / "docs" / "measured" / "judge.json"
@@ -51,6 +52,11 @@ class JudgedCase:
         """Whether the judge answers for it: also for a refusal and a crash, but not for a lab that broke."""
         return self.verdict != "unknown" and self.status != ExitStatus.LAB_BROKE
 
+    @property
+    def failed_by_docker(self) -> bool:
+        """Whether the judge could not say for that reason. An engine's line alone is in many drills that go well."""
+        return not self.decided and bool(self.docker) and DOCKER_FAILED in self.problem
+
 
 STORED = TypeAdapter(tuple[JudgedCase, ...])
 
@@ -85,8 +91,8 @@ def rates(records: Sequence[JudgedCase]) -> Sequence[str]:
     last = [each for each in every if each.decided]
     right = {good: [each.problem == "" for each in last if each.good is good] for good in (True, False)}
     apart = {
-        "not judged, since Docker itself failed": [each for each in every if not each.decided and each.docker],
-        "not judged, since the lab broke": [each for each in every if not each.decided and not each.docker],
+        "not judged, since Docker itself failed": [each for each in every if each.failed_by_docker],
+        "not judged, since the lab broke": [each for each in every if not (each.decided or each.failed_by_docker)],
     }
     return (
         f"sensitivity: {sum(right[False])} of {len(right[False])} bad procedures caught with the right reason and no "

@@ -117,7 +117,7 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
             for run in course.steps.runs
         ),
         tuple(str(each.line) for each in docker),
-        tuple(map(str, (*course.steps.remarks, *unknown))),
+        tuple(map(str, dict.fromkeys((*course.steps.remarks, *unknown)))),
         artifacts or None,
         round(seconds, 1),
         images=dict(course.images) or None,

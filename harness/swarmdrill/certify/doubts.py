@@ -11,6 +11,7 @@ from swarmdrill.certify.judging.killed import killed, silent
 from swarmdrill.certify.judging.reasons import Cause, Severity
 from swarmdrill.certify.outcome import Costs
 
+DOCKER_FAILED = said("Docker itself failed, so this run cannot say whether the procedure is good")
 # What no engine brings about by being killed or late, and no machine by going away.
 _BY_NO_LAB = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
 
@@ -21,7 +22,7 @@ def doubts(
     """Each of them makes the verdict `unknown`; `reached` are the names of the machines that still answer."""
     blamed = {each.cause for each in course.found if each.severity is not Severity.WARNING}
     if explained(blamed, docker):
-        yield said("Docker itself failed, so this run cannot say whether the procedure is good")
+        yield DOCKER_FAILED
     if blamed and not blamed & _BY_NO_LAB:
         yield from _of_machines(course, reached)
     if blamed == {Cause.TARGET_MISSED} and not _is_certain(course, measured):

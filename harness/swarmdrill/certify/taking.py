@@ -10,6 +10,7 @@ from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.certify.backups import flaws, kept
 from swarmdrill.certify.backups.kept import TakenBackup
 from swarmdrill.certify.course import Course
+from swarmdrill.certify.doubts import DOCKER_FAILED
 from swarmdrill.certify.judging import by_docker
 from swarmdrill.certify.judging.objects import changed_by_backup, users_state
 from swarmdrill.certify.judging.reasons import Cause, Reason
@@ -61,7 +62,7 @@ def _settle(course: Course, number: int) -> None:
         text = said("after backup {number}: {why}", number=number, why=first_line_of(problem))
         failures = by_docker.in_logs(by_docker.engine_logs(course.cast.cluster))
         if lines := [each.line for each in failures if each.explains]:
-            course.doubts += [text, *lines]
+            course.doubts += [DOCKER_FAILED, text, *lines]
         else:
             course.found.append(Reason(Cause.CHANGED_THE_SWARM, text))
 

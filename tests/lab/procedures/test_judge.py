@@ -1,6 +1,7 @@
 """The judge of users' procedures on real labs: good ones pass, and each small mistake is called by its name.
 
-The cases are those of `python -m nightly.sabotage`. A change has to pass a few; the others are of the night.
+The cases are those of `python -m nightly.sabotage`. A change has to pass a dozen (`make judge`); the others are of the
+night.
 """
 
 import pytest
@@ -8,17 +9,51 @@ import pytest
 from nightly.sabotage.__main__ import drill
 from nightly.sabotage.cases import Case, cases
 from product.checkout import PROVIDER
+from swarmdrill.machines.capabilities import OWN_CLOCK, SNAPSHOTS
 
-pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="its stacks publish ports of machines that are containers")
-# One that is good, and one that restores too deep: the old state stays, and nothing fails.
-CHOSEN = ("tar", "document-into-what-is-there")
-
-
-@pytest.mark.parametrize(
-    "case",
-    [pytest.param(case, id=case.name, marks=() if case.name in CHOSEN else pytest.mark.nightly) for case in cases([])],
+# Three good ones, and nine mistakes. All are among the quickest: none waits for what never comes.
+CHOSEN = (
+    "document-into-what-is-there",
+    "tar-all-managers-lost",
+    "document-adds-a-variable",
+    "document-leaves-a-network",
+    "tar-cut-off",
+    "tar-leaves-its-lock",
+    "export-with-an-old-secret",
+    "document-killed-while-it-starts",
+    "files",
+    "api-export-secrets-removed",
+    "service-waits-for-an-answer",
+    "tar-never-stopped",
 )
-def test_it_says_what_is_wrong_and_nothing_else(case: Case) -> None:
+ON_MACHINES = [case for case in cases() if {SNAPSHOTS, OWN_CLOCK} & set(case.needs)]
+OTHERS = [case for case in cases() if case not in ON_MACHINES and case.name not in CHOSEN]
+on_containers = pytest.mark.skipif(PROVIDER != "docker", reason="so many drills take days on virtual machines")
+
+
+def is_judged_rightly(case: Case) -> None:
     if why := case.lacking():
         pytest.skip(why)
-    assert not drill(case).problem
+    judged = drill(case)
+    if judged.failed_by_docker:
+        pytest.skip(f"Docker itself failed, so nothing is known of the judge: {'; '.join(judged.docker)}")
+    assert not judged.problem
+
+
+@on_containers
+@pytest.mark.parametrize("case", [*cases(CHOSEN)], ids=lambda case: case.name)
+def test_chosen(case: Case) -> None:
+    is_judged_rightly(case)
+
+
+@on_containers
+@pytest.mark.nightly
+@pytest.mark.parametrize("case", OTHERS, ids=lambda case: case.name)
+def test_it_says_what_is_wrong_and_nothing_else(case: Case) -> None:
+    is_judged_rightly(case)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("case", ON_MACHINES, ids=lambda case: case.name)
+def test_on_virtual_machines(case: Case) -> None:
+    is_judged_rightly(case)

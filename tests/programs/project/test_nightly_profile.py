@@ -32,7 +32,7 @@ def asked(id_: str) -> list[str]:
     ("id_", "arguments"),
     [
         ("catalogue", selection("scenarios")),
-        *((name, ["tests/lab", *asked(name)]) for name in ("lab", "procedures", "challenges")),
+        *((name, ["tests/lab", *asked(name)]) for name in ("lab", "procedures", "challenges", "vm-procedures")),
         ("unit", ["tests/unit", *asked("unit")]),
         ("drill-vm", selection("machines")),
         ("vm-scenarios", [*selection("scenarios"), *asked("vm-scenarios")]),

@@ -6,7 +6,7 @@ import pytest
 
 from swarmdrill.base.messages import UNSAID
 from swarmdrill.certify import measuring
-from swarmdrill.certify.judging.by_docker import CUT_ELECTION, explained, in_logs, in_steps
+from swarmdrill.certify.judging.by_docker import CUT_ELECTION, STILL_SECONDS, EngineLog, explained, in_logs, in_steps
 from swarmdrill.certify.judging.reasons import Cause
 from swarmdrill.certify.outcome import Costs, Outage
 from swarmdrill.certify.request.drill_file import Step, Targets
@@ -14,7 +14,7 @@ from swarmdrill.certify.stage.steps import LineEnd, StepRun
 from swarmdrill.observe.vouching import FIRST_WORDS
 from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
 
-SINCE = 1000
+READ_AT = 1000 + STILL_SECONDS
 
 
 def log(words: str, *times: int) -> dict[str, str]:
@@ -38,7 +38,7 @@ def log(words: str, *times: int) -> dict[str, str]:
 def test_a_network_that_cannot_be_made_explains_while_it_lasts(
     logs: dict[str, str], named: bool, explains: bool
 ) -> None:
-    found = [*in_logs(logs, SINCE)]
+    found = [*in_logs({name: EngineLog(text, READ_AT) for name, text in logs.items()})]
     assert [str(each.line).partition(":")[0] for each in found] == ["manager2"] * named
     assert explained({Cause.NOT_SERVING, Cause.TARGET_MISSED}, found) is explains
     assert not explained({Cause.NOT_SERVING, Cause.OBJECTS_LOST}, found)

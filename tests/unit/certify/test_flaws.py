@@ -1,6 +1,7 @@
 """What is wrong with a backup, by what was written down while it was made and by what it left."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 
 import pytest
 
@@ -14,6 +15,7 @@ from swarmdrill.raft.elections import StartPosition
 
 MANAGERS = ("manager1", "manager2", "manager3")
 BEGAN, ENDED = 100.0, 200.0
+OLD = KeptFile("/srv/a", 5000, 50, "the first")
 
 
 def causes(reasons: object) -> list[Cause]:
@@ -21,7 +23,7 @@ def causes(reasons: object) -> list[Cause]:
 
 
 def copies(*files: KeptFile) -> Mapping[str, Copy]:
-    return {"manager1": Copy("manager1", files, None), "manager2": Copy("manager2", (), None)}
+    return {"manager1": Copy("manager1", files, None, (OLD,)), "manager2": Copy("manager2", (), None)}
 
 
 @pytest.mark.parametrize(
@@ -66,14 +68,16 @@ def test_who_still_runs_has_the_newer_state(watched: flaws.Watched, expected: Se
     [
         ([], True, [Cause.NOTHING_BACKED_UP]),
         ([KeptFile("/srv/a", 5000, 150)], True, []),
-        ([KeptFile("/srv/a", 5000, 50)], True, [Cause.STALE_BACKUP]),
-        ([KeptFile("/srv/a", 5000, 50), KeptFile("/srv/b", 0, 150)], True, [Cause.NOTHING_BACKED_UP]),
+        ([OLD], True, [Cause.STALE_BACKUP]),
+        ([KeptFile("/srv/renamed", 5000, 150, OLD.identity)], True, [Cause.STALE_BACKUP]),
+        ([OLD, KeptFile("/srv/after the clock went back", 5000, 20)], True, []),
+        ([OLD, KeptFile("/srv/b", 0, 150)], True, [Cause.NOTHING_BACKED_UP]),
         ([KeptFile("/srv/a", 45, 150)], True, [Cause.NOTHING_BACKED_UP]),
         ([KeptFile("/srv/a", 45, 150)], False, []),
     ],
 )
 def test_only_what_is_new_is_a_backup(files: list[KeptFile], state_expected: bool, expected: list[Cause]) -> None:
-    assert causes(flaws.of_copies(copies(*files), BEGAN, state_expected=state_expected)) == expected
+    assert causes(flaws.of_copies(copies(*files), state_expected=state_expected)) == expected
 
 
 def step(status: int | None, *, allowed: bool = False) -> StepRun:
@@ -93,6 +97,11 @@ def test_steps_that_end_badly_are_named() -> None:
     assert (late.cause, str(late.text)) == (Cause.STEP_TIMED_OUT, "backup: `./backup.sh`: no end after 5 s")
     (allowed,) = flaws.of_steps([step(3, allowed=True)])
     assert (failed.severity, allowed.severity) == (Severity.LOSS, Severity.WARNING)
+
+
+def test_a_step_that_was_cut_short_has_failed_and_says_by_what() -> None:
+    (found,) = flaws.of_steps([replace(step(1), result=LineEnd(1, said("the machine rebooted while it ran"), ""))])
+    assert (found.cause, found.text) == (Cause.STEP_FAILED, "backup: `./backup.sh`: the machine rebooted while it ran")
 
 
 def test_the_worst_reason_decides() -> None:

@@ -11,6 +11,8 @@ from swarmdrill.base.waiting import Clock
 from swarmdrill.certify.stage.background import run_script
 from swarmdrill.machines.ssh import MachineUnreachable
 
+REBOOTED = "the machine rebooted while it ran"
+
 
 class Cut:
     """A machine that answers what a test says, in turn; what follows the last answer is the same for ever."""
@@ -36,13 +38,21 @@ class Cut:
 @pytest.mark.parametrize(
     ("answers", "status", "problem"),
     [
-        ((None, None, "activating\nstarted\n", "inactive\nstarted\n0\n"), 0, ""),
-        ((None, "inactive\nstarted\n7\n"), 7, ""),
-        ((None, "started\n0\n", "inactive\nstarted\n0\n"), 0, ""),
-        ((None, None, "inactive\nstarted\n"), 1, "its shell was killed"),
-        ((None, "activating\nstarted\n"), None, "no end after 20 s"),
+        (("running inactive laid started 0",), 0, ""),
+        ((None, None, "running activating laid started", "running inactive laid started 0"), 0, ""),
+        ((None, "degraded failed laid started 7"), 7, ""),
+        ((None, "laid started", "running inactive laid started 0"), 0, ""),
+        ((None, None, "running failed laid started"), 1, "its shell was killed"),
+        ((None, "running activating laid started"), None, "no end after 20 s"),
+        ((None, "stopping failed laid started", None, "starting inactive", "running inactive"), 1, REBOOTED),
+        (("stopping failed laid started", None, "running inactive"), 1, REBOOTED),
+        (("stopping inactive laid started 0", None, "running inactive"), 0, ""),
+        (("stopping inactive laid started 0", None, "starting inactive"), None, "no end after 20 s"),
     ],
-    ids=["good", "failed", "systemd says nothing yet", "killed", "too late"],
+    ids=[
+        *("never cut", "good", "failed", "systemd says nothing yet", "killed", "too late"),
+        *("rebooted", "killed by a reboot", "asks for a reboot", "never boots to its end"),
+    ],
 )
 def test_it_is_waited_for(answers: tuple[str | None, ...], status: int | None, problem: str) -> None:
     machine: Any = Cut(*answers)
@@ -53,7 +63,7 @@ def test_it_is_waited_for(answers: tuple[str | None, ...], status: int | None, p
 
 def test_one_that_never_began_is_no_failed_step() -> None:
     with pytest.raises(MachineUnreachable):
-        run_script(Cut(None, "inactive\n"), "1", 20)  # type: ignore[arg-type]
+        run_script(Cut(None, "running inactive laid"), "1", 20)  # type: ignore[arg-type]
 
 
 def test_a_machine_that_never_comes_back_is_lost(pretended_time: Iterator[None]) -> None:

@@ -51,7 +51,7 @@ def test_recovery_ends_when_answers_are_good_for_good() -> None:
 def test_targets_are_missed_by_what_was_measured() -> None:
     costs = Costs(more_than=180, management=Outage(30, 20, True), services=Outage(5, 5, True))
     found = [str(each.text) for each in missed(costs, Targets(rto=60, management_outage=10, service_outage=10))]
-    assert found == ["rto is more than 180 s, 60 s are wanted", "management_outage is 20.0 s, 10 s are wanted"]
+    assert found == ["rto is more than 180.0 s, 60 s are wanted", "management_outage is 20.0 s, 10 s are wanted"]
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ import pytest
 from nightly.sabotage import record
 from nightly.sabotage.cases import Case, cases
 from nightly.sabotage.record import JudgedCase
+from swarmdrill.certify.doubts import DOCKER_FAILED
 from swarmdrill.certify.judging.reasons import Cause
 from swarmdrill.certify.request.drill_file import Disaster, read_drill
 
@@ -88,10 +89,12 @@ def test_a_refusal_or_a_hang_counts_against_the_judge(status: int | None, counte
 
 def test_docker_s_failures_are_counted_apart_from_the_lab_s() -> None:
     broken = replace(judged("tar", good=True, problem="unknown"), verdict="unknown")
-    assert record.rates([broken, replace(broken, case="gpg", docker=("file exists",))])[1:] == (
+    beside = replace(broken, case="hot", docker=("file exists",))
+    by_docker = replace(beside, case="gpg", problem=f"unknown: {DOCKER_FAILED}")
+    assert record.rates([broken, beside, by_docker])[1:] == (
         "specificity: 0 of 0 drills of good ones not refused",
         "not judged, since Docker itself failed: 1",
-        "not judged, since the lab broke: 1",
+        "not judged, since the lab broke: 2",
     )
 
 

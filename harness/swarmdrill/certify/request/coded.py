@@ -52,7 +52,7 @@ def _from_file(path: Path, called: str) -> CodedBackup:
     try:
         spec.loader.exec_module(module)
         made: CodedBackup = getattr(module, called)()
-    except Exception as problem:  # whatever the user's code raises is a mistake in the request
+    except (Exception, SystemExit) as problem:  # whatever the user's code raises is a mistake in the request
         why = f"{type(problem).__name__}: {problem}"
         raise UsageProblem(said("{file} cannot be loaded: {why}", file=path, why=why)) from problem
     if not all(callable(getattr(made, verb, None)) for verb in ("backup", "restore")):

@@ -70,7 +70,7 @@ def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None,
 def _run_to_its_end(machine: Machine, unit: str, name: str, timeout: float) -> tuple[int, Message]:
     """A step goes on without its connection. Raises CommandTimeout or ConditionNotMet where it is late."""
     seen: list[str] = []
-    line = f"systemctl start {unit} 2>/dev/null; {_look(unit, name)}"
+    line = f"systemctl start {unit} 2>/dev/null; {_state_of_step(unit, name)}"
     try:
         seen = machine.shell.quietly(line, timeout=timeout).split()
         if _GOES_DOWN not in seen:
@@ -86,7 +86,7 @@ def _run_to_its_end(machine: Machine, unit: str, name: str, timeout: float) -> t
     return _end(seen if seen and seen[-1].isdigit() else last)
 
 
-def _look(unit: str, name: str) -> str:
+def _state_of_step(unit: str, name: str) -> str:
     """A line that prints the states of machine and unit, then `laid`, `started` and the exit status, as far as true."""
     path = f"{_SCRATCH}/{name}"
     return (
@@ -97,9 +97,9 @@ def _look(unit: str, name: str) -> str:
 
 
 def _step_ended(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
-    """The step does not run, and the machine neither goes down nor comes up; the value is what `_look` prints."""
+    """The step does not run, and the machine neither goes down nor comes up; the value is what `_state_of_step` prints."""
     try:
-        seen = machine.shell.quietly(_look(unit, name)).split()
+        seen = machine.shell.quietly(_state_of_step(unit, name)).split()
     except MachineUnreachable as gone:
         return NotYet(first_line_of(gone))
     # While systemd does not answer, the unit has no state.

@@ -11,6 +11,7 @@ import pytest
 from pretended.drilled.certified import write_drill
 from swarmdrill.certify.certificate import page, spread
 from swarmdrill.certify.certificate.document import STORED, Certificate, certificate
+from swarmdrill.certify.figures import Figure
 from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
 from swarmdrill.certify.outcome import Costs, DrillOutcome, Outage, StoredPhase, StoredReason
 from swarmdrill.certify.request.drill_file import Disaster, read_drill
@@ -87,8 +88,8 @@ def test_every_figure_has_median_and_range(certify: Certify, line: str) -> None:
     [("1 2 >9", "2 1 >9"), ("1 >2 9", ">2 1 >9"), (">1 2 9", ">2 >1 >9"), (">2 2 2", "2 2 >2"), ("1 >3", ">2 1 >3")],
 )
 def test_what_depends_on_a_time_out_is_no_number(figures: str, expected: str) -> None:
-    def read(text: str) -> list[spread.Figure]:
-        return [spread.Figure(float(each.lstrip(">")), each.startswith(">")) for each in text.split()]
+    def read(text: str) -> list[Figure]:
+        return [Figure(float(each.lstrip(">")), each.startswith(">")) for each in text.split()]
 
     assert spread.spread(read(figures), len(figures.split())) == spread.Spread(*read(expected))
 

@@ -1,12 +1,14 @@
 """What `swarmdrill certify` writes without a lab, and what `swarmdrill certificates` says of the chain afterwards."""
 
 import json
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
 
 import pytest
 
+from pretended import ROOT
 from pretended.drilled.certified import REASON, finding, write_drill
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.certify.certificate import files, signature
@@ -28,9 +30,13 @@ def here(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         signature.make_key(Path(name))
 
 
-def certify(verdict: DrillVerdict, *options: str) -> Certificate:
+def certify(verdict: DrillVerdict, *options: str, meanwhile: Callable[[], object] = str) -> Certificate:
+    def drill(arguments: Sequence[str], plugins: Sequence[object]) -> int:
+        meanwhile()
+        return finding(verdict)(arguments, plugins)
+
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(pytest, "main", finding(verdict))
+        patch.setattr(pytest, "main", drill)
         # The real one looks for a repository above this directory.
         patch.setattr("swarmdrill.cli.procedures.certify.pytest_arguments", lambda _, wanted, *__: list(wanted))
         main(["certify", "--key=ops.key", *options])
@@ -150,3 +156,19 @@ def test_the_summary_of_a_job_has_verdict_and_reasons(monkeypatch: pytest.Monkey
     assert heading == "## certificate: ✗ does not restore"
     assert REASON in [line.strip() for line in told]
     assert all(line.startswith("    ") for line in told if line), "nothing of a user's is taken for Markdown"
+
+
+def test_a_secret_that_changes_in_a_drill_is_noticed_although_no_certificate_names_it(
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    Path("compose.yaml").write_text("services: {web: {image: nginx}}\nsecrets: {a: {file: token}}\n", encoding="utf-8")
+    Path("token").write_text("hunter2", encoding="utf-8")
+    assert {each.name for each in certify(DrillVerdict.RESTORES).subjects} == {"drill.yaml", "compose.yaml"}
+    with pytest.raises(FileNotFoundError):
+        certify(DrillVerdict.RESTORES, meanwhile=lambda: Path("token").write_text("hunter3", encoding="utf-8"))
+    assert "token changed while it was drilled" in capsys.readouterr().err
+
+
+def test_a_class_that_needs_snapshots_boots_no_containers(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["certify", str(ROOT / "examples/procedures/snapshots/drill.yaml")]) == ExitStatus.BAD_REQUEST
+    assert "it needs snapshots" in capsys.readouterr().err
