@@ -149,7 +149,7 @@ def _cells(file: Path, drills: Sequence[JudgedCase]) -> Iterable[str]:
     yield f"[{file.parent.name}](../{file.relative_to(ROOT)})"
     yield from (about(file, words) for words in ("Use it where", "It loses"))
     where = (each.disaster if each.provider == "docker" else f"{each.disaster} ({each.provider})" for each in drills)
-    yield ", ".join(where) or "not drilled"
+    yield ", ".join(where) or "none so far"
     costs = [each.costs for each in drills]
     for outage in ("management", "services"):
         yield _spread([(each.get(outage) or {}).get("longest") for each in costs], "{:.0f}", "s")

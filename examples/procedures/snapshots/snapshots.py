@@ -1,6 +1,5 @@
 """A procedure as a class, since no shell line on a machine reaches its hypervisor."""
 
-from swarmdrill.backup.backup import Backup
 from swarmdrill.machines.capabilities import SNAPSHOTS
 from swarmdrill.swarm import clock
 from swarmdrill.swarm.cluster import Cluster
@@ -14,15 +13,15 @@ class Snapshots:
 
     needs = (SNAPSHOTS,)
 
-    def backup(self, cluster: Cluster) -> Backup:
-        """Replace the last snapshot of each manager. No file is copied."""
+    def backup(self, cluster: Cluster) -> str:
+        """Replace the last snapshot of each manager; `restore` gets its name."""
         snapshot(cluster, NAME, cluster.managers)
         # Their clocks stood still meanwhile.
         cluster.on_each(clock.set_right, cluster.managers)
-        return Backup(NAME, {})
+        return NAME
 
-    def restore(self, cluster: Cluster, backup: Backup) -> None:
+    def restore(self, cluster: Cluster, backup: str) -> None:
         """Put every manager back. Raises FileNotFoundError where one has no snapshot, as after the loss of its disk."""
-        if not cluster.hypervisor.has(backup.directory, [each.name for each in cluster.managers]):
-            raise FileNotFoundError(f"not every manager has the snapshot {backup.directory}")
-        roll_back(cluster, backup.directory, cluster.managers)
+        if not cluster.hypervisor.has(backup, [each.name for each in cluster.managers]):
+            raise FileNotFoundError(f"not every manager has the snapshot {backup}")
+        roll_back(cluster, backup, cluster.managers)

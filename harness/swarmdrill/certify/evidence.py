@@ -23,6 +23,7 @@ _Lines = Sequence[tuple[str, Message]]
 _WATCHED = {
     "up": said("docker runs"),
     "down": said("docker does not run"),
+    "crashed": said("the machine has booted, and was not shut down before"),
     "hot": said("the state directory is read while docker runs"),
     "cold": said("the state directory is read while docker is stopped"),
 }

@@ -27,6 +27,8 @@ def log(words: str, *times: int) -> dict[str, str]:
     [
         (log(LEFT_OVER, 900, 1001), True, True),
         (log(LEFT_OVER, 900), True, False),
+        (log(LEFT_OVER, 2800), True, False),  # the clock went back since
+        (log(DETACHED, 4500, 1001), True, True),
         (log(DETACHED, 900, 1001), True, True),
         (log(DETACHED, 700, 825), True, True),
         (log(DETACHED, 900, 902), False, False),

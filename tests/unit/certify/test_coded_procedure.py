@@ -138,3 +138,17 @@ def test_a_drill_has_steps_or_a_class(tmp_path: Any, steps: str, wrong: str) -> 
         return
     with pytest.raises(UsageProblem, match=wrong):
         read_drill(file)
+
+
+@pytest.mark.parametrize("made", [None, "/srv/backup"])
+def test_a_restore_gets_whatever_the_backup_returned(with_deed: Callable[..., Any], made: object) -> None:
+    found, somebodys, _ = with_deed()
+    somebodys.backup = lambda _: made
+    assert [run.done for run in (*found.backup(cast()), *found.restore(cast()))] == [True, True]
+    assert somebodys.restored == [made]
+
+
+def test_a_class_that_exits_has_failed(with_deed: Callable[..., Any]) -> None:
+    found, _, _ = with_deed(raising(SystemExit("tar failed")))
+    (run,) = found.backup(cast())
+    assert (run.result.status, run.result.output) == (1, "SystemExit: tar failed")

@@ -67,13 +67,13 @@ def test_who_still_runs_has_the_newer_state(watched: flaws.Watched, expected: Se
     ("files", "state_expected", "expected"),
     [
         ([], True, [Cause.NOTHING_BACKED_UP]),
-        ([KeptFile("/srv/a", 5000, 150)], True, []),
+        ([KeptFile("/srv/a", 5000, 150, "another")], True, []),
         ([OLD], True, [Cause.STALE_BACKUP]),
         ([KeptFile("/srv/renamed", 5000, 150, OLD.identity)], True, [Cause.STALE_BACKUP]),
-        ([OLD, KeptFile("/srv/after the clock went back", 5000, 20)], True, []),
-        ([OLD, KeptFile("/srv/b", 0, 150)], True, [Cause.NOTHING_BACKED_UP]),
-        ([KeptFile("/srv/a", 45, 150)], True, [Cause.NOTHING_BACKED_UP]),
-        ([KeptFile("/srv/a", 45, 150)], False, []),
+        ([OLD, KeptFile("/srv/after the clock went back", 5000, 20, "another")], True, []),
+        ([OLD, KeptFile("/srv/b", 0, 150, "another")], True, [Cause.NOTHING_BACKED_UP]),
+        ([KeptFile("/srv/a", 45, 150, "another")], True, [Cause.NOTHING_BACKED_UP]),
+        ([KeptFile("/srv/a", 45, 150, "another")], False, []),
     ],
 )
 def test_only_what_is_new_is_a_backup(files: list[KeptFile], state_expected: bool, expected: list[Cause]) -> None:

@@ -21,3 +21,6 @@ def test_a_start_after_the_clock_went_back_is_a_later_one() -> None:
     logs["manager1"] += start("11:30", 0) + start("11:31", 40) + start("11:32", 50)
     assert {name: len(found) for name, found in started.read().items()} == {"manager1": 3, "manager2": 0}
     assert {name: found.last_index for name, found in started.first_with_a_log().items()} == {"manager1": 40}
+    assert not started.put_back()
+    logs["manager2"] = ""
+    assert started.put_back() == ["manager2"]

@@ -46,7 +46,7 @@ class Cut:
         ((None, "running activating laid started"), None, "no end after 20 s"),
         ((None, "stopping failed laid started", None, "starting inactive", "running inactive"), 1, REBOOTED),
         (("stopping failed laid started", None, "running inactive"), 1, REBOOTED),
-        (("stopping inactive laid started 0", None, "running inactive"), 0, ""),
+        (("stopping inactive laid started 0", None, "running inactive 0"), 0, ""),
         (("stopping inactive laid started 0", None, "starting inactive"), None, "no end after 20 s"),
     ],
     ids=[

@@ -46,6 +46,7 @@ def test_users_are_served_where_every_probe_has_enough_good_answers() -> None:
 def test_recovery_ends_when_answers_are_good_for_good() -> None:
     assert last_change(samples("xx..x...")) == 5
     assert last_change(samples("....")) == 0
+    assert last_change(together({"a": [Sample(0, "no"), Sample(1, "", late=0.25, took=1.5)]}, {"a": 1})) == 2.75
 
 
 def test_targets_are_missed_by_what_was_measured() -> None:

@@ -28,13 +28,13 @@ class KeptFile:
     """A file that a backup left.
 
     `changed` is when it was written there, by that machine's clock, whatever time it claims to be of; `identity` is by
-    what it is known again under another name: its inode, time and size.
+    what it is known again under another name, mode or owner: its inode, birth, time and size.
     """
 
     path: str
     size: int
     changed: float
-    identity: str = ""
+    identity: str
 
 
 @dataclass(frozen=True)
@@ -51,11 +51,9 @@ class Copy:
 
     @property
     def new(self) -> tuple[KeptFile, ...]:
-        """The files that the backup wrote; one that only got a new name is none. No clock has to be right for that."""
-        untouched, paths = set(self.earlier), {file.identity: file.path for file in self.earlier}
-        return tuple(
-            file for file in self.files if file not in untouched and paths.get(file.identity, file.path) == file.path
-        )
+        """The files that the backup wrote; one that only got a new name or mode is none. No clock has to be right."""
+        known = {file.identity for file in self.earlier}
+        return tuple(file for file in self.files if file.identity not in known)
 
 
 @dataclass(frozen=True)
@@ -70,7 +68,8 @@ class TakenBackup:
 
 def listed(machine: Machine, paths: Sequence[str]) -> tuple[KeptFile, ...]:
     """The files that lie at or below these paths now."""
-    find = 'find -H "$path" -type f -printf "%s %C@ %i-%T@-%s %p\\0"'
+    # An inode is used again at once, and `cp -a` keeps the time: only its birth tells such a copy from the last one.
+    find = r'find -H "$path" -type f -exec stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0" {} +'
     found = machine.shell.quietly(f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || {find}; done')
     return tuple(_file(each) for each in found.split("\0") if each)
 

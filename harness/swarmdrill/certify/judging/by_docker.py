@@ -61,10 +61,10 @@ def in_logs(logs: Mapping[str, EngineLog]) -> Iterator[DockerFailure]:
     """
     for name, log in logs.items():
         if in_the_way := [line for line in log.text.splitlines() if LEFT_OVER in line]:
-            lasts = _time_of(in_the_way[-1]) >= log.read_at - STILL_SECONDS
+            lasts = 0 <= log.read_at - _time_of(in_the_way[-1]) <= STILL_SECONDS
             yield DockerFailure(_told(name, in_the_way[-1]), _WITHOUT_NETWORKS if lasts else frozenset())
         refused = [line for line in log.text.rpartition(FIRST_WORDS)[2].splitlines() if DETACHED in line]
-        if refused and _time_of(refused[-1]) - _time_of(refused[0]) > STILL_SECONDS:
+        if refused and abs(_time_of(refused[-1]) - _time_of(refused[0])) > STILL_SECONDS:
             yield DockerFailure(_told(name, refused[-1]), _WITHOUT_NETWORKS)
 
 

@@ -209,7 +209,10 @@ class Judge:
 
     def _not_restored(self, started: StartsSince) -> Iterator[Reason]:
         """Managers that went on with what they had when the disaster came."""
+        put_back = started.put_back()
         for name, found in started.read().items():
+            if name in put_back:
+                continue
             if not found:
                 yield Reason(Cause.NOT_RESTORED, said("{machine} was not started anew", machine=name), name)
             elif all((each.last_term, each.last_index) >= self._before.newest for each in found):

@@ -1,6 +1,6 @@
 """What the managers' engines were started on since a restore began, by their own logs."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from swarmdrill.raft.elections import StartPosition, starts
@@ -9,10 +9,10 @@ from swarmdrill.swarm.cluster import Cluster
 
 @dataclass(frozen=True)
 class StartsSince:
-    """Tells later starts from the `earlier` ones, whatever became of a machine's clock between them."""
+    """Tells later starts from those in the `earlier` logs, whatever became of a machine's clock between them."""
 
     cluster: Cluster
-    earlier: Mapping[str, Sequence[StartPosition]]
+    earlier: Mapping[str, str]
 
     @classmethod
     def now(cls, cluster: Cluster) -> "StartsSince":
@@ -21,8 +21,13 @@ class StartsSince:
 
     def read(self) -> Mapping[str, Sequence[StartPosition]]:
         """The starts since then in their order, by manager. Raises LabBroken."""
-        logged = _logged(self.cluster)
-        return {name: [each for each in found if each not in self.earlier[name]] for name, found in logged.items()}
+        known = {name: tuple(starts(log)) for name, log in self.earlier.items()}
+        logs = _logged(self.cluster)
+        return {name: [each for each in starts(log) if each not in known[name]] for name, log in logs.items()}
+
+    def put_back(self) -> Collection[str]:
+        """The managers that were put back as a whole, as to a snapshot: their logs lack lines. Raises LabBroken."""
+        return [name for name, log in _logged(self.cluster).items() if not log.startswith(self.earlier[name])]
 
     def first_with_a_log(self) -> Mapping[str, StartPosition]:
         """Where the log of each manager stood at its first start since; not of one without any. Raises LabBroken."""
@@ -30,5 +35,5 @@ class StartsSince:
         return {name: found[0] for name, found in with_log.items() if found}
 
 
-def _logged(cluster: Cluster) -> Mapping[str, Sequence[StartPosition]]:
-    return cluster.on_each(lambda machine: tuple(starts(machine.engine_log(0))), cluster.managers)
+def _logged(cluster: Cluster) -> Mapping[str, str]:
+    return cluster.on_each(lambda machine: machine.engine_log(0), cluster.managers)

@@ -159,9 +159,9 @@ def led_first(cluster: Cluster) -> Cluster:
 
 
 def last_change(samples: Sequence[Sample]) -> float:
-    """When a probe became good for good; the time of the first sample where it always was."""
+    """When the answer came with which a probe was good for good; the first sample's time where it always was."""
     last = samples[0].at if samples else 0.0
     for before, after in pairwise(samples):
         if after.good and not before.good:
-            last = after.at
+            last = after.at + after.late + after.took
     return last

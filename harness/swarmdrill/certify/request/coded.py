@@ -1,12 +1,12 @@
 """The Python class that a drill names in the place of steps: one in a file beside it, or an entry point."""
 
-import importlib.util
+import inspect
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from types import ModuleType
 from typing import Any, Protocol
 
-from swarmdrill.backup.backup import Backup
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.certify.request.drill_file import ReadDrill
@@ -17,12 +17,13 @@ from swarmdrill.swarm.cluster import Cluster
 class CodedBackup(Protocol):
     """What is needed of a user's class: `procedures.interface.Procedure`, without what scenarios ask beside that.
 
+    `restore` gets what the last `backup` returned.
     It may have `needs`: what the machines must be able to do, as in `machines.capabilities.NEEDS`.
     """
 
-    def backup(self, cluster: Cluster) -> Backup: ...
+    def backup(self, cluster: Cluster) -> Any: ...
 
-    def restore(self, cluster: Cluster, backup: Backup) -> Any: ...
+    def restore(self, cluster: Cluster, backup: Any) -> Any: ...
 
 
 def coded_in(drill: ReadDrill) -> CodedBackup | None:
@@ -39,18 +40,29 @@ def coded_in(drill: ReadDrill) -> CodedBackup | None:
         raise drill.file.problem(("procedure",), problem.message) from None
 
 
+def files_of(drill: ReadDrill) -> Mapping[str, Path]:
+    """The file that the drill names, and that of the class where it is another. Raises UsageProblem as `coded_in`."""
+    if (coded := coded_in(drill)) is None:
+        return {}
+    made, named = type(coded), str(drill.drill.procedure)
+    own = {named: drill.path(named.rpartition(":")[0])} if ":" in named else {}
+    file = Path(inspect.getfile(made))
+    return own if file in own.values() else {**own, f"{made.__module__}:{made.__qualname__}": file}
+
+
 def needs_of(coded: CodedBackup | None) -> Sequence[str]:
     """What the machines must be able to do for it."""
     return tuple(getattr(coded, "needs", ()))
 
 
 def _from_file(path: Path, called: str) -> CodedBackup:
-    spec = importlib.util.spec_from_file_location(f"drilled_{path.stem}", path)
-    if spec is None or spec.loader is None or not path.is_file():
+    if path.suffix != ".py" or not path.is_file():
         raise UsageProblem(said("there is no Python file {file}", file=path))
-    module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    module = sys.modules[f"drilled_{path.stem}"] = ModuleType(f"drilled_{path.stem}")
+    module.__file__ = str(path)
     try:
-        spec.loader.exec_module(module)
+        # Not imported: that may take bytecode of an earlier text, and the certificate has the digest of this one.
+        exec(compile(path.read_bytes(), path, "exec"), vars(module))
         made: CodedBackup = getattr(module, called)()
     except (Exception, SystemExit) as problem:  # whatever the user's code raises is a mistake in the request
         why = f"{type(problem).__name__}: {problem}"

@@ -15,7 +15,8 @@ from swarmdrill.swarm.machine import Machine
 SHOWN_BYTES = 4000
 _FILES = files("swarmdrill.certify") / "on_machines"
 _UNITS = ("swarmdrill-step@.service", "swarmdrill-watch@.service")
-# Of steps: in memory, so that a disk may be full. Of watchers: on the disk, so that a machine may reboot.
+# Of steps: in memory, so that a disk may be full. Of watchers, and a copy of each exit status: on the disk,
+# so that a machine may reboot.
 _SCRATCH, _WATCHED = "/run/swarmdrill", "/var/lib/swarmdrill"
 # Set aside for what a watcher writes, before anything fills the disk.
 _RESERVED = "1MiB"
@@ -41,7 +42,8 @@ def next_name() -> str:
 
 def lay_script(machine: Machine, name: str, script: str, stdin: str) -> None:
     """Lay what `run_script` runs, with what it reads. Raises MachineUnreachable."""
-    ends = f"touch {_SCRATCH}/{name}.started\n{script}\necho $? > {_SCRATCH}/{name}.status\n"
+    status = f"{_SCRATCH}/{name}.status {_WATCHED}/{name}.status"
+    ends = f"touch {_SCRATCH}/{name}.started\n{script}\necho $? | tee {status} > /dev/null 2>&1 || true\n"
     machine.shell.quietly(f"install -d -m 0700 {_SCRATCH}; cat > {_SCRATCH}/{name}.sh", ends)
     machine.shell.quietly(f"cat > {_SCRATCH}/{name}.input", stdin)
 
@@ -69,7 +71,6 @@ def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None,
 
 def _run_to_its_end(machine: Machine, unit: str, name: str, timeout: float) -> tuple[int, Message]:
     """A step goes on without its connection. Raises CommandTimeout or ConditionNotMet where it is late."""
-    seen: list[str] = []
     line = f"systemctl start {unit} 2>/dev/null; {_state_of_step(unit, name)}"
     try:
         seen = machine.shell.quietly(line, timeout=timeout).split()
@@ -82,8 +83,7 @@ def _run_to_its_end(machine: Machine, unit: str, name: str, timeout: float) -> t
     last = wait_until(what, ended, timeout=timeout, clock=machine.shell.clock)
     if lost and "laid" in last and "started" not in last:
         raise lost
-    # A step whose last command asks for a reboot has ended before the machine goes down.
-    return _end(seen if seen and seen[-1].isdigit() else last)
+    return _end(last)
 
 
 def _state_of_step(unit: str, name: str) -> str:
@@ -92,12 +92,12 @@ def _state_of_step(unit: str, name: str) -> str:
     return (
         f"systemctl is-system-running; systemctl show {unit} --property=ActiveState --value; "
         f"[ ! -e {path}.sh ] || echo laid; [ ! -e {path}.started ] || echo started; "
-        f"cat {path}.status 2>/dev/null || true"
+        f"cat {path}.status 2>/dev/null || cat {_WATCHED}/{name}.status 2>/dev/null || true"
     )
 
 
 def _step_ended(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
-    """The step does not run, and the machine neither goes down nor comes up; the value is what `_state_of_step` prints."""
+    """The step does not run, and the machine neither goes down nor comes up; the value is its state in words."""
     try:
         seen = machine.shell.quietly(_state_of_step(unit, name)).split()
     except MachineUnreachable as gone:
@@ -108,9 +108,9 @@ def _step_ended(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
 
 
 def _end(seen: Sequence[str]) -> tuple[int, Message]:
-    if "laid" not in seen:
-        return 1, said("the machine rebooted while it ran")
-    return (int(seen[-1]), UNSAID) if seen[-1].isdigit() else (1, said("its shell was killed"))
+    if seen[-1].isdigit():
+        return int(seen[-1]), UNSAID
+    return 1, said("its shell was killed") if "laid" in seen else said("the machine rebooted while it ran")
 
 
 def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:

@@ -16,6 +16,7 @@ from swarmdrill.certify.request.drill_file import Drill, ReadDrill
 from swarmdrill.certify.stage.background import WATCHERS, install, start_watcher
 from swarmdrill.certify.stage.cast import Cast
 from swarmdrill.certify.stage.steps import DIRECTORY, run_line
+from swarmdrill.swarm import clock
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.stack import as_option
 
@@ -42,6 +43,9 @@ def furnish(drill: ReadDrill, cast: Cast, machines: Sequence[Machine], *, images
 
         def prepare(machine: Machine) -> None:
             install(machine)
+            if cast.cluster.hypervisor.there:
+                # Watchers tell times by it, and it stood still while the machine's golden state was kept.
+                clock.set_right(machine)
             machine.shell.quietly(f"mkdir -p {DIRECTORY}; {_UNPACK}{DIRECTORY}", carried)
             if machine == cast.client:
                 return

@@ -49,19 +49,20 @@ class CodedProcedure:
 
     def __init__(self, name: str, procedure: CodedBackup, runner: StepRunner) -> None:
         self._name, self._procedure, self._runner = name, procedure, runner
-        self._last: Backup | None = None
+        self._made: list[object] = []
 
     def backup(self, cast: Cast) -> tuple[StepRun, ...]:
         def back_up() -> None:
-            self._last = self._procedure.backup(cast.cluster)
+            self._made.append(self._procedure.backup(cast.cluster))
 
         return self._run("backup", back_up)
 
     def restore(self, cast: Cast) -> tuple[StepRun, ...]:
         def bring_back() -> None:
-            if self._last is None:
+            if not self._made:
                 raise ConditionNotMet(said("there is no backup: none ended well"))
-            self._procedure.restore(cast.cluster, _for_successors(self._last, cast))
+            last = self._made[-1]
+            self._procedure.restore(cast.cluster, _for_successors(last, cast) if isinstance(last, Backup) else last)
 
         return self._run("restore", bring_back)
 
@@ -71,7 +72,7 @@ class CodedProcedure:
         with trace.phase("the class {name}: {phase}", name=self._name, phase=phase):
             try:
                 deed()
-            except Exception as problem:
+            except (Exception, SystemExit) as problem:
                 failed = _failures(problem)
         ended = time.time()
         runs = [StepRun(phase, machine, step, how, began, ended) for machine, how in failed.items()] or [
@@ -81,7 +82,7 @@ class CodedProcedure:
         return tuple(runs)
 
 
-def _failures(problem: Exception) -> Mapping[str, LineEnd]:
+def _failures(problem: BaseException) -> Mapping[str, LineEnd]:
     """How it ended, by machine; by no name where it was on none. Raises the problem where it is the lab's."""
     causes = problem.causes if isinstance(problem, MachineErrors) else {"": problem}
     if any(isinstance(each, (LabBroken, HarnessError)) and not isinstance(each, _HIS) for each in causes.values()):

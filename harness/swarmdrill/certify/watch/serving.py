@@ -1,6 +1,7 @@
 """How many probes have to be good, and when they were: what a user of the stack would notice."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from urllib.parse import urlsplit
 
 from swarmdrill.base import trace
@@ -177,10 +178,10 @@ def together(samples: Samples, expected: Mapping[str, int]) -> list[Sample]:
     """All answers as one row: good is each moment at which as many were good as have to be."""
     latest: dict[str, Sample] = {}
     row = []
-    for at, name, sample in sorted((each.at, name, each) for name, answers in samples.items() for each in answers):
+    for _, name, sample in sorted((each.at, name, each) for name, answers in samples.items() for each in answers):
         latest[name] = sample
         good = all(number >= expected[probe] for probe, number in _good(latest, expected).items())
-        row.append(Sample(at, "" if good else sample.problem or "others are not good"))
+        row.append(replace(sample, problem="" if good else sample.problem or "others are not good"))
     return row
 
 

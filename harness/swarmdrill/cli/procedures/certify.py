@@ -1,7 +1,6 @@
 """`swarmdrill certify`: does this procedure bring this swarm back? The answer is a certificate."""
 
 import argparse
-import inspect
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
@@ -18,7 +17,7 @@ from swarmdrill.certify.certificate import files, signature
 from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
-from swarmdrill.certify.request.coded import coded_in, needs_of
+from swarmdrill.certify.request.coded import coded_in, files_of, needs_of
 from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
 from swarmdrill.certify.request.drill_file import Disaster, ReadDrill, read_drill
 from swarmdrill.certify.request.fields import MACHINE_NAME, On
@@ -78,7 +77,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     _require_possible(drill, chosen, stacks, settings)
     key = _key(arguments, settings)
     previous = files.digest_of_last(settings.reports_dir)
-    as_they_are = partial(drilled_files, drill, stacks, _coded(drill))
+    as_they_are = partial(drilled_files, drill, stacks, files_of(drill))
     drilled, before = tuple(as_they_are()), set(as_they_are(private=True))
     collector = Outcomes()
     ending = Ending()
@@ -181,14 +180,6 @@ def _key(arguments: argparse.Namespace, settings: Settings) -> Path:
     if not own.exists():
         signature.make_key(own)
     return own
-
-
-def _coded(drill: ReadDrill) -> Mapping[str, Path]:
-    """The file of the class that the drill names, by `module:Class` or `file.py:Class`."""
-    if (coded := coded_in(drill)) is None:
-        return {}
-    made, named = type(coded), str(drill.drill.procedure)
-    return {named if ":" in named else f"{made.__module__}:{made.__qualname__}": Path(inspect.getfile(made))}
 
 
 def _lab(settings: Settings, *, as_host: bool) -> dict[str, str]:

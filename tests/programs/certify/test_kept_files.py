@@ -1,0 +1,34 @@
+"""Which files a backup wrote, as this host's `find` and `stat` tell it."""
+
+import subprocess
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from swarmdrill.certify.backups.kept import Copy, listed
+
+
+@pytest.mark.parametrize(
+    ("second", "is_new"),
+    [
+        ("true", False),
+        ("chmod -R go-rwx kept", False),
+        ("ln kept/a kept/b", False),
+        ("mv kept/a kept/b", False),
+        ("echo other > kept/a", True),
+        ("cp -a source 'kept/a b'", True),
+        ("echo other > kept/a; touch --date=1999-01-01 kept/a", True),
+    ],
+)
+def test_only_what_is_written_is_new(tmp_path: Path, second: str, is_new: bool) -> None:
+    def run(line: str) -> str:
+        return subprocess.run(["bash", "-c", line], cwd=tmp_path, capture_output=True, text=True, check=True).stdout
+
+    machine: Any = SimpleNamespace(shell=SimpleNamespace(quietly=run))
+    run("mkdir kept; echo first > source; touch --date=2001-01-01 source; cp -a source kept/a")
+    earlier = listed(machine, ["kept", "not there"])
+    assert [(each.path, each.size) for each in earlier] == [("kept/a", 6)]
+    run(second)
+    assert bool(Copy("manager1", listed(machine, ["kept"]), None, earlier).new) is is_new
