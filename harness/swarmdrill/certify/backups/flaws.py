@@ -44,7 +44,7 @@ def of_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
             continue
         line, last = run.step.run.strip().splitlines()[0], run.result.output.strip().splitlines()[-_OUTPUT_LINES:]
         seen = (f"$ {run.step.run.strip()}", *last)
-        if run.result.problem:
+        if run.result.status is None or run.result.problem:
             text = said("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.problem)
         else:
             text = said("{phase}: `{line}`: exit status {status}", phase=run.phase, line=line, status=run.result.status)
