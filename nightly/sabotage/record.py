@@ -55,7 +55,7 @@ class JudgedCase:
     @property
     def failed_by_docker(self) -> bool:
         """Whether the judge could not say for that reason. An engine's line alone is in many drills that go well."""
-        return not self.decided and bool(self.docker) and DOCKER_FAILED in self.problem
+        return not self.decided and DOCKER_FAILED in self.problem
 
 
 STORED = TypeAdapter(tuple[JudgedCase, ...])

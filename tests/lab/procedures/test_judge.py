@@ -36,7 +36,7 @@ def is_judged_rightly(case: Case) -> None:
         pytest.skip(why)
     judged = drill(case)
     if judged.failed_by_docker:
-        pytest.skip(f"Docker itself failed, so nothing is known of the judge: {'; '.join(judged.docker)}")
+        pytest.skip(judged.problem)
     assert not judged.problem
 
 

@@ -1,6 +1,7 @@
 """`certificate.json`: what was drilled, where, what became of it, and what that proves."""
 
 import hashlib
+import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
@@ -196,7 +197,7 @@ def drilled_files(
     unlisted = {path.resolve() for compose in stacks.values() for path in compose.private_files()}
     for file in dict.fromkeys(file.resolve() for file in files if file.is_file()):
         if private or file not in unlisted:
-            yield DrilledFile(_relative(file, drill.directory.resolve()), _digest(file))
+            yield DrilledFile(os.path.relpath(file, drill.directory.resolve()), _digest(file))
     for name, file in coded.items():
         yield DrilledFile(name, _digest(file))
 
@@ -204,7 +205,3 @@ def drilled_files(
 def _digest(file: Path) -> str:
     with file.open("rb") as stream:
         return hashlib.file_digest(stream, "sha256").hexdigest()
-
-
-def _relative(file: Path, directory: Path) -> str:
-    return str(file.relative_to(directory) if file.is_relative_to(directory) else file)

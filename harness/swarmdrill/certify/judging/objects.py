@@ -172,7 +172,8 @@ def lost_nodes(
         elif left:
             problem = said("{old} is still listed, which {machine} stands for", old=left[0].hostname, machine=machine)
         elif listed[0].state != "ready" or listed[0].reachability not in ("reachable", ""):
-            problem = said("{machine} is {state}", machine=machine, state=listed[0].describe())
+            state = ", ".join(filter(None, (listed[0].state, listed[0].reachability)))
+            problem = said("{machine} is {state}", machine=machine, state=state)
         elif listed[0].availability != availability.get(former.get(machine.name, machine.name), "active"):
             problem = said("{machine} is set to {what}", machine=machine, what=listed[0].availability)
         if problem:

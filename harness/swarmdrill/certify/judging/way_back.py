@@ -43,7 +43,8 @@ class WayBack:
 
     def reach(self, name: Message, wait: Callable[[], object]) -> bool:
         """Wait for one phase; whether it was reached. Why not is in `problems`, by the phase's name."""
-        since = max((span.ended for span in self.spans), default=self.began)
+        # The time in which another was waited for in vain is not this one's.
+        since = time.time() if self.problems else max((span.ended for span in self.spans), default=self.began)
         try:
             wait()
         except ConditionNotMet as problem:

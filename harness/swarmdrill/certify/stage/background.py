@@ -18,6 +18,8 @@ _UNITS = ("swarmdrill-step@.service", "swarmdrill-watch@.service")
 # Of steps: in memory, so that a disk may be full. Of watchers, and a copy of each exit status: on the disk,
 # so that a machine may reboot.
 _SCRATCH, _WATCHED = "/run/swarmdrill", "/var/lib/swarmdrill"
+# Not by `systemctl enable`: until a reload, every `systemctl` of the user's would warn of changed units.
+_AT_BOOT = "/etc/systemd/system/multi-user.target.wants"
 # Set aside for what a watcher writes, before anything fills the disk.
 _RESERVED = "1MiB"
 # What `systemctl is-system-running` says of a machine that goes down or comes up.
@@ -32,7 +34,7 @@ def install(machine: Machine) -> None:
     """Lay the units of both kinds on a machine."""
     for name in _UNITS:
         machine.shell.quietly(f"cat > /etc/systemd/system/{name}", (_FILES / name).read_text(encoding="utf-8"))
-    machine.shell.quietly(f"install -d -m 0700 {_WATCHED}; systemctl daemon-reload")
+    machine.shell.quietly(f"mkdir -p {_AT_BOOT}; install -d -m 0700 {_WATCHED}; systemctl daemon-reload")
 
 
 def next_name() -> str:
@@ -120,7 +122,7 @@ def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
     machine.shell.quietly(
         f"set -e; cat > {path}.input; rm -f {path}.output; touch {path}.output; "
         f"fallocate --keep-size --length={_RESERVED} {path}.output || true; "
-        f"systemctl enable --no-reload --quiet {unit}; systemctl restart {unit}",
+        f"ln -sf ../swarmdrill-watch@.service {_AT_BOOT}/{unit}.service; systemctl restart {unit}",
         stdin,
     )
 
