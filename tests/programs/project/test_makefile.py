@@ -131,7 +131,7 @@ def test_the_tests_run_on_containers_whatever_was_set(checkout: Path) -> None:
     assert status == 0
     assert (
         calls[-1]
-        == "tox lint,types,unit,sessions,package,programs,lab,chosen  SWARMDRILL_N=4 SWARMDRILL_PROVIDER=docker"
+        == "tox lint,types,unit,sessions,package,programs,lab,judge,chosen  SWARMDRILL_N=4 SWARMDRILL_PROVIDER=docker"
     )
 
 
@@ -172,7 +172,7 @@ def test_the_makefile_itself_removes_nothing() -> None:
     ("fail", "ok"),
     [
         ("", True),
-        ("lint,types,unit,sessions,package,programs,lab,chosen", False),
+        ("lint,types,unit,sessions,package,programs,lab,judge,chosen", False),
         ("fresh", False),
         ("setup", False),
         ("remove", False),
@@ -190,7 +190,7 @@ def test_ci_always_cleans_and_ends_with_the_count(checkout: Path, fail: str, ok:
     assert (status == 0) is ok
     assert calls[-2:] == ["python -m fresh --remove", "swarmdrill clean"]
     tried = [call.split()[1] for call in calls if call.startswith("tox ")]
-    everything = ["fresh", "lint,types,unit,sessions,package,programs,lab,chosen"]
+    everything = ["fresh", "lint,types,unit,sessions,package,programs,lab,judge,chosen"]
     assert tried == ([] if fail == "setup" else everything), "one failure hides another"
     tests = 0 if fail == "setup" else 1
     assert said.splitlines()[-1] == f"{tests} passed, 0 failed"
