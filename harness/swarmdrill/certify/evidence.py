@@ -1,5 +1,6 @@
 """What was seen behind each reason, in lines for its reader: the certificate has them beside the reason."""
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
@@ -18,6 +19,7 @@ from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.views import describe_members
 
 MOST_LINES = 20
+_GAVE_UP = re.compile("level=(panic|fatal)|swarm component could not be started")
 # Lines with the name of the machine that they are of; no name where they are of the whole swarm.
 _Lines = Sequence[tuple[str, Message]]
 _WATCHED = {
@@ -111,14 +113,14 @@ class Evidence:
 
     @cached_property
     def _views(self) -> _Lines:
-        """What each manager lists, and the line with which its engine ended, if it did."""
+        """What each manager lists, and the line with which its engine or its swarm last gave up, if it did."""
         found = []
         for view in views(self._reached):
             name = view.manager
             found.append(("", view.describe()))
             if view.nodes:
                 found.append(("", said("{machine} lists {nodes}", machine=name, nodes=describe_members(view.nodes))))
-            last = [line for line in self._logs[name].splitlines() if "level=panic" in line or "level=fatal" in line]
+            last = [line for line in self._logs[name].splitlines() if _GAVE_UP.search(line)]
             found += [("", said("{machine}: {line}", machine=name, line=line)) for line in last[-1:]]
         return found
 
