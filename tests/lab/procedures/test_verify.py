@@ -194,8 +194,11 @@ def test_it_comes_back_and_reaches_nobody(swarm: Product, restored: int) -> None
 
 
 def test_an_archive_that_holds_no_image_is_a_bad_request(swarm: Product) -> None:
-    (images := swarm.tmp_path / "images").mkdir()
-    (images / "shop.tar").write_text("no archive", encoding="utf-8")
     (archive,) = backed_up(swarm, MANAGERS[:1])
-    done = swarm.swarmdrill("verify", f"--reports-dir={swarm.tmp_path / 'reports'}", f"--images={images}", str(archive))
-    assert (done.returncode, "shop.tar cannot be loaded" in done.stderr) == (2, True), done.stderr
+    (images := swarm.tmp_path / "images").mkdir()
+    asked = ("verify", f"--reports-dir={swarm.tmp_path / 'reports'}", f"--images={images}", str(archive))
+    # No tar, which this host sees; and a tar of something else, which only an engine does.
+    for content in (b"no archive", archive.read_bytes()):
+        (images / "shop.tar").write_bytes(content)
+        done = swarm.swarmdrill(*asked)
+        assert (done.returncode, "shop.tar cannot be loaded" in done.stderr) == (2, True), done.stdout + done.stderr

@@ -10,6 +10,7 @@ from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.certify.request.compose_file import ComposeFile, PublishedPort
 from swarmdrill.certify.request.drill_file import Probe, ReadDrill
 from swarmdrill.certify.request.fields import MACHINE_NAME
+from swarmdrill.certify.request.image_archives import require_loadable
 from swarmdrill.certify.watch.pulse import ON, OWN, Sample, Samples
 from swarmdrill.swarm.api.lists import SERVICES
 from swarmdrill.swarm.cluster import Cluster
@@ -187,6 +188,7 @@ def together(samples: Samples, expected: Mapping[str, int]) -> list[Sample]:
 
 def require_images(drill: ReadDrill, stacks: Mapping[str, ComposeFile], known: Sequence[str]) -> None:
     """Raise UsageProblem for a service without an image, or with one that no machine can have."""
+    require_loadable(map(drill.path, drill.drill.images))
     for compose in stacks.values():
         for name, service in compose.services.items():
             where = ("services", name, "image")

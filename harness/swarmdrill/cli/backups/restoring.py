@@ -15,6 +15,7 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.settings import Settings
+from swarmdrill.certify.request.image_archives import require_loadable
 from swarmdrill.certify.verification.plan import RestorePlan, crowded, unsettled
 from swarmdrill.certify.verification.report import BackupVerdict, Verification
 from swarmdrill.certify.verification.restore import ASKED, Asked, RestoredBackup
@@ -36,6 +37,7 @@ def restore(
     images = tuple(sorted(Path(arguments.images).glob("*.t*"))) if arguments.images else ()
     if arguments.images and not images:
         raise UsageProblem(said("--images {directory}: there is no archive in it", directory=arguments.images))
+    require_loadable(images)
     try:
         shape = _shape(settings, chosen, offline.engine)
     except LabBroken as problem:

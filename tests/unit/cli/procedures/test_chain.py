@@ -1,6 +1,8 @@
 """What `swarmdrill certify` writes without a lab, and what `swarmdrill certificates` says of the chain afterwards."""
 
+import io
 import json
+import tarfile
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import timedelta
@@ -172,3 +174,15 @@ def test_a_secret_that_changes_in_a_drill_is_noticed_although_no_certificate_nam
 def test_a_class_that_needs_snapshots_boots_no_containers(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["certify", str(ROOT / "examples/procedures/snapshots/drill.yaml")]) == ExitStatus.BAD_REQUEST
     assert "it needs snapshots" in capsys.readouterr().err
+
+
+def test_an_archive_of_images_that_is_cut_off_boots_nothing(capsys: pytest.CaptureFixture[str]) -> None:
+    with tarfile.open("shop.tar", "w") as archive:
+        (layer := tarfile.TarInfo("layer")).size = 2000
+        archive.addfile(layer, io.BytesIO(bytes(layer.size)))
+    with Path("drill.yaml").open("a", encoding="utf-8") as drill:
+        drill.write("images: [shop.tar]\n")
+    assert certify(DrillVerdict.RESTORES).verdict is DrillVerdict.RESTORES
+    Path("shop.tar").write_bytes(Path("shop.tar").read_bytes()[:1600])
+    assert main(["certify"]) == ExitStatus.BAD_REQUEST
+    assert "shop.tar cannot be loaded" in capsys.readouterr().err
