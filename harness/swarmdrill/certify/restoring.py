@@ -1,6 +1,7 @@
 """The user's restore, and the judge of what it comes to: after a disaster, or on the way back from an upgrade."""
 
 import time
+from contextlib import nullcontext
 
 from swarmdrill.base import trace
 from swarmdrill.certify.backups import flaws, kept
@@ -38,8 +39,10 @@ def restore(course: Course, before: Before, *, state_goes_on: bool) -> Judge:
         _lay(course)
     cluster = course.cast.cluster
     started = StartsSince.now(cluster)
-    course.way_back = WayBack(cluster, course.pulse, time.time())
-    with trace.phase("restore"):
+    # A class may check that the managers hold what its backup has and no more, as the document's does.
+    quiet = course.pulse.without_marks() if course.order.coded else nullcontext()
+    with quiet, trace.phase("restore"):
+        course.way_back = WayBack(cluster, course.pulse, time.time())
         course.found += flaws.of_steps(course.procedure.restore(course.cast))
     course.found += flaws.of_starts(started.first_with_a_log())
     if state_goes_on:

@@ -1,6 +1,7 @@
 """When something did not answer, and what that adds up to."""
 
 import re
+import time
 from pathlib import Path
 
 import pytest
@@ -99,3 +100,20 @@ def test_each_answer_is_read_once_and_only_when_its_line_is_whole() -> None:
     assert [*pulse.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, "")]]
     text += "od\n"
     assert [*pulse.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, ""), Sample(3.0, "")]]
+
+
+def test_nothing_is_changed_while_somebody_wants_it_so(monkeypatch: pytest.MonkeyPatch) -> None:
+    pulse, made = Pulse(cluster(), machine("client"), [], lambda _: (), Path()), list[object]()
+    monkeypatch.setattr(pulse, "_manager", lambda: ("manager1", "", time.time()))
+    monkeypatch.setattr(pulse, "_mark", made.append)
+
+    def ask_once() -> None:
+        is_over = iter((False, True))
+        monkeypatch.setattr(pulse._over, "wait", lambda _: next(is_over))
+        pulse._manage()
+
+    with pulse.without_marks():
+        ask_once()
+    assert (made, len(pulse.management)) == ([], 1)
+    ask_once()
+    assert made == ["manager1"]

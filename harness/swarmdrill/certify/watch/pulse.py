@@ -10,7 +10,7 @@ import time
 from bisect import insort
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from contextvars import copy_context
 from dataclasses import dataclass, field
 from functools import cached_property
@@ -109,6 +109,7 @@ class Pulse:
     commands: dict[str, list[Sample]] = field(default_factory=dict)
     marks: list[KnownChange] = field(default_factory=list)
     _over: threading.Event = field(default_factory=threading.Event)
+    _marking: threading.Lock = field(default_factory=threading.Lock)
     _threads: list[threading.Thread] = field(default_factory=list)
     _pages: list[str] = field(default_factory=list)
     _answers: dict[str, list[Sample]] = field(default_factory=dict)
@@ -132,6 +133,12 @@ class Pulse:
         self._over.set()
         for thread in self._threads:
             thread.join()
+
+    @contextmanager
+    def without_marks(self) -> Iterator[None]:
+        """Change nothing within; one mark that is being made is waited for."""
+        with self._marking:
+            yield
 
     def ask_pages(self) -> None:
         """Have the client ask for the pages, at the addresses that the machines have now."""
@@ -207,10 +214,13 @@ class Pulse:
                 self.management.append(Sample(asked, "no answer yet"))
                 asked = time.time()
             self.management.append(Sample(asked, problem))
-            if through and asked - marked > MARK_SECONDS:
+            if through and asked - marked > MARK_SECONDS and self._marking.acquire(blocking=False):
                 marked = asked
-                with suppress(LabBroken, EngineError):
-                    self._mark(through)
+                try:
+                    with suppress(LabBroken, EngineError):
+                        self._mark(through)
+                finally:
+                    self._marking.release()
 
     def _manager(self) -> tuple[Machine | None, str, float]:
         """The first manager that names a leader; without one, why; and when it was asked."""
