@@ -5,10 +5,9 @@ from collections.abc import Collection, Iterator, Sequence
 
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify import measuring
-from swarmdrill.certify.backups import flaws
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.judging.by_docker import DockerFailure, explained
-from swarmdrill.certify.judging.killed import killed, silent
+from swarmdrill.certify.judging.killed import crashed, killed, silent
 from swarmdrill.certify.judging.reasons import Cause, Severity
 from swarmdrill.certify.outcome import Costs
 
@@ -37,10 +36,8 @@ def _of_machines(course: Course, reached: Collection[str]) -> Iterator[Message]:
     cluster = course.cast.cluster
     if away := [machine.name for machine in course.cast.everybody if machine.name not in reached]:
         yield said("{machines:,} cannot be reached, by a fault of this host or of the procedure", machines=away)
-    watched = flaws.watched(cluster.of_machines([machine for machine in cluster.machines if machine.name in reached]))
-    seen = (*course.watched.items(), *watched.items())
-    if crashed := sorted({name for name, lines in seen if any(word == "crashed" for _, word in lines)}):
-        yield said("{machines:,} went off without a shutdown, by this host or by the procedure", machines=crashed)
+    if names := crashed(cluster, course.watched):
+        yield said("{machines:,} went off without a shutdown, by this host or by the procedure", machines=names)
     if names := killed(cluster):
         yield said("the engines of {machines:,} were killed, by this host or by the procedure", machines=names)
     if names := silent(cluster):

@@ -32,6 +32,7 @@ def course(machines: Cluster, *causes: Cause, **targets: int) -> Any:
         cast=SimpleNamespace(cluster=machines, everybody=machines.machines),
         found=[Reason(each, UNSAID) for each in causes],
         doubts=[],
+        watched={},
         drill=SimpleNamespace(targets=Targets(**targets)),
     )
 
@@ -39,8 +40,10 @@ def course(machines: Cluster, *causes: Cause, **targets: int) -> Any:
 @pytest.mark.parametrize(("cause", "doubted"), [(Cause.NO_LEADER, 1), (Cause.NESTED_COPY, 0), (Cause.HOT_COPY, 0)])
 @pytest.mark.parametrize("death", [Death.KILLED, Death.HANGS, None])
 def test_what_a_broken_lab_can_bring_about_is_doubted(
-    cause: Cause, doubted: int, death: Death | None, pretended_time: PretendedTime
+    cause: Cause, doubted: int, death: Death | None, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # These machines have no watchers; test_doubts.py has one that crashed.
+    monkeypatch.setattr("swarmdrill.certify.judging.killed.written", lambda *_: [])
     world, machines = lab(pretended_time)
     assert [*doubts(course(machines, cause), Costs(), [], ALL)] == []
     if death:

@@ -4,6 +4,8 @@ from collections.abc import Sequence
 
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
+from swarmdrill.certify.backups.flaws import Watched
+from swarmdrill.certify.stage.background import written
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, TOLD_TO_END
 from swarmdrill.swarm import listing
@@ -18,6 +20,22 @@ def killed(cluster: Cluster) -> Sequence[str]:
     An engine writes a line to its log when it is stopped, and when it fails. Unreachable machines are left out.
     """
     return [name for name, was in cluster.on_each(_was_killed, cluster.machines).items() if was]
+
+
+def crashed(cluster: Cluster, earlier: Watched) -> Sequence[str]:
+    """The machines that went off without a shutdown, as their watchers say now or said `earlier`; by name.
+
+    What an unreachable machine says now is left out.
+    """
+
+    def has_crashed(machine: Machine) -> bool:
+        try:
+            return any(line.endswith(" crashed") for line in written(machine, "watch-engine"))
+        except LabBroken:
+            return False
+
+    now = {name for name, has in cluster.on_each(has_crashed, cluster.machines).items() if has}
+    return sorted(now | {name for name, lines in earlier.items() if any(word == "crashed" for _, word in lines)})
 
 
 def require_none(cluster: Cluster) -> None:

@@ -57,8 +57,8 @@ def test_each_trial_has_its_picture_its_verdict_and_its_digests(certify: Certify
         "trial 1: 9.0 s",
         "trial 2: 77.0 s",
     ]
-    assert "<td>1</td><td>✓ restores</td>" in shown
-    assert "<td>2</td><td>✗ does not restore</td>" in shown
+    assert '<td>1</td><td class="whole">✓ restores</td>' in shown
+    assert '<td>2</td><td class="whole">✗ does not restore</td>' in shown
     assert re.findall(r"<dt>(.*?)</dt><dd><code>(.*?)</code>", shown) == [
         ("manager1, trial 1", "a" * 64),
         ("manager1, trial 2", "b" * 64),
