@@ -12,6 +12,7 @@ from swarmdrill.certify.request.coded import coded_in, needs_of
 from swarmdrill.certify.request.drill_file import read_drill
 from swarmdrill.machines import capabilities, registry
 from swarmdrill.machines.provider import Provider
+from swarmdrill.procedures import loading
 
 ROOT = Path(__file__).resolve().parents[2]
 GOOD = ROOT / "examples" / "procedures"
@@ -100,6 +101,6 @@ def _good() -> Iterator[Case]:
     """Each good procedure with each disaster that it lists."""
     for path in sorted(GOOD.glob("*/drill.yaml")):
         drill, name = read_drill(path), path.parent.name
-        (first, *others), needs = drill.drill.disasters, needs_of(coded_in(drill))
+        (first, *others), needs = drill.drill.disasters, needs_of(coded_in(drill, loading.named))
         yield Case(name, name, first.value, needs=needs)
         yield from (Case(f"{name}-{each.value}", name, each.value, needs=needs) for each in others)

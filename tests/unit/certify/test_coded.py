@@ -7,6 +7,7 @@ import pytest
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.certify.request.coded import coded_in, files_of, needs_of
 from swarmdrill.certify.request.drill_file import ReadDrill, read_drill
+from swarmdrill.procedures.loading import named
 
 OURS = "class Ours:\n    needs = ['snapshots']\n    backup = restore = print\n"
 
@@ -22,7 +23,7 @@ def drill(where: Path, procedure: str, code: str = OURS) -> ReadDrill:
     ("procedure", "called", "needs"), [("ours.py:Ours", "Ours", ("snapshots",)), ("document", "DocumentProcedure", ())]
 )
 def test_it_is_made(tmp_path: Path, procedure: str, called: str, needs: tuple[str, ...]) -> None:
-    made = coded_in(drill(tmp_path, procedure))
+    made = coded_in(drill(tmp_path, procedure), named)
     assert (type(made).__name__, needs_of(made)) == (called, needs)
 
 
@@ -40,11 +41,14 @@ def test_it_is_made(tmp_path: Path, procedure: str, called: str, needs: tuple[st
 )
 def test_what_is_none_is_refused_with_its_line(tmp_path: Path, procedure: str, code: str, why: str) -> None:
     with pytest.raises(UsageProblem, match=rf"drill\.yaml.*3.*{why}"):
-        coded_in(drill(tmp_path, procedure, code))
+        coded_in(drill(tmp_path, procedure, code), named)
 
 
 def test_the_file_that_is_named_is_among_those_drilled_whatever_it_makes(tmp_path: Path) -> None:
-    assert files_of(drill(tmp_path, "ours.py:Ours")) == {"ours.py:Ours": tmp_path / "ours.py"}
+    def files(read: ReadDrill) -> dict[str, Path]:
+        return dict(files_of(read, coded_in(read, named)))
+
+    assert files(drill(tmp_path, "ours.py:Ours")) == {"ours.py:Ours": tmp_path / "ours.py"}
     borrowed = "from swarmdrill.procedures.document import DocumentProcedure as Ours"
-    found = files_of(drill(tmp_path, "ours.py:Ours", borrowed))
+    found = files(drill(tmp_path, "ours.py:Ours", borrowed))
     assert [each.name for each in found.values()] == ["ours.py", "document.py"]

@@ -1,10 +1,9 @@
 """Engines that were killed or are silent: by the host or by a procedure, and nobody can tell which from here."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
-from swarmdrill.certify.backups.flaws import Watched
 from swarmdrill.certify.stage.background import written
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, TOLD_TO_END
@@ -22,7 +21,7 @@ def killed(cluster: Cluster) -> Sequence[str]:
     return [name for name, was in cluster.on_each(_was_killed, cluster.machines).items() if was]
 
 
-def crashed(cluster: Cluster, earlier: Watched) -> Sequence[str]:
+def crashed(cluster: Cluster, earlier: Mapping[str, Sequence[tuple[float, str]]]) -> Sequence[str]:
     """The machines that went off without a shutdown, as their watchers say now or said `earlier`; by name.
 
     What an unreachable machine says now is left out.

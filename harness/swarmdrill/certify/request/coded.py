@@ -2,7 +2,7 @@
 
 import inspect
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Protocol
@@ -10,7 +10,6 @@ from typing import Any, Protocol
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.certify.request.drill_file import ReadDrill
-from swarmdrill.procedures import loading
 from swarmdrill.swarm.cluster import Cluster
 
 
@@ -26,7 +25,11 @@ class CodedBackup(Protocol):
     def restore(self, cluster: Cluster, backup: Any) -> Any: ...
 
 
-def coded_in(drill: ReadDrill) -> CodedBackup | None:
+# Makes a procedure by its name among the entry points: `procedures.loading.named`.
+ByName = Callable[[str], CodedBackup]
+
+
+def coded_in(drill: ReadDrill, by_name: ByName) -> CodedBackup | None:
     """Make the procedure that the drill names; None where it has steps. Its module runs on this host.
 
     Raises UsageProblem, with the line of the drill, where there is none of that name or it cannot be made.
@@ -35,14 +38,14 @@ def coded_in(drill: ReadDrill) -> CodedBackup | None:
         return None
     file, _, called = name.rpartition(":")
     try:
-        return _from_file(drill.path(file), called) if file else loading.named(name)
+        return _from_file(drill.path(file), called) if file else by_name(name)
     except UsageProblem as problem:
         raise drill.file.problem(("procedure",), problem.message) from None
 
 
-def files_of(drill: ReadDrill) -> Mapping[str, Path]:
-    """The file that the drill names, and that of the class where it is another. Raises UsageProblem as `coded_in`."""
-    if (coded := coded_in(drill)) is None:
+def files_of(drill: ReadDrill, coded: CodedBackup | None) -> Mapping[str, Path]:
+    """The file that the drill names, and that of the class where it is another."""
+    if coded is None:
         return {}
     made, named = type(coded), str(drill.drill.procedure)
     own = {named: drill.path(named.rpartition(":")[0])} if ":" in named else {}

@@ -29,6 +29,7 @@ from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.shape import settings_of
 from swarmdrill.machines import registry
 from swarmdrill.machines.capabilities import SERVICE_VIPS, lacking
+from swarmdrill.procedures import loading
 from swarmdrill.report import summary
 from swarmdrill.swarm.cluster import WORKLOAD
 
@@ -77,7 +78,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     _require_possible(drill, chosen, stacks, settings)
     key = _key(arguments, settings)
     previous = files.digest_of_last(settings.reports_dir)
-    as_they_are = partial(drilled_files, drill, stacks, files_of(drill))
+    as_they_are = partial(drilled_files, drill, stacks, files_of(drill, coded_in(drill, loading.named)))
     drilled, before = tuple(as_they_are()), set(as_they_are(private=True))
     collector = Outcomes()
     ending = Ending()
@@ -141,7 +142,7 @@ def _require_possible(
     drill: ReadDrill, chosen: Sequence[Disaster], stacks: Mapping[str, ComposeFile], settings: Settings
 ) -> None:
     """Raise UsageProblem for a disaster that cannot happen to such a swarm, and for a step that has no machine."""
-    if why := lacking(registry.asked_for(settings), needs_of(coded_in(drill))):
+    if why := lacking(registry.asked_for(settings), needs_of(coded_in(drill, loading.named))):
         raise drill.file.problem(("procedure",), said("it needs {what}", what=why))
     there = {f"manager{number}" for number in range(1, settings.managers + 1)}
     there |= {f"worker{number}" for number in range(1, settings.workers + 1)}

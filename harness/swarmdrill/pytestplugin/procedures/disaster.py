@@ -14,6 +14,7 @@ from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
 from swarmdrill.certify.request.coded import coded_in
 from swarmdrill.certify.request.compose_file import read_compose
 from swarmdrill.certify.request.drill_file import Disaster, read_drill
+from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.pytestplugin.options import AS_HOST, DRILL_FILE
 from swarmdrill.swarm.cluster import Cluster
@@ -39,7 +40,7 @@ def test_disaster(
     # Whatever a procedure does to a machine, the next one finds another.
     cluster.lab.use_up()
     assert cluster.outside is not None, "the lab was booted without a client"
-    coded = coded_in(drill)
+    coded = coded_in(drill, loading.named)
     order = Order(drill, stacks, as_host=pytestconfig.getini(AS_HOST) == "yes", coded=coded, environment=variables())
     try:
         outcome = carry_out(order, disaster, cluster, cluster.outside)

@@ -8,6 +8,7 @@ from swarmdrill.certify.course import Order
 from swarmdrill.certify.request.coded import coded_in
 from swarmdrill.certify.upgrades.asked import ASKED, AskedUpgrade
 from swarmdrill.machines.capabilities import ENGINE_CHANGE
+from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
 
@@ -23,7 +24,7 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         asked.drill,
         asked.stacks,
         as_host=asked.as_host,
-        coded=coded_in(asked.drill),
+        coded=coded_in(asked.drill, loading.named),
         environment=variables(),
     )
     asked.done.carry_out(order, cluster, cluster.outside)
