@@ -39,7 +39,7 @@ def carry_out(order: Order, disaster: Disaster, cluster: Cluster, client: Machin
     course = Course.of(order, cluster, client)
     try:
         begin(course)
-        if back_up(course, 1) and back_up(course, 2):
+        if back_up(course, 1, restored=False) and back_up(course, 2, restored=True):
             look_at_backups(course)
             measured = _bring_back(course, disaster)
     except (ConditionNotMet, LabBroken) as problem:

@@ -13,6 +13,7 @@ from swarmdrill.certify.judging.way_back import WayBack
 from swarmdrill.certify.stage import furnishing
 from swarmdrill.certify.stage.cast import leading
 from swarmdrill.observe.logs_held import held_by
+from swarmdrill.swarm.machine import Machine
 
 
 def known(course: Course) -> Before:
@@ -62,7 +63,10 @@ def _lay(course: Course) -> None:
         furnishing.furnish(course.order.drill, cast, rebuilt)
     if cast.former:
         course.pulse.ask_pages()
-    for machine in cast.everybody:
+
+    def give_back(machine: Machine) -> None:
         old, _ = cast.former.get(machine.name, (machine.name, ""))
         if old in copies:
             kept.lay(machine, copies[old], course.drill.keep)
+
+    cast.cluster.on_each(give_back, cast.everybody)

@@ -19,19 +19,20 @@ from swarmdrill.certify.stage.cast import Cast, leading
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.together import on_each
 
 # What a procedure starts in the background is there a moment after its last step.
 SETTLED_SECONDS = 15
 
 
-def back_up(course: Course, number: int) -> bool:
-    """Run the user's backup, the first or the second, and say what it changed.
+def back_up(course: Course, number: int, *, restored: bool) -> bool:
+    """Run the user's backup, the first or the second, and say what it changed; one that is `restored` is carried off.
 
     Returns whether the swarm can be managed after it. Raises ConditionNotMet where it cannot be read any more.
     """
     cluster = course.cast.cluster
     course.cast = Cast.now(cluster, course.client, course.cast.any_follower)
-    paths, to = course.drill.keep, cluster.lab.directory / "kept" / str(number)
+    paths, to = course.drill.keep if restored else (), cluster.lab.directory / "kept" / str(number)
     earlier = cluster.on_each(partial(kept.listed, paths=paths), course.cast.everybody) if paths else {}
     before, began = users_state(leading(cluster)), time.time()
     with trace.phase("backup {number}", number=number):
@@ -40,11 +41,12 @@ def back_up(course: Course, number: int) -> bool:
         managed, stopped = _is_managed(course, number), _stopped(cluster)
         what = said("after backup {number} its engine is down", number=number)
         course.found += [Reason(Cause.ENGINE_LEFT_STOPPED, what, name) for name in stopped]
+    # Before the wait: tasks take some seconds to start again, whatever is done meanwhile.
+    copies = kept.carry_off(course.cast.everybody, paths, to, earlier) if paths else {}
     if managed:
         if not stopped and not any(each.cause is Cause.CHANGED_THE_SWARM for each in course.found):
             _settle(course, number)
         course.found += changed_by_backup(before, users_state(leading(cluster)), number)
-    copies = kept.carry_off(course.cast.everybody, paths, to, earlier) if paths else {}
     course.backups.append(TakenBackup(before, began, ended, copies))
     return managed
 
@@ -54,14 +56,16 @@ def _settle(course: Course, number: int) -> None:
 
     One that does not is the backup's doing, unless Docker itself failed. A disaster could wipe that out unseen.
     """
+    missing = Cause.NODES_LOST
     try:
         with trace.phase("wait until all is well after backup {number}", number=number):
             course.cast.cluster.wait_ready(SERVED_SECONDS)
+            missing = Cause.NOT_SERVING
             course.wait_good(SERVED_SECONDS)
     except ConditionNotMet as problem:
         text = said("after backup {number}: {why}", number=number, why=first_line_of(problem))
         failures = by_docker.in_logs(by_docker.engine_logs(course.cast.cluster))
-        if lines := [each.line for each in failures if each.explains]:
+        if lines := [each.line for each in failures if missing in each.explains]:
             course.doubts += [DOCKER_FAILED, text, *lines]
         else:
             course.found.append(Reason(Cause.CHANGED_THE_SWARM, text))
@@ -103,7 +107,7 @@ def look_at_backups(course: Course) -> None:
     second = course.backups[-1]
     if course.drill.keep:
         course.found += flaws.of_copies(second.copies, state_expected=course.same_ids)
-        looked = {name: kept.look_into(copy) for name, copy in second.copies.items()}
+        looked = on_each(lambda each: kept.look_into(second.copies[each.name]), course.cast.everybody)
         course.found += flaws.of_contents(looked)
         for reason in flaws.copied_hot(looked, course.watched, second.began, second.ended):
             of_engines.setdefault((reason.cause, reason.machine), reason)

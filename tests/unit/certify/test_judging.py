@@ -16,9 +16,10 @@ from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.certify import taking
 from swarmdrill.certify.doubts import doubts
 from swarmdrill.certify.judging import objects
+from swarmdrill.certify.judging.by_docker import DockerFailure
 from swarmdrill.certify.judging.reasons import Cause, Reason
 from swarmdrill.certify.outcome import Costs
-from swarmdrill.certify.request.drill_file import Targets
+from swarmdrill.certify.request.drill_file import Probe, Targets
 from swarmdrill.certify.stage import steps
 from swarmdrill.certify.watch.pulse import Pulse, Sample
 from swarmdrill.observe.state import ClusterState, SwarmObject
@@ -67,6 +68,37 @@ def test_a_swarm_that_is_not_well_after_a_backup_is_the_backup_s_doing(pretended
     assert [(each.cause, each.text) for each in drilled.found] == [
         (Cause.CHANGED_THE_SWARM, "after backup 2: no probe was answered")
     ]
+
+
+@pytest.mark.parametrize(("late", "by_docker"), [("wait_good", True), ("wait_ready", False)])
+def test_networks_that_docker_cannot_make_excuse_no_member_after_a_backup(
+    late: str, by_docker: bool, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def never(*_: object) -> None:
+        raise ConditionNotMet(said("no probe was answered"))
+
+    drilled = course(lab(pretended_time)[1])
+    drilled.wait_good = None
+    monkeypatch.setattr(drilled if late == "wait_good" else Cluster, late, never)
+    failure = DockerFailure(said("no leader"), frozenset({Cause.NOT_SERVING}))
+    monkeypatch.setattr("swarmdrill.certify.judging.by_docker.in_logs", lambda _: [failure])
+    taking._settle(drilled, 2)
+    assert (bool(drilled.doubts), bool(drilled.found)) == (by_docker, not by_docker)
+
+
+@pytest.mark.parametrize(("has_run", "asked"), [(True, 3), (False, 10)])
+def test_a_command_runs_every_two_seconds_and_its_container_is_looked_for_more_often(
+    has_run: bool, asked: int, pretended_time: PretendedTime
+) -> None:
+    def five_seconds(pause: float) -> bool:
+        time.sleep(pause)
+        return time.monotonic() - began > 5.25  # between two looks
+
+    began, probe = time.monotonic(), Probe(exec="true", service="web")
+    pulse: Any = Pulse(cluster(), machine("client"), [probe], lambda _: (), Path())
+    pulse._over, pulse._run = SimpleNamespace(wait=five_seconds), lambda _: ("no good", has_run)
+    pulse._execute([probe])
+    assert len(pulse.commands[probe.name]) == asked
 
 
 def test_an_old_answer_to_a_command_says_nothing_of_now() -> None:

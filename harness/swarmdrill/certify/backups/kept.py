@@ -18,9 +18,12 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.observe.state import ClusterState
 from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.together import on_each
 
 # Of what one machine keeps.
 COPY_SECONDS = 600
+# Services may be starting meanwhile, and their time is measured. A raft log is 64 MB of zeros that are no hole.
+_PACK = "nice tar --create --sparse --hole-detection=raw --gzip"
 
 
 @dataclass(frozen=True)
@@ -82,8 +85,8 @@ def carry_off(
     `earlier` is what `listed` said before the backup, by machine.
     """
     to.mkdir(mode=0o700, parents=True, exist_ok=True)
-    copies = [_carry_off(machine, paths, to / f"{machine.name}.tar.gz") for machine in machines]
-    return {copy.machine: replace(copy, earlier=earlier.get(copy.machine, ())) for copy in copies}
+    copies = on_each(lambda machine: _carry_off(machine, paths, to / f"{machine.name}.tar.gz"), machines)
+    return {name: replace(copy, earlier=earlier.get(name, ())) for name, copy in copies.items()}
 
 
 def _carry_off(machine: Machine, paths: Sequence[str], archive: Path) -> Copy:
@@ -92,7 +95,7 @@ def _carry_off(machine: Machine, paths: Sequence[str], archive: Path) -> Copy:
     pack = (
         f"set -o pipefail; cd / && found=(); for path in {there}; do "
         '[ ! -e "$path" ] || found+=(".$path" ".$(readlink -f "$path")"); done; [ ${#found[@]} = 0 ] || '
-        '{ tar --create --sparse --gzip --file=- "${found[@]}" || [ $? = 1 ]; } | base64 --wrap=0'
+        f'{{ {_PACK} --file=- "${{found[@]}}" || [ $? = 1 ]; }} | base64 --wrap=0'
     )
     packed = machine.shell.quietly(pack, timeout=COPY_SECONDS)
     if not packed:

@@ -184,22 +184,32 @@ def _reasons(outcomes: Sequence[DrillOutcome]) -> Iterable[StoredReason]:
 
 
 def drilled_files(
-    drill: ReadDrill, stacks: Mapping[str, ComposeFile], coded: Mapping[str, Path], *, private: bool = False
+    drill: ReadDrill, stacks: Mapping[str, ComposeFile], coded: Mapping[str, Path]
 ) -> Iterator[DrilledFile]:
     """The drill, what it carries and loads, what its stacks are made of, and the class that it names, as they are now.
 
     `coded` has the file of that class, by the name of its module. The files of secrets and environments are left out
-    without `private`: a password can be found from its digest.
+    (`private_files`): a password can be found from its digest.
     """
     named = [drill.file.path, *(drill.path(each) for each in (*drill.drill.carry, *drill.drill.images))]
     named += [path for compose in stacks.values() for path in compose.named_files()]
     files = [file for path in named for file in (sorted(path.rglob("*")) if path.is_dir() else [path])]
     unlisted = {path.resolve() for compose in stacks.values() for path in compose.private_files()}
     for file in dict.fromkeys(file.resolve() for file in files if file.is_file()):
-        if private or file not in unlisted:
-            yield DrilledFile(os.path.relpath(file, drill.directory.resolve()), _digest(file))
+        if file not in unlisted:
+            yield _as_it_is(file, drill)
     for name, file in coded.items():
         yield DrilledFile(name, _digest(file))
+
+
+def private_files(drill: ReadDrill, stacks: Mapping[str, ComposeFile]) -> Iterator[DrilledFile]:
+    """The files of secrets and environments as they are now, which no certificate may have."""
+    named = (path.resolve() for compose in stacks.values() for path in compose.private_files())
+    return (_as_it_is(file, drill) for file in named if file.is_file())
+
+
+def _as_it_is(file: Path, drill: ReadDrill) -> DrilledFile:
+    return DrilledFile(os.path.relpath(file, drill.directory.resolve()), _digest(file))
 
 
 def _digest(file: Path) -> str:

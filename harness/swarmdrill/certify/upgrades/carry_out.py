@@ -87,7 +87,7 @@ class DrilledUpgrade:
         """The stack runs, is looked at, and backed up."""
         begin(course)
         self.checks = tuple(checks(of_lab(course.cast.cluster)))
-        if not back_up(course, 1):
+        if not back_up(course, 1, restored=True):
             raise UsageProblem(said("the swarm cannot be managed after the backup: {why:;}", why=_reasons(course)))
         return known(course)
 

@@ -36,6 +36,7 @@ MARK, LABEL = f"{OWN}mark-", f"{OWN}drill"
 ON = " on "
 # How often each is asked, and how often a config is made whose time is known.
 MANAGEMENT_SECONDS, EXEC_SECONDS, MARK_SECONDS = 0.5, 2.0, 3.0
+LOOK_SECONDS = 0.5
 # A manager that is well answers in some hundredths of a second.
 LATE_SECONDS, ANSWER_SECONDS = 1.0, 2.0
 PAGES_PER_SECOND = 20
@@ -247,17 +248,23 @@ class Pulse:
             self.marks.append(KnownChange(name, began, time.time()))
 
     def _execute(self, probes: Sequence[Probe]) -> None:
-        """Run the commands in containers, wherever those are."""
-        while not self._over.wait(EXEC_SECONDS):
-            for probe in probes:
-                asked = time.time()
-                with suppress(LabBroken):
-                    self.commands.setdefault(self.names[probe], []).append(Sample(asked, self._run(probe)))
+        """Run the commands in containers, wherever those are.
 
-    def _run(self, probe: Probe) -> str:
-        """Why the command's answer is no good; empty where it is."""
+        A service without a container is looked for more often: that runs no command, and tells when it is back.
+        """
+        due = dict.fromkeys(probes, 0.0)
+        while not self._over.wait(LOOK_SECONDS):
+            for probe in (each for each in probes if due[each] <= time.monotonic()):
+                asked, began, has_run = time.time(), time.monotonic(), True
+                with suppress(LabBroken):
+                    problem, has_run = self._run(probe)
+                    self.commands.setdefault(self.names[probe], []).append(Sample(asked, problem))
+                due[probe] = began + EXEC_SECONDS if has_run else began
+
+    def _run(self, probe: Probe) -> tuple[str, bool]:
+        """Why the command's answer is no good, empty where it is; and whether it was run in any container."""
         wanted, why = self.services(str(probe.service)), said("run a probe in {service}", service=str(probe.service))
-        problem = f"no container of {probe.service} runs"
+        problem, has_run = f"no container of {probe.service} runs", False
         for machine in self.cluster.machines:
             try:
                 own = [each for each in containers(machine) if each.service in wanted]
@@ -266,9 +273,9 @@ class Pulse:
                     # What people look at in a container is often a secret.
                     reply = machine.engine.docker(*words, why=why, recorded=False)
                     if reply.done and probe.is_good(reply.stdout):
-                        return ""
+                        return "", True
                     answers = "answers something else" if reply.done else f"says {short(reply.stderr)}"
-                    problem = f"{each.container[:12]} on {machine.name} {answers}"
+                    problem, has_run = f"{each.container[:12]} on {machine.name} {answers}", True
             except EngineError as error:
                 problem = f"{machine.name} says {short(error.stderr)}"
-        return problem
+        return problem, has_run

@@ -20,7 +20,7 @@ from swarmdrill.certify.verification.plan import RestorePlan, crowded, unsettled
 from swarmdrill.certify.verification.report import BackupVerdict, Verification
 from swarmdrill.certify.verification.restore import ASKED, Asked, RestoredBackup
 from swarmdrill.cli.backups import unlock
-from swarmdrill.cli.drills.arguments import pytest_arguments
+from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.plugins import Registered
 from swarmdrill.cli.procedures.shape import require_whole
@@ -44,7 +44,7 @@ def restore(
         return _unknown(offline, said("the lab broke: {problem}", problem=first_line_of(problem))), ExitStatus.LAB_BROKE
     opening = {each.address: unlock.opening(keys, each.files) for each in chosen.members}
     asked = Asked(chosen, images, opening, unsettled(chosen, unlock.keys_in(keys)))
-    told = pytest_arguments(["-n0", "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
+    told = pytest_arguments(["-n0", NOTHING_DRAWN, "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
     ending = Ending()
     with _output_to_stderr() if arguments.json else nullcontext():
         status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))

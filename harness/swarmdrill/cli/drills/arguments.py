@@ -18,6 +18,8 @@ from swarmdrill.report import last_run
 
 # What a project may have of its own for swarmdrill's scenarios: fixtures of its conftest.py.
 REPLACED = {"procedure", "stack"}
+# For scenarios that draw nothing: Hypothesis's plugin loads all of it for its summary, which takes more than a second.
+NOTHING_DRAWN = "-pno:hypothesispytest"
 
 
 def pytest_arguments(given: Iterable[str], wanted: Mapping[str, str], settings: Settings, scenarios: Path) -> list[str]:

@@ -14,7 +14,7 @@ from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import Settings, variables
 from swarmdrill.certify.certificate import files, signature
-from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files
+from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files, private_files
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
 from swarmdrill.certify.request.coded import coded_in, files_of, needs_of
@@ -23,7 +23,7 @@ from swarmdrill.certify.request.drill_file import Disaster, ReadDrill, read_dril
 from swarmdrill.certify.request.fields import MACHINE_NAME, On
 from swarmdrill.certify.stage.logins import require_passwords
 from swarmdrill.certify.watch import serving
-from swarmdrill.cli.drills.arguments import pytest_arguments
+from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.shape import settings_of
@@ -70,16 +70,19 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     drill = read_drill(Path(arguments.drill))
     settings = settings_of(drill, arguments, repeat=arguments.trials)
     stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
-    able, why = registry.asked_for(settings).can(SERVICE_VIPS)
-    serving.require_reachable(drill, stacks, mesh="" if able or arguments.publish_as_host else why)
+    able, why_not = registry.asked_for(settings).can(SERVICE_VIPS)
+    serving.require_reachable(drill, stacks, mesh="" if able or arguments.publish_as_host else why_not)
     serving.require_images(drill, stacks, () if settings.registry else (WORKLOAD, WORKLOAD.partition(":")[0]))
     require_passwords(drill, variables())
     chosen = _chosen(arguments, drill)
+    coded = coded_in(drill, loading.named)
+    if why := lacking(registry.asked_for(settings), needs_of(coded)):
+        raise drill.file.problem(("procedure",), said("it needs {what}", what=why))
     _require_possible(drill, chosen, stacks, settings)
     key = _key(arguments, settings)
     previous = files.digest_of_last(settings.reports_dir)
-    as_they_are = partial(drilled_files, drill, stacks, files_of(drill, coded_in(drill, loading.named)))
-    drilled, before = tuple(as_they_are()), set(as_they_are(private=True))
+    as_they_are = partial(drilled_files, drill, stacks, files_of(drill, coded))
+    drilled, private = tuple(as_they_are()), tuple(private_files(drill, stacks))
     collector = Outcomes()
     ending = Ending()
     status = ending.status(pytest.main(_arguments(arguments, settings, drill, chosen), plugins=[collector, ending]))
@@ -88,7 +91,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
         raise UsageProblem(quoted(collector.outcomes[0].bad_request))
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
         return status
-    if changed := before - set(as_they_are(private=True)):
+    if changed := {*drilled, *private} - {*as_they_are(), *private_files(drill, stacks)}:
         names = sorted({each.name for each in changed})
         raise LabBroken(said("{files:,} changed while it was drilled, so nobody knows what was", files=names))
     found = certificate(
@@ -142,8 +145,6 @@ def _require_possible(
     drill: ReadDrill, chosen: Sequence[Disaster], stacks: Mapping[str, ComposeFile], settings: Settings
 ) -> None:
     """Raise UsageProblem for a disaster that cannot happen to such a swarm, and for a step that has no machine."""
-    if why := lacking(registry.asked_for(settings), needs_of(coded_in(drill, loading.named))):
-        raise drill.file.problem(("procedure",), said("it needs {what}", what=why))
     there = {f"manager{number}" for number in range(1, settings.managers + 1)}
     there |= {f"worker{number}" for number in range(1, settings.workers + 1)}
     for phase in ("prepare", "backup", "restore"):
@@ -168,7 +169,7 @@ def _arguments(
     own += ["-o=swarmdrill_publish_as_host=yes"] if arguments.publish_as_host else []
     alone = len(disasters) * arguments.trials == 1
     wanted = {f"--swarmdrill-scenario=procedure[{each.value}]": "swarmdrill_scenario=--disaster" for each in disasters}
-    given = [*own, "-n0" if alone else f"-n{arguments.side_by_side}", str(SCENARIO)]
+    given = [*own, NOTHING_DRAWN, "-n0" if alone else f"-n{arguments.side_by_side}", str(SCENARIO)]
     return pytest_arguments(given, wanted, settings, SCENARIO)
 
 

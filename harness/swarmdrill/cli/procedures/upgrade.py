@@ -28,7 +28,7 @@ from swarmdrill.certify.upgrades.outcome import Decision
 from swarmdrill.certify.upgrades.request import Depth, MemberOrder, UpgradeRequest, plan
 from swarmdrill.certify.watch import serving
 from swarmdrill.cli.ages import read_time
-from swarmdrill.cli.drills.arguments import pytest_arguments
+from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.plugins import Registered
 from swarmdrill.cli.procedures.shape import settings_of
@@ -94,7 +94,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return ExitStatus.GOOD
     asked = _asked(drill, shape, request, as_host=arguments.publish_as_host)
     began, ending = time.monotonic(), Ending()
-    told = pytest_arguments(["-n0", "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
+    told = pytest_arguments(["-n0", NOTHING_DRAWN, "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
     status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))
     if asked.done.refused:
         raise UsageProblem(asked.done.refused)
