@@ -22,7 +22,7 @@ from nightly.sabotage.record import commit
 from swarmdrill.base.stored import OPEN, Text
 from swarmdrill.base.text import between
 from swarmdrill.certify.upgrades.outcome import STORED as OUTCOME, Decision, Way
-from swarmdrill.certify.upgrades.page import JSON, SIGNS
+from swarmdrill.certify.upgrades.told.page import JSON, SIGNS
 from swarmdrill.machines.build import releases
 
 KEPT = ROOT / "docs" / "measured" / "upgrades.json"

@@ -11,6 +11,7 @@ from swarmdrill.certify.stage import furnishing, logins
 from swarmdrill.certify.watch import serving
 from swarmdrill.certify.watch.canary import CANARY, DrawnCanaries
 from swarmdrill.certify.watch.pulse import LABEL
+from swarmdrill.swarm.formation import form_anew
 from swarmdrill.workload import services
 from swarmdrill.workload.objects import create_network
 
@@ -21,6 +22,8 @@ def begin(course: Course) -> None:
     Raises UsageProblem where they do not, or the preparation fails.
     """
     cast, drill, order = course.cast, course.drill, course.order
+    if drill.lab.at_init:
+        form_anew(cast.cluster, drill.lab.at_init)
     if drill.lab.autolock:
         cast.cluster.client.typed("swarm update --autolock=true", why=said("the drill asks for it")).or_raise()
     furnishing.furnish(order.drill, cast, cast.everybody)

@@ -1,4 +1,4 @@
-"""The JSON Schema of `drill.yaml`, which editors complete it by, and that of `certificate.json`."""
+"""The JSON Schemas of `drill.yaml`, which editors complete it by, of `certificate.json` and `upgrade.json`."""
 
 import json
 from collections.abc import Mapping
@@ -9,6 +9,7 @@ from pydantic import TypeAdapter
 
 from swarmdrill.certify.certificate.document import Certificate
 from swarmdrill.certify.request.drill_file import Drill
+from swarmdrill.certify.upgrades.outcome import UpgradeOutcome
 from swarmdrill.results.schema import write
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
@@ -21,7 +22,7 @@ def text(model: Any = Drill) -> str:
 
 def schemas() -> Mapping[Path, dict[str, Any]]:
     """Each published schema, by the file that has it; `make schemas` writes them anew."""
-    models = {"drill.schema.json": Drill, "certificate.schema.json": Certificate}
+    models = {"drill.schema.json": Drill, "certificate.schema.json": Certificate, "upgrade.schema.json": UpgradeOutcome}
     return {Path(__file__).with_name(name): json.loads(text(model)) for name, model in models.items()}
 
 

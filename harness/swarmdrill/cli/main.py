@@ -24,7 +24,8 @@ class Verb:
 
     What has no `help` is plumbing between Vagrant and the harness, and is not listed. With `passes_on`, what this
     command does not know is left in `arguments.rest`; with `runs`, what stands behind `--` in `arguments.command`. One
-    that only `looks` makes no state directory, and one without a `lab` has none of a lab's options.
+    that only `looks` makes no state directory, and one without a `lab` has none of a lab's options. One that
+    `boots` machines with one engine takes that from files too.
     """
 
     module: str
@@ -33,21 +34,28 @@ class Verb:
     runs: bool = False
     looks: bool = False
     lab: bool = True
+    boots: bool = False
 
 
 VERBS = {
     "setup": Verb("host.setup", "get what is missing on this machine; changes nothing when all is there"),
     "doctor": Verb("host.doctor", "say what is there, what is missing, and what each provider can do here"),
-    "drill": Verb("drills.drill", "run the scenarios and make the report; other options go to pytest", passes_on=True),
-    "certify": Verb("procedures.certify", "prove that your own backup procedure brings your own stack back"),
-    "upgrade": Verb("procedures.upgrade", "drill an upgrade of Docker: go or no-go, what it costs, and the way back"),
+    "drill": Verb(
+        "drills.drill", "run the scenarios and make the report; other options go to pytest", passes_on=True, boots=True
+    ),
+    "certify": Verb(
+        "procedures.certify", "prove that your own backup procedure brings your own stack back", boots=True
+    ),
+    "upgrade": Verb(
+        "upgrades.upgrade", "drill an upgrade of Docker: go or no-go, what it costs, and the way back", boots=True
+    ),
     "init": Verb("procedures.init", "write a drill.yaml to begin with", looks=True, lab=False),
     "keygen": Verb("procedures.keygen", "make a key that signs certificates", looks=True, lab=False),
     "verify-certificate": Verb(
         "procedures.verify_certificate", "say whether a certificate is as it was signed", looks=True, lab=False
     ),
     "certificates": Verb("procedures.certificates", "list the certificates of earlier drills", looks=True, lab=False),
-    "up": Verb("labs.up", "boot a lab and leave it running"),
+    "up": Verb("labs.up", "boot a lab and leave it running", boots=True),
     "status": Verb("labs.status", "show what every manager itself says of the cluster"),
     "watch": Verb("labs.watch", "show a lab to a room: each manager's part, its log, its backups", looks=True),
     "ssh": Verb("labs.ssh", "open a shell on a machine of the lab, or run a command there", runs=True),
@@ -67,7 +75,7 @@ VERBS = {
         lab=False,
     ),
     "diff": Verb("backups.diff", "say what the swarm held in one backup and not in another", looks=True, lab=False),
-    "verify": Verb("backups.verify", "restore a backup where nobody can reach it, and say what came back"),
+    "verify": Verb("backups.verify", "restore a backup where nobody can reach it, and say what came back", boots=True),
     "engines": Verb("host.engines", "list the versions of Docker that machines can have here", looks=True),
     "clean": Verb("host.clean", "remove everything this product made on this machine"),
     "hosts": Verb("host.others", "have other hosts ready that drill for this one, look at them, or clean them"),
@@ -154,6 +162,10 @@ def _run(words: list[str]) -> int:
         places.keep_state_in(settings.state_dir)
     if settings.claims != places.claims():
         places.take_claims_from(settings.claims)
+    if verb and verb.boots and (parsed.engine_from or parsed.base):
+        from swarmdrill.cli.engine_choice import with_engine  # noqa: PLC0415  (it loads all providers)
+
+        settings = with_engine(settings, parsed)
     assert module is not None  # argparse has refused what is no verb
     return int(module.run(parsed, settings) or ExitStatus.GOOD)
 
@@ -185,7 +197,7 @@ def _parser(chosen: str, module: ModuleType | None) -> argparse.ArgumentParser:
             sub = verbs.add_parser(name, allow_abbrev=False)
         if name == chosen:
             if verb.lab:
-                _add_options(sub)
+                _add_options(sub, boots=verb.boots)
             getattr(module, "add_arguments", _none)(sub)
     return parser
 
@@ -194,13 +206,22 @@ def _none(parser: argparse.ArgumentParser) -> None:
     """For a verb that has the options of the lab alone."""
 
 
-def _add_options(parser: argparse.ArgumentParser) -> None:
+def _add_options(parser: argparse.ArgumentParser, *, boots: bool) -> None:
     group = parser.add_argument_group("lab")
     for option in OPTIONS:
         if option.is_flag:
             group.add_argument(option.flag, action="store_true", default=None, help=option.help)
         else:
             group.add_argument(option.flag, metavar=option.name.upper(), help=option.described())
+    if boots:
+        group.add_argument(
+            "--engine-from",
+            metavar="PATH",
+            help="take the engine from a directory of .deb files, or from a directory or archive of static binaries",
+        )
+        group.add_argument(
+            "--base", metavar="IMAGE", help="build the machines from an image of Debian (debian:13), without mmdebstrap"
+        )
 
 
 if __name__ == "__main__":

@@ -51,7 +51,7 @@ def require_version(engine: Engine, version: str) -> None:
     """Raise LabBroken unless the engine says that it is of that version."""
     server = engine.ask(lambda client: client.version().server, why=said("read the version of the engine"))
     found = str(server.version) if server else "nothing"
-    if found.split("+")[0] != version:
+    if found.partition("+")[0] != version.partition("+")[0]:
         raise LabBroken(
             said(
                 "{engine} runs Docker {found}, not {version}: its image is stale, `swarmdrill clean`",

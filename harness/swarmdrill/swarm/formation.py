@@ -31,6 +31,21 @@ def form(cluster: Cluster) -> None:
     cluster.wait_ready()
 
 
+def form_anew(cluster: Cluster, options: Sequence[str]) -> None:
+    """Make another swarm of the machines, with these options of `docker swarm init`. Raises EngineRefused.
+
+    Engines are wiped: one that merely left its swarm can stay outside of the next one's gossip.
+    """
+    with trace.step("form the swarm anew"):
+        cluster.on_each(Machine.wipe_engine, cluster.machines)
+        first = cluster.managers[0]
+        words = ("swarm", "init", f"--advertise-addr={first.address}", *options)
+        first.engine.docker(*words, why=said("make the swarm")).or_raise()
+        _join(cluster, "manager", cluster.managers[1:], through=first)
+        _join(cluster, "worker", cluster.workers, through=first)
+    cluster.wait_ready()
+
+
 def join_token(through: Machine, role: str, *, rotate: bool = False) -> str:
     """The token with which a machine joins as `role`: manager or worker; with `rotate`, a new one.
 

@@ -1,51 +1,123 @@
-"""An upgrade on real machines: it comes to a decision, and a way back that leads nowhere is none."""
+"""Upgrades on real machines: one that goes well is a go, and whatever is planted into one is seen and named."""
 
 import json
+import shutil
 from pathlib import Path
+from typing import Any
 
 import pytest
+import yaml
 
-from product.checkout import PROVIDER
+from product.checkout import PROVIDER, ROOT
 from product.running import Product
 
 pytestmark = [
     pytest.mark.nightly,
-    pytest.mark.skipif(PROVIDER != "docker", reason="machines of other providers keep their engine"),
+    pytest.mark.skipif(PROVIDER != "docker", reason="so many upgrades take days on virtual machines"),
 ]
-UPGRADE_SECONDS = 1200
+UPGRADE_SECONDS = 3600
 WAY = ("--from=26.1.5", "--to=28.5.2")
-# Its restore says that it went well, and restores nothing.
-RESTORES_NOTHING = """
-version: 1
-stack: {stack}
-backup:
-  - run: systemctl stop docker.socket docker
-  - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
-  - run: systemctl start docker
-keep: [/srv/backup]
-restore:
-  - run: systemctl restart docker
-probes:
-  - http: "http://{{node}}:8080/"
-    contains: hello
-"""
-STACK = Path(__file__).parents[3] / "examples" / "procedures" / "stack" / "compose.yaml"
+EXAMPLES = ROOT / "examples" / "procedures"
+PLANTED = Path(__file__).with_name("planted-pages")
+# What `planted-pages` does, in seconds.
+OUTAGE = 3.0
+
+
+def upgraded(product: Product, *words: str) -> dict[str, Any]:
+    """What an upgrade came to; its exit status and its JUnit file have to say the same."""
+    reports = product.tmp_path / "reports"
+    done = product.swarmdrill("upgrade", *WAY, f"--reports-dir={reports}", *words, seconds=UPGRADE_SECONDS)
+    assert (reports / "upgrade.json").exists(), done.stdout + done.stderr
+    found: dict[str, Any] = json.loads((reports / "upgrade.json").read_bytes())
+    assert done.returncode == {"go": 0, "no-go": 1, "unknown": 3}[found["verdict"]], done.stdout
+    junit = (reports / "junit" / "scenarios.xml").read_text(encoding="utf-8")
+    assert ("<failure" in junit or "<error" in junit) == (found["verdict"] != "go")
+    return found
+
+
+def drill_with(product: Product, **changed: object) -> str:
+    """The option for the document's drill with something planted."""
+    drill = yaml.safe_load((EXAMPLES / "document" / "drill.yaml").read_bytes())
+    drill |= {"stack": str(EXAMPLES / "stack" / "compose.yaml"), **changed}
+    shutil.copy(PLANTED, product.tmp_path)
+    (product.tmp_path / "drill.yaml").write_text(yaml.safe_dump(drill), encoding="utf-8")
+    return f"--drill={product.tmp_path / 'drill.yaml'}"
+
+
+def with_the_packages(line: str) -> dict[str, str]:
+    """A step after which apt runs that line on manager2, once, when it has installed anything."""
+    hook = "/etc/apt/apt.conf.d/planted"
+    return {"run": f"""echo 'DPkg::Post-Invoke {{"rm {hook}; {line}";}};' > {hook}""", "on": "manager2"}
 
 
 def test_one_that_goes_well_is_a_go(product: Product) -> None:
-    done = product.swarmdrill("upgrade", *WAY, f"--reports-dir={product.tmp_path}", seconds=UPGRADE_SECONDS)
-    found = json.loads((product.tmp_path / "upgrade.json").read_bytes())
-    assert (done.returncode, found["verdict"]) == (0, "go"), done.stdout
-    assert len(found["steps"]) == 3
+    found = upgraded(product)
+    assert found["verdict"] == "go", found["reasons"]
+    assert [step["exchanged"] for step in found["steps"]] == ["", "", ""]
+    assert [call for step in found["steps"] for call in step["calls"] if call["problem"]] == []
+    assert {"join", "promote", "demote", "leave"} < {call["name"] for call in found["steps"][0]["calls"]}
     assert found["elections"] >= 1
+    assert [(way["way"], way["works"]) for way in found["way_back"]] == [("engines", True), ("backup", True)]
+    assert product.swarmdrill("verify-certificate", f"{product.tmp_path}/reports/upgrade.dsse.json").returncode == 0
+
+
+def test_in_full_there_is_every_way_back_and_every_repair(product: Product) -> None:
+    found = upgraded(product, "--depth=full", "--moves=follower1,leader+follower2")
+    assert found["verdict"] == "go", found["reasons"]
+    ways = [(way["after"], way["way"]) for way in found["way_back"] if way["works"]]
+    assert sorted(ways) == [(n, way) for n in (1, 2) for way in ("backup", "engines", "later-backup")]
+    refused, half, _ = (each["left"] for each in found["interruptions"])
+    assert "no-such-key" in refused
+    assert "docker.io" in half
+
+
+def test_what_is_planted_is_named(product: Product) -> None:
+    """Two changes, a refused call, one lost request and an outage, which do not hide each other."""
+    prepare = [
+        {"run": "echo planted | docker config create planted -", "on": "manager1"},
+        {"run": "echo in the way | docker config create swarmdrill-mixed-1 -", "on": "manager1"},
+        {"run": "systemd-run python3 /opt/procedure/planted-pages", "on": "client"},
+        with_the_packages("docker config rm planted; docker swarm join-token --rotate worker; curl client:9000/begin"),
+    ]
+    one, outage = "http://client:9000/one", "http://client:9000/outage"
+    probes = [{"http": one}, {"http": outage}]
+    drill = drill_with(product, prepare=prepare, probes=probes, carry=[PLANTED.name])
+    found = upgraded(product, drill, "--moves=follower1:mixed")
+    assert (found["verdict"], found["causes"]) == ("no-go", ["changed"]), found["reasons"]
+    token, config = sorted(found["changes"])
+    assert "worker" in token.lower()
+    assert "SWMTKN-1-" not in token
+    assert config == "config/planted is lost"
+    (refused,) = (call for call in found["steps"][0]["calls"] if call["problem"])
+    assert (refused["name"], "AlreadyExists" in refused["problem"]) == ("create a config", True)
+    assert found["requests"]["failures"][one] == 1
+    assert found["requests"]["outages"][outage] == pytest.approx(OUTAGE, abs=0.2)
+
+
+def test_a_manager_that_does_not_come_back(product: Product) -> None:
+    """Docker 28 has dropped the key; the check says so before, and the manager afterwards."""
+    (product.tmp_path / "daemon.json").write_text('{"api-cors-header": "*"}', encoding="utf-8")
+    found = upgraded(product, drill_with(product), f"--daemon-json={product.tmp_path / 'daemon.json'}")
+    assert found["verdict"] == "no-go"
+    assert {"check", "not-back"} <= {*found["causes"]}
+    (step,) = found["steps"]
+    assert "api-cors-header" in step["problem"]
     assert all(way["works"] for way in found["way_back"])
 
 
+def test_a_load_generator_that_stopped(product: Product) -> None:
+    stop = "until [ -e /run/begun ]; do sleep 0.2; done; systemctl stop swarmdrill-watch@ask-pages"
+    prepare = [
+        {"run": f"systemd-run python3 /opt/procedure/planted-pages; systemd-run sh -c '{stop}'", "on": "client"},
+        with_the_packages("curl client:9000/begin"),
+    ]
+    drill = drill_with(product, prepare=prepare, carry=[PLANTED.name])
+    found = upgraded(product, drill, "--order=together", "--max-failed=0")
+    assert (found["verdict"], found["causes"]) == ("unknown", [])
+
+
 def test_a_restore_that_restores_nothing_is_no_way_back(product: Product) -> None:
-    drill = product.tmp_path / "drill.yaml"
-    drill.write_text(RESTORES_NOTHING.format(stack=STACK), encoding="utf-8")
-    asked = (f"--drill={drill}", f"--reports-dir={product.tmp_path}")
-    done = product.swarmdrill("upgrade", *WAY, *asked, seconds=UPGRADE_SECONDS)
-    found = json.loads((product.tmp_path / "upgrade.json").read_bytes())
-    assert (done.returncode, found["verdict"]) == (1, "no-go"), done.stdout
-    assert any("it restored nothing" in reason for reason in found["reasons"])
+    drill = drill_with(product, restore=[{"run": "systemctl restart docker"}])
+    found = upgraded(product, drill, "--order=together")
+    assert (found["verdict"], found["causes"]) == ("no-go", ["no-way-back"])
+    assert "it restored nothing" in found["reasons"][0]

@@ -6,7 +6,7 @@ import pytest
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.certify.certificate import files
-from swarmdrill.certify.upgrades import page
+from swarmdrill.certify.upgrades.told import page
 from swarmdrill.report import last_run
 
 THEIRS = [

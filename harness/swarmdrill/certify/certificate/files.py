@@ -36,6 +36,16 @@ def remove(directory: Path) -> None:
     last_run.remove_documents(directory, (NAME, ENVELOPE, PAGE, BADGE))
 
 
+def signing_key(named: str | Path | None, state: Path) -> Path:
+    """The key that was `named`, else that of the `state` directory, made where it is missing. Raises UsageProblem."""
+    if named is not None:
+        signature.read_private_key(Path(named))
+        return Path(named)
+    if not (state / KEY).exists():
+        signature.make_key(state / KEY)
+    return state / KEY
+
+
 def write(found: Certificate, directory: Path, key: Path, language: str = "en") -> Path:
     """Write a certificate as JSON, signed, as a page and as a badge; keep it with the earlier ones; return the page."""
     directory.mkdir(parents=True, exist_ok=True)

@@ -30,6 +30,7 @@ from swarmdrill.base.messages import said
 
 PAYLOAD_TYPE = "application/vnd.in-toto+json"
 FORMAT = "urn:swarmdrill:certificate:v1"
+OF_AN_UPGRADE = "urn:swarmdrill:upgrade:v1"
 STATEMENT = "https://in-toto.io/Statement/v1"
 
 
@@ -110,14 +111,14 @@ def canonical(document: object) -> bytes:
     return json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
 
 
-def sealed(document: object, files: Mapping[str, bytes], key: Ed25519PrivateKey) -> bytes:
-    """The envelope for a certificate, and for the bytes of its files by their names."""
+def sealed(document: object, files: Mapping[str, bytes], key: Ed25519PrivateKey, kind: str = FORMAT) -> bytes:
+    """The envelope for a certificate of that `kind`, and for the bytes of its files by their names."""
     statement = {
         "_type": STATEMENT,
         "subject": [
             {"name": name, "digest": {"sha256": hashlib.sha256(content).hexdigest()}} for name, content in files.items()
         ],
-        "predicateType": FORMAT,
+        "predicateType": kind,
         "predicate": document,
     }
     payload = canonical(statement)
@@ -153,7 +154,8 @@ def opened(envelope: bytes, key: Ed25519PublicKey) -> Statement:
             raise AnotherKey(said("it was signed with another key: {id}", id=str(signature["keyid"])[:16]))
         key.verify(sign, encoded(payload))
         statement = json.loads(payload)
-        if canonical(statement) != payload or statement["_type"] != STATEMENT or statement["predicateType"] != FORMAT:
+        is_known = statement["_type"] == STATEMENT and statement["predicateType"] in (FORMAT, OF_AN_UPGRADE)
+        if canonical(statement) != payload or not is_known:
             raise NotAuthentic(said("what was signed is no certificate"))
         digests = {each["name"]: each["digest"]["sha256"] for each in statement["subject"]}
         return Statement(digests, statement["predicate"], signature["keyid"])

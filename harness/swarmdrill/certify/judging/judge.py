@@ -17,6 +17,7 @@ from swarmdrill.certify.judging.way_back import WayBack, active
 from swarmdrill.certify.stage.cast import Cast, members, through, views
 from swarmdrill.certify.watch.canary import DrawnCanaries
 from swarmdrill.certify.watch.pulse import MARK
+from swarmdrill.observe.comparison.volatile import Field
 from swarmdrill.observe.logs_held import compare
 from swarmdrill.observe.state import ClusterState
 from swarmdrill.swarm.cluster import Cluster
@@ -44,6 +45,7 @@ class Before:
         newest: term and index up to which the log went when the disaster came.
         expected: how many probes were good.
         canaries: what the harness's own service has to read; None where a procedure makes objects anew.
+        aside: the fields that are not compared, and that `state` does not have either.
     """
 
     state: ClusterState
@@ -53,6 +55,7 @@ class Before:
     newest: tuple[int, int]
     expected: Mapping[str, int]
     canaries: DrawnCanaries | None = None
+    aside: Sequence[Field] = ()
 
 
 def node_ids(cluster: Cluster) -> Mapping[str, str]:
@@ -147,7 +150,7 @@ class Judge:
 
     def _state(self) -> tuple[ClusterState, Sequence[NodeView]]:
         """The user's objects and the members, once the objects are as before or stay otherwise for some seconds."""
-        back = _ObjectsAreBack(self._cast.cluster, self._before.state, same_ids=self._same_ids)
+        back = _ObjectsAreBack(self._cast.cluster, self._before, same_ids=self._same_ids)
         try:
             state = self._cast.cluster.wait(said("the user's objects are back"), back, seconds=5)
         except ConditionNotMet as problem:
@@ -241,13 +244,13 @@ class _ObjectsAreBack:
     """The user's objects are as `before`; `last` is the state that was read last."""
 
     cluster: Cluster
-    before: ClusterState
+    before: Before
     same_ids: bool
     last: ClusterState | None = None
 
     def __call__(self) -> Answer[ClusterState]:
-        self.last = objects.users_state(through(self.cluster))
-        wrong = list(objects.compare(self.before, self.last, same_ids=self.same_ids))
+        self.last = objects.users_state(through(self.cluster)).without(self.before.aside)
+        wrong = list(objects.compare(self.before.state, self.last, same_ids=self.same_ids))
         return NotYet(in_turn(each.text for each in wrong)) if wrong else Done(self.last)
 
 

@@ -5,6 +5,7 @@ The format is a public interface (docs/certify.md, `drill.schema.json`): a field
 
 from collections.abc import Iterator
 from enum import StrEnum
+from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Annotated, Literal
 
@@ -46,6 +47,16 @@ class LabWanted(_Part):
     provider: str | None = None
     autolock: bool = False
     """Whether managers are locked: after a restart each asks for the unlock key."""
+    address_pool: IPv4Network | None = Field(default=None, strict=False)
+    """What overlay networks get their subnets from: `docker swarm init --default-addr-pool`."""
+    data_path_port: int | None = Field(default=None, ge=1024, le=49151)
+    """The UDP port of overlay networks: `docker swarm init --data-path-port`."""
+
+    @property
+    def at_init(self) -> list[str]:
+        """The options of `docker swarm init` for what can be said only then."""
+        said_so = {"--default-addr-pool": self.address_pool, "--data-path-port": self.data_path_port}
+        return [f"{option}={value}" for option, value in said_so.items() if value is not None]
 
 
 class ClientWanted(_Part):

@@ -1,7 +1,7 @@
-"""One upgrade in a lab, step by step, and the way back."""
+"""One upgrade in a lab, move by move; then the ways back, and upgrades that are interrupted."""
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from swarmdrill.base import trace
@@ -12,23 +12,23 @@ from swarmdrill.certify.course import Course, Order
 from swarmdrill.certify.judging import by_docker
 from swarmdrill.certify.judging.judge import Before
 from swarmdrill.certify.judging.killed import killed, require_none
-from swarmdrill.certify.judging.reasons import Severity
-from swarmdrill.certify.request.drill_file import Disaster
-from swarmdrill.certify.restoring import known, restore
-from swarmdrill.certify.stage.cast import Cast, leader_of, leading
-from swarmdrill.certify.stage.disasters import Scene, strike
-from swarmdrill.certify.taking import back_up
-from swarmdrill.certify.upgrades import load, mixed
-from swarmdrill.certify.upgrades.checks import Check, checks
-from swarmdrill.certify.upgrades.comparing import changes, held, undiscovered
-from swarmdrill.certify.upgrades.exchange import furnished, upgraded
-from swarmdrill.certify.upgrades.facts import of_lab
-from swarmdrill.certify.upgrades.outcome import Call, Requests, TriedWayBack, UpgradeStep, Way
+from swarmdrill.certify.stage.cast import leading
+from swarmdrill.certify.upgrades import comparing, load, mixed
+from swarmdrill.certify.upgrades.before.checks import Check, checks
+from swarmdrill.certify.upgrades.before.facts import of_lab
+from swarmdrill.certify.upgrades.changing import Administrator
+from swarmdrill.certify.upgrades.interruptions import Interrupter
+from swarmdrill.certify.upgrades.moves import Move, Roster
+from swarmdrill.certify.upgrades.outcome import Call, Interruption, Requests, TriedWayBack, UpgradeStep
 from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
-from swarmdrill.members import upgrade
-from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
+from swarmdrill.certify.upgrades.ways_back import WaysBack, backed_up, blamed
+from swarmdrill.machines.build import packages, releases
+from swarmdrill.members import autolock, upgrade
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
+
+# With fewer, the swarm does not outlive one of them.
+LEAST_TO_INTERRUPT = 3
 
 
 @dataclass
@@ -36,28 +36,36 @@ class DrilledUpgrade:
     """An upgrade that is drilled; what was found so far is there at any time, also where the lab breaks.
 
     Args:
+        roster: the members that the request's moves are made with.
         refused: why nothing was upgraded: the request was bad.
-        planned: how many steps there are to be.
-        began, ended: of the upgrade itself, in seconds since the epoch.
         compared: whether `changes`, which are not as it was before, are all that there are.
+        crowded: the services whose tasks are on fewer machines than before.
         silent: what was asked no more, so that nobody knows whether it answered.
+        untried: what `--depth=full` could not do here; `cut_short` why it did not go on.
+        docker: what engines say of failures of their own, and what was done about them.
         limit: for how many seconds nobody may manage the swarm while one machine is upgraded.
+        is_over: whether all was done that could be.
     """
 
     request: UpgradeRequest
+    roster: Roster
     refused: Message = UNSAID
     checks: Sequence[Check] = ()
-    planned: int = 0
-    began: float = 0.0
-    ended: float = 0.0
     steps: list[UpgradeStep] = field(default_factory=list)
     requests: Requests = field(default_factory=Requests)
     silent: Sequence[str] = ()
     compared: bool = False
     changes: list[Message] = field(default_factory=list)
+    crowded: Sequence[str] = ()
     way_back: list[TriedWayBack] = field(default_factory=list)
-    docker: Sequence[Message] = ()
+    interruptions: list[Interruption] = field(default_factory=list)
+    untried: list[Message] = field(default_factory=list)
+    cut_short: Message = UNSAID
+    docker: list[Message] = field(default_factory=list)
     limit: float = 0.0
+    is_over: bool = False
+    # The engine of each machine after each step.
+    _had: list[Mapping[str, str]] = field(default_factory=list)
 
     def carry_out(self, order: Order, cluster: Cluster, client: Machine) -> None:
         """Upgrade these machines, which nobody can use afterwards.
@@ -66,171 +74,142 @@ class DrilledUpgrade:
             UsageProblem: the stack does not run before anything is upgraded; `refused` has it too.
             LabBroken: the lab cannot go on.
         """
-        self.limit = upgrade.longest_leaderless(cluster)
-        for version in self.request.versions[1:]:
-            upgrade.provide(cluster, version)
+        self.limit, first = upgrade.longest_leaderless(cluster), self.request.versions[0]
         course = Course.of(order, cluster, client)
         course.pulse.rate = load.PER_SECOND
+        has = dict.fromkeys((each.name for each in cluster.machines), first)
+        administrator = Administrator(course, has, self.request.daemon_json, remarks=self.docker)
         try:
-            before = self._prepare(course)
-            self._forward(course, before)
-            self._engines_back(course)
-            self._backup_back(course, before)
-            self.docker = [each.line for each in by_docker.in_logs(by_docker.engine_logs(cluster))]
+            before = self._prepare(administrator)
+            self._forward(administrator, before)
+            ways = WaysBack(administrator, first, self.way_back)
+            if ways.from_here(len(self.steps), before) and self.request.depth is Depth.FULL:
+                self._in_full(administrator, ways)
+            self.docker += [each.line for each in by_docker.in_logs(by_docker.engine_logs(cluster))]
+            self.is_over = True
         except UsageProblem as problem:
             self.refused = problem.message
             raise
         finally:
             course.pulse.end()
 
-    def _prepare(self, course: Course) -> Before:
-        """The stack runs, is looked at, and backed up."""
-        begin(course)
-        self.checks = tuple(checks(of_lab(course.cast.cluster)))
-        if not back_up(course, 1, restored=True):
-            raise UsageProblem(said("the swarm cannot be managed after the backup: {why:;}", why=_reasons(course)))
-        return known(course)
-
-    def _forward(self, course: Course, before: Before) -> None:
-        """All machines get each version, turn after turn, until one does not come back."""
-        self.began = time.time()
+    def _prepare(self, administrator: Administrator) -> Before:
+        """The engines have the user's configuration; the stack runs, is looked at, and backed up."""
+        course, cluster = administrator.course, administrator.cluster
+        for name in self.request.versions:
+            packages.of(releases.release(name))
+        for name in self.request.versions[1:]:
+            if administrator.why_not_in_place(cluster.machines, name):
+                administrator.provide(name)
         try:
-            self._turns(course)
+            if administrator.daemon_json:
+                administrator.configure(cluster.machines)
+                administrator.restart(cluster.machines)
+                cluster.wait_ready()
+            mixed.start_spare(course.client)
+            begin(course)
+            if course.drill.lab.autolock:
+                administrator.key = autolock.key(leading(cluster))
+            self.checks = (*self.checks, *checks(of_lab(cluster), self.request.versions[-1]))
+            before = backed_up(course)
+        except ConditionNotMet as problem:
+            require_none(cluster)
+            raise UsageProblem(said("before anything was upgraded: {why}", why=first_line_of(problem))) from None
+        if problems := blamed(course):
+            require_none(cluster)
+            raise UsageProblem(said("before anything was upgraded, the backup failed: {why:;}", why=problems))
+        return before
+
+    def _forward(self, administrator: Administrator, before: Before) -> None:
+        """Make the moves, until a machine does not come back; then compare."""
+        course = administrator.course
+        began, placed = time.time(), comparing.placements(course)
+        try:
+            self._moves(administrator)
         except ConditionNotMet as problem:
             self.changes.append(said("nobody manages the swarm: {why}", why=first_line_of(problem)))
-        self.ended = time.time()
-        self.requests = load.requests(course.pulse, self.began, self.ended)
-        self.silent = load.silent(course.pulse, self.ended)
+        ended = time.time()
+        self.requests, self.silent = load.requests(course.pulse, began, ended), load.silent(course.pulse, ended)
         try:
-            self.changes += changes(course, before.state.without(OF_THE_VERSION))
+            self.changes += comparing.changes(course, before.state)
             self.compared = True
+            self.crowded = comparing.crowded(placed, comparing.placements(course))
         except ConditionNotMet as problem:
             self.changes.append(said("what the swarm holds cannot be read: {why}", why=first_line_of(problem)))
         if self.changes and killed(course.cast.cluster):
             self.changes.clear()
             require_none(course.cast.cluster)
 
-    def _turns(self, course: Course) -> None:
-        cluster = course.cast.cluster
-        managers, workers = ([each.name for each in group] for group in (cluster.managers, cluster.workers))
-        self.planned = len(self.request.turns(managers, workers, managers[0])) * (len(self.request.versions) - 1)
-        for version in self.request.versions[1:]:
-            for turn in self.request.turns(managers, workers, leading(cluster).name):
-                step = self._step(course, [cluster.machine(name) for name in turn], version)
-                if step.problem or step.discovery:
-                    require_none(cluster)
-                self.steps.append(step)
-                if step.problem:
-                    return
+    def _moves(self, administrator: Administrator) -> None:
+        cluster, plays = administrator.cluster, dict[str, Machine]()
+        for move, number in self.roster.walked(self.request.moves):
+            if len(set(administrator.has.values())) == 1:
+                leader = leading(cluster)
+                others = (each for each in cluster.machines if each != leader)
+                plays = dict(zip(self.roster.parts, (leader, *others), strict=True))
+            step = self._step(administrator, move, [plays[each] for each in move.who], self.request.versions[number])
+            if step.problem or step.discovery or step.serving:
+                require_none(cluster)
+            self.steps.append(step)
+            self._had.append(dict(administrator.has))
+            if step.problem:
+                return
 
-    def _step(self, course: Course, machines: Sequence[Machine], version: str) -> UpgradeStep:
-        began = time.time()
-        with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=version):
-            done = self._there_and_back(course, machines, version) or upgraded(course, machines, version)
-            calls: Sequence[Call] = ()
-            discovery = ""
+    def _step(self, administrator: Administrator, move: Move, machines: Sequence[Machine], engine: str) -> UpgradeStep:
+        course, names = administrator.course, [machine.name for machine in machines]
+        began, placed = time.time(), comparing.placements(course)
+        calls: Sequence[Call] = ()
+        discovery = serving = ""
+        with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=engine):
+            done = administrator.change(machines, engine)
             if not done.problem:
-                discovery = undiscovered(course)
-                calls = self._calls(course, machines, version)
+                calls = _calls(administrator, engine) if move.mixed else ()
+                discovery, serving = comparing.undiscovered(course), comparing.unserved(course)
+                if move.pause:
+                    with trace.step("pause for {seconds} s, as the plan says", seconds=move.pause):
+                        time.sleep(move.pause)
         ended = time.time()
         return UpgradeStep(
-            [machine.name for machine in machines],
-            version,
+            names,
+            engine,
             round(done.seconds, 1),
             None if done.leaderless is None else round(done.leaderless, 1),
             str(done.problem),
             load.longest(course.pulse.management, began, ended),
-            load.requests(course.pulse, began, ended, {machine.name for machine in machines}),
+            load.requests(course.pulse, began, ended, names),
             discovery,
             calls,
+            serving,
+            comparing.moved(placed, comparing.placements(course)),
+            str(done.exchanged),
+            move.back,
         )
 
-    def _calls(self, course: Course, machines: Sequence[Machine], version: str) -> Sequence[Call]:
-        """What administrators do, by a manager that has the new version and by one that has not."""
-        cluster = course.cast.cluster
-        done = {name for step in self.steps if step.version == version for name in step.machines}
-        done |= {machine.name for machine in machines}
-        managers = cluster.managers
-        new, old = ([each for each in managers if (each.name in done) is wanted] for wanted in (True, False))
-        return mixed.try_all(cluster, (*new[:1], *old[:1]), str(course.pulse.mark_file))
-
-    def _there_and_back(self, course: Course, machines: Sequence[Machine], version: str) -> upgrade.Upgraded | None:
-        """With `--depth=full` each machine gets the new version, and the old one again, before it goes on.
-
-        Returns what went wrong: the upgrade ends there. None where nothing did.
-        """
-        if self.request.depth is not Depth.FULL or len(machines) > 1:
-            return None
-        old = self.request.versions[self.request.versions.index(version) - 1]
-        there = upgraded(course, machines, version)
-        if there.problem:
-            return there
-        name = said("{machine} alone, back to {version}", machine=machines[0], version=old)
-
-        def back() -> Sequence[Message]:
-            done = upgraded(course, machines, old)
-            return [done.problem] if done.problem else []
-
-        self._try(Way.MACHINE, name, said("it is ready again"), back)
-        return None
-
-    def _engines_back(self, course: Course) -> None:
-        """All engines back, with what they hold."""
-        first, cluster = self.request.versions[0], course.cast.cluster
-
-        def back() -> Sequence[Message]:
-            before = held(course)
-            with furnished(course, cluster.machines):
-                upgrade.change_engine(cluster, cluster.machines, first)
-            cluster.wait_ready()
-            return list(changes(course, before))
-
-        name = said("engines alone, back to {version}", version=first)
-        self._try(Way.ENGINES, name, said("all goes on, with every change since"), back)
-
-    def _backup_back(self, course: Course, before: Before) -> None:
-        """The backup of before, restored on the old version."""
-        cluster = course.cast.cluster
-        since, until = course.backups[-1].ended, time.time()
-        later = {each.name for each in course.pulse.marks if since < each.asked < until}
-
-        def back() -> Sequence[Message]:
-            course.found = []
-            course.cast = _now(cluster, course)
-            # Else nothing tells whether anything was restored; where nobody leads, nothing is there to be taken for it.
-            if not course.same_ids and leader_of(cluster):
-                scene = Scene(course.cast, tuple(course.order.stacks), before.state)
-                course.cast = strike(Disaster.STACK_REMOVED, scene)
-            judge = restore(course, before, state_goes_on=True)
-            if _reasons(course):
-                require_none(cluster)
-            # The user's objects are the same after an upgrade as before it: they tell nothing of a restore.
-            if course.same_ids and (left := later & judge.marks):
-                return [*_reasons(course), said("it restored nothing: {n} later changes are there", n=len(left))]
-            return _reasons(course)
-
-        name = said("the backup of before, on {version}", version=self.request.versions[0])
-        self._try(Way.BACKUP, name, said("everything is as at the backup"), back)
-
-    def _try(self, way: Way, name: Message, good: Message, deed: Callable[[], Sequence[Message]]) -> None:
-        """Go one way back, and keep why it does not lead there, or that it does."""
-        began = time.time()
-        with trace.phase("the way back: {way}", way=name):
-            try:
-                problems = deed()
-            except ConditionNotMet as problem:
-                problems = [first_line_of(problem)]
-        found = said("{problems:;}", problems=problems) if problems else good
-        self.way_back.append(TriedWayBack(way, str(name), not problems, str(found), round(time.time() - began, 1)))
+    def _in_full(self, administrator: Administrator, ways: WaysBack) -> None:
+        """Every way back from every step at which all was well, and the interruptions."""
+        cluster, first = administrator.cluster, self.request.versions[0]
+        reached = [(number, has) for number, has in enumerate(self._had, 1) if not self.steps[number - 1].problem]
+        # One that was reached twice is tried once.
+        states = {tuple(has.values()): (number, has) for number, has in reached if set(has.values()) != {first}}
+        try:
+            for number, has in sorted(states.values(), key=lambda each: each[0]):
+                if number < len(self.steps) and not ways.from_step(number, has):
+                    return
+                if not ways.by_later_backup(number, has):
+                    raise ConditionNotMet(said("the swarm is not well after the last way back"))
+            if len(cluster.managers) < LEAST_TO_INTERRUPT:
+                self.untried.append(said("an upgrade that is interrupted: that needs three managers"))
+                return
+            interrupter = Interrupter(administrator, cluster.followers()[0], self.request.versions[1])
+            self.untried += interrupter.untried()
+            for each in interrupter.tried():
+                self.interruptions.append(each)
+        except ConditionNotMet as problem:
+            self.cut_short = first_line_of(problem)
 
 
-def _now(cluster: Cluster, course: Course) -> Cast:
-    """The cast with the current leader. Without a leader, the previous cast: a restore stops all managers anyway."""
-    try:
-        return Cast.now(cluster, course.client, course.cast.any_follower)
-    except ConditionNotMet:
-        return course.cast
-
-
-def _reasons(course: Course) -> Sequence[Message]:
-    return [each.text for each in course.found if each.severity is not Severity.WARNING]
+def _calls(administrator: Administrator, engine: str) -> Sequence[Call]:
+    """What administrators do, by a manager that has this engine and by one that has another."""
+    course, managers = administrator.course, administrator.cluster.managers
+    one, other = ([m for m in managers if (administrator.has[m.name] == engine) is wanted] for wanted in (True, False))
+    return mixed.try_all(administrator.cluster, (*one[:1], *other[:1]), course.client, str(course.pulse.mark_file))

@@ -1,18 +1,22 @@
 """What is not as it was: objects, members, changes that were acknowledged, users who are not served."""
 
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterator, Mapping
 from functools import partial
 
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.base.waiting import Done
 from swarmdrill.certify.course import RUNNING_SECONDS, Course
 from swarmdrill.certify.judging import objects
 from swarmdrill.certify.judging.way_back import active, led_first
 from swarmdrill.certify.stage.cast import members, through
-from swarmdrill.certify.watch.serving import none_idle
+from swarmdrill.certify.watch.pulse import OWN
+from swarmdrill.certify.watch.serving import all_run, none_idle
 from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 from swarmdrill.observe.state import ClusterState
 from swarmdrill.workload.objects import names_of
+from swarmdrill.workload.services import Placement, what_runs
 
 
 def held(course: Course) -> ClusterState:
@@ -43,6 +47,38 @@ def changes(course: Course, before: ClusterState) -> Iterator[Message]:
     there = names_of(through(cluster).engine, "config")
     if lost := [name for name in marks if name not in there]:
         yield said("{number} changes were acknowledged and are lost", number=len(lost))
+
+
+def placements(course: Course) -> Mapping[str, Placement]:
+    """Where the machines themselves run the tasks of each of the user's services; nothing where one cannot tell."""
+    found = what_runs(course.cast.cluster, through(course.cast.cluster))
+    if not isinstance(found, Done):
+        return {}
+    services = sorted({each.service for each in found.value.containers if not each.service.startswith(OWN)})
+    return {name: found.value.placement(name) for name in services}
+
+
+def moved(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> dict[str, int]:
+    """How many tasks of each service run on another machine than before; only of those that have any."""
+    both = {name: (Counter(was), Counter(after[name])) for name, was in before.items() if name in after}
+    numbers = {name: min((was - now).total(), (now - was).total()) for name, (was, now) in both.items()}
+    return {name: number for name, number in numbers.items() if number}
+
+
+def crowded(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> list[str]:
+    """The services whose tasks are on fewer machines than before: a swarm never spreads them again by itself."""
+    return [name for name in moved(before, after) if len(after[name]) < len(before[name])]
+
+
+def unserved(course: Course) -> str:
+    """Wait until as many probes are good as before, and every service runs; why not, empty where that is so."""
+    cluster = course.cast.cluster
+    try:
+        course.wait_good()
+        cluster.wait(said("every service runs"), partial(all_run, led_first(cluster)), seconds=RUNNING_SECONDS)
+    except ConditionNotMet as problem:
+        return str(first_line_of(problem))
+    return ""
 
 
 def undiscovered(course: Course) -> str:

@@ -1,79 +1,139 @@
 """Go or no-go: what a drilled upgrade comes to, and what nobody knows after it."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
 import swarmdrill
-from swarmdrill.base.messages import Message, said
+from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.certify.upgrades.before.checks import CheckResult
 from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
-from swarmdrill.certify.upgrades.checks import CheckResult
+from swarmdrill.certify.upgrades.moves import written
 from swarmdrill.certify.upgrades.outcome import FORMAT, Decision, StoredCheck, UpgradeOutcome, Way
+from swarmdrill.certify.upgrades.request import Depth
 
 # By how much a request may be late before the times that it tells are not believed.
 LATE_SECONDS = 0.1
 NEVER_COVERED = (
-    said("a machine that dies, loses its power or its disk while it is upgraded"),
-    said("a configuration of the engine that the new version refuses: try yours with `dockerd --validate`"),
     said("what your services do with their data when they are moved"),
     said("the times of your own machines: these are the lab's"),
 )
-ONLY_FULL = said("each machine taken back before the next one goes on (--depth=full)")
+ONLY_FULL = (
+    said("the ways back from the steps before the last one (--depth=full)"),
+    said("a backup that is made while versions are mixed or afterwards, on the old engine (--depth=full)"),
+    said("an upgrade that is interrupted (--depth=full)"),
+)
+NO_CONFIGURATION = said("your configuration of the engines (--daemon-json)")
 
 
-def decide(done: DrilledUpgrade, lab: Mapping[str, str], repeat: str, seconds: float, broke: Message) -> UpgradeOutcome:
-    """Put together what was found; `broke` is why the lab ended the drill, empty where it did not."""
-    unknown = [broke] if broke else list(_unknown(done))
-    against = list(_against(done))
+@dataclass(frozen=True)
+class Decided:
+    """A verdict with its reasons; `causes` are the ids of those that speak against the upgrade."""
+
+    verdict: Decision
+    reasons: Sequence[Message]
+    causes: Sequence[str]
+
+
+@dataclass(frozen=True)
+class Circumstances:
+    """What a report says beside what was found, as `UpgradeOutcome` has it."""
+
+    lab: Mapping[str, str]
+    repeat: str
+    seconds: float
+    engines: Mapping[str, str] = field(default_factory=dict)
+    files: Mapping[str, str] = field(default_factory=dict)
+    previous: str = ""
+
+
+def decide(done: DrilledUpgrade, broke: Message = UNSAID) -> Decided:
+    """`broke` is why the lab ended the drill, empty where it did not."""
+    unknown, against = [broke] if broke else list(_unknown(done)), list(_against(done))
     # What was seen stays true when the lab breaks later.
     verdict = Decision.NO_GO if against else Decision.UNKNOWN if unknown else Decision.GO
+    return Decided(verdict, [*(text for _, text in against), *unknown], sorted({cause for cause, _ in against}))
+
+
+def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> UpgradeOutcome:
+    """Put together what was found."""
     request = done.request
-    # With --depth=full, unless all have their turn at the same time.
-    took_one_back = any(each.way is Way.MACHINE for each in done.way_back)
     return UpgradeOutcome(
-        FORMAT,
-        verdict,
-        [str(each) for each in (*against, *unknown)],
-        datetime.now(UTC).replace(microsecond=0),
-        swarmdrill.__version__,
-        list(request.versions),
-        request.order.value,
-        request.seed,
-        request.depth.value,
-        dict(lab),
-        [StoredCheck.of(each) for each in done.checks],
-        done.steps,
-        sum(step.leaderless is not None for step in done.steps),
-        done.requests,
-        done.compared,
-        [str(each) for each in done.changes],
-        done.way_back,
-        [str(each) for each in done.docker],
-        [str(each) for each in (*([] if took_one_back else [ONLY_FULL]), *NEVER_COVERED)],
-        repeat,
-        round(seconds, 1),
+        format=FORMAT,
+        name=f"Docker {' to '.join(request.versions)}",
+        verdict=decided.verdict,
+        reasons=_texts(decided.reasons),
+        causes=decided.causes,
+        issued=datetime.now(UTC).replace(microsecond=0),
+        swarmdrill=swarmdrill.__version__,
+        versions=list(request.versions),
+        engines=dict(around.engines),
+        order=request.order,
+        seed=request.seed,
+        moves=written(request.moves),
+        depth=request.depth.value,
+        lab=dict(around.lab),
+        files=dict(around.files),
+        previous=around.previous,
+        checks=[StoredCheck.stored(each) for each in done.checks],
+        steps=done.steps,
+        elections=sum(step.leaderless is not None for step in done.steps),
+        requests=done.requests,
+        compared=done.compared,
+        changes=_texts(done.changes),
+        crowded=list(done.crowded),
+        way_back=done.way_back,
+        interruptions=done.interruptions,
+        docker=_texts(done.docker),
+        not_covered=_texts([*_not_covered(done), *NEVER_COVERED]),
+        repeat=around.repeat,
+        seconds=round(around.seconds, 1),
     )
 
 
-def _against(done: DrilledUpgrade) -> Iterator[Message]:
-    """Why not to upgrade."""
+def _texts(messages: Sequence[Message]) -> list[str]:
+    return [str(each) for each in messages]
+
+
+def _not_covered(done: DrilledUpgrade) -> Iterator[Message]:
+    if done.request.depth is not Depth.FULL:
+        yield from ONLY_FULL
+    elif not done.interruptions and not done.untried:
+        yield said("the ways back and the interruptions that are not listed: the drill ended before them")
+    yield from done.untried
+    if not any(step.calls for step in done.steps):
+        yield said("what administrators do while versions are mixed")
+    if not done.request.daemon_json:
+        yield NO_CONFIGURATION
+
+
+def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Message]]:
+    """Why not to upgrade, each with its id."""
     for check in done.checks:
         if check.result is CheckResult.ERROR:
-            yield said("{check}: {found}", check=check.id, found=check.found)
+            yield "check", said("{check}: {found}", check=check.id, found=check.found)
     for step in done.steps:
         who = said("{machines:,} to {version}", machines=step.machines, version=step.version)
-        if step.problem:
-            yield said("{who}: {problem}", who=who, problem=step.problem)
+        seen = {"not-back": step.problem, "discovery-split": step.discovery, "not-serving": step.serving}
+        yield from ((cause, said("{who}: {problem}", who=who, problem=text)) for cause, text in seen.items() if text)
         # Where all managers are upgraded at the same time, nobody manages the swarm meanwhile.
         if step.unmanaged > done.limit and len(step.machines) == 1:
-            yield said("{who}: nobody managed the swarm for {seconds:.0f} s", who=who, seconds=step.unmanaged)
-        if step.discovery:
-            yield said("{who}: {problem}", who=who, problem=step.discovery)
-    yield from done.changes
-    backups = [each for each in done.way_back if each.way is Way.BACKUP and not each.works]
-    yield from (said("there is no way back by the backup: {why}", why=each.found) for each in backups)
+            text = said("{who}: nobody managed the swarm for {seconds:.0f} s", who=who, seconds=step.unmanaged)
+            yield "quorum-lost", text
+    yield from (("changed", each) for each in done.changes)
+    for way in done.way_back:
+        if way.way is Way.BACKUP and not way.works:
+            text = said("after step {n} there is no way back by the backup: {why}", n=way.after, why=way.found)
+            yield "no-way-back", text
+    for each in done.interruptions:
+        if each.problem:
+            yield "not-repaired", said("{case}, and it is not repaired: {why}", case=each.name, why=each.problem)
+    if _is_believed(done):
+        yield from (("over-limit", each) for each in _over_limits(done))
+
+
+def _over_limits(done: DrilledUpgrade) -> Iterator[Message]:
     request, seen = done.request, done.requests
-    if not _is_believed(done):
-        return
     if request.max_outage is not None and seen.longest > request.max_outage:
         yield said(
             "nobody answered for {seconds:.1f} s, {most:g} s are allowed", seconds=seen.longest, most=request.max_outage
@@ -89,13 +149,17 @@ def _is_believed(done: DrilledUpgrade) -> bool:
 
 def _unknown(done: DrilledUpgrade) -> Iterator[Message]:
     """Why this run cannot say."""
-    if len(done.steps) < done.planned or not done.planned:
-        yield said("{number} of {planned} steps were done", number=len(done.steps), planned=done.planned)
+    if len(done.steps) < len(done.request.moves):
+        yield said("{number} of {planned} steps were done", number=len(done.steps), planned=len(done.request.moves))
+    if not done.roster.is_finished_by(done.request.moves):
+        yield said("these moves do not upgrade every machine")
     if not done.requests.sent:
         yield said("nobody sent a request while it was upgraded")
     if done.silent:
         yield said("these were not asked for to the end: {names:,}", names=done.silent)
     if not any(each.way is Way.BACKUP for each in done.way_back):
         yield said("the backup of before was not restored")
+    if done.cut_short:
+        yield said("--depth=full did not come to its end: {why}", why=done.cut_short)
     if done.requests.late > LATE_SECONDS:
         yield said("requests were late by {seconds:.2f} s: this host is too busy", seconds=done.requests.late)

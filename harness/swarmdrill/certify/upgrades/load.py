@@ -1,7 +1,9 @@
 """What the users of a swarm noticed of an upgrade: requests from outside, and calls to managers."""
 
-from collections.abc import Collection, Sequence
-from statistics import quantiles
+from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
+
+from hdrh.histogram import HdrHistogram  # type: ignore[import-untyped]
 
 from swarmdrill.certify.upgrades.outcome import Requests
 from swarmdrill.certify.watch.pulse import ON, Pulse, Sample, Samples, outages
@@ -11,6 +13,7 @@ from swarmdrill.certify.watch.serving import together
 PER_SECOND = 30.0
 # Without an answer for so long, nobody asks any more.
 SILENCE_SECONDS = 5.0
+_MICROSECONDS, _HOUR, _DIGITS = 1_000_000, 3600, 3
 
 
 def requests(pulse: Pulse, since: float, until: float, upgraded: Collection[str] = ()) -> Requests:
@@ -19,18 +22,33 @@ def requests(pulse: Pulse, since: float, until: float, upgraded: Collection[str]
     within = [(name, each) for name, answers in samples.items() for each in answers if since <= each.at < until]
     if not within:
         return Requests()
-    failed = [name.rpartition(ON)[2] for name, each in within if not each.good]
-    late = _hundredths([each.late for _, each in within])
-    took = _hundredths([each.took for _, each in within if each.good] or [0.0])
+    failed = [name.rpartition(ON) for name, each in within if not each.good]
+    late = _histogram(each.late for _, each in within)
+    # From when it was due: a sender that is held up must not hide that users would have waited (coordinated omission).
+    took = _histogram(each.late + each.took for _, each in within if each.good)
+    probes = [name for probe, name in pulse.names.items() if probe.http]
     return Requests(
         len(within),
         len(failed),
-        {name: longest(_by_anybody(samples, name), since, until) for probe, name in pulse.names.items() if probe.http},
-        round(late[98], 4),
-        round(took[49], 4),
-        round(took[98], 4),
-        sum(machine not in upgraded for machine in failed),
+        {name: longest(_by_anybody(samples, name), since, until) for name in probes},
+        _seconds(late, 99),
+        _seconds(took, 50),
+        _seconds(took, 99),
+        sum(machine not in upgraded for _, _, machine in failed),
+        dict(Counter(probe for probe, _, _ in failed)),
+        took.encode().decode(),
     )
+
+
+def _histogram(seconds: Iterable[float]) -> HdrHistogram:
+    found = HdrHistogram(1, _HOUR * _MICROSECONDS, _DIGITS)
+    for each in seconds:
+        found.record_value(round(min(each, _HOUR) * _MICROSECONDS))
+    return found
+
+
+def _seconds(histogram: HdrHistogram, percentile: float) -> float:
+    return round(float(histogram.get_value_at_percentile(percentile)) / _MICROSECONDS, 4)
 
 
 def _pages(pulse: Pulse) -> Samples:
@@ -54,7 +72,3 @@ def silent(pulse: Pulse, until: float) -> Sequence[str]:
     """What was no longer asked for by that moment."""
     last = {name: answers[-1].at if answers else 0.0 for name, answers in _pages(pulse).items()}
     return sorted(name for name, at in last.items() if until - at > SILENCE_SECONDS)
-
-
-def _hundredths(values: Sequence[float]) -> Sequence[float]:
-    return quantiles(values, n=100, method="inclusive") if len(values) > 1 else [*values] * 99

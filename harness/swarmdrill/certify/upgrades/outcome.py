@@ -4,11 +4,11 @@ from collections.abc import Sequence
 from datetime import datetime
 from enum import StrEnum
 
-from pydantic import ConfigDict, TypeAdapter
+from pydantic import ConfigDict, Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from swarmdrill.base.stored import Text
-from swarmdrill.certify.upgrades.checks import Check, CheckResult
+from swarmdrill.certify.upgrades.before.checks import Check, CheckResult
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
@@ -23,17 +23,18 @@ class Decision(StrEnum):
 
 @dataclass(frozen=True, config=_CLOSED)
 class StoredCheck:
-    """A check before the upgrade."""
+    """A check before the upgrade; `of` is what was looked at: the lab, a context, a backup, an engine."""
 
     id: str
     result: CheckResult
     found: Text
     advice: Text
+    of: Text
 
     @classmethod
-    def of(cls, check: Check) -> "StoredCheck":
+    def stored(cls, check: Check) -> "StoredCheck":
         """The same as it is stored."""
-        return cls(check.id, check.result, str(check.found), str(check.advice))
+        return cls(check.id, check.result, str(check.found), str(check.advice), check.of)
 
 
 @dataclass(frozen=True, config=_CLOSED)
@@ -45,7 +46,9 @@ class Requests:
         elsewhere: of the failed, those to machines that were not upgraded at the time.
         outages: for how many seconds at a time nobody answered at the longest, by what was asked for.
         late: by how many seconds a request was late, of 99 in 100; it says whether the rest can be believed.
-        median, slow: seconds until a good answer came: of half of them, and of 99 in 100.
+        median, slow: seconds from when it was due until a good answer came: of half of them, and of 99 in 100.
+        failures: how many failed, by what was asked for.
+        histogram: all those times in microseconds, as HdrHistogram encodes them (V2, compressed, base64).
     """
 
     sent: int = 0
@@ -55,6 +58,8 @@ class Requests:
     median: float = 0.0
     slow: float = 0.0
     elsewhere: int = 0
+    failures: dict[str, int] = Field(default_factory=dict)
+    histogram: str = ""
 
     @property
     def longest(self) -> float:
@@ -81,6 +86,10 @@ class UpgradeStep:
         problem: why it did not come back; empty where it did.
         unmanaged: for how many seconds at a time nobody could manage the swarm, at the longest.
         discovery: which tasks do not find each other; empty where all do.
+        serving: which probe is no good after it, or which task does not run; empty where all is well.
+        moved: how many tasks run on another machine than before, by service.
+        exchanged: why the machines were exchanged for others with their state; empty where packages were replaced.
+        back: whether they were taken back to an earlier version, as the plan said.
     """
 
     machines: Sequence[str]
@@ -92,25 +101,44 @@ class UpgradeStep:
     requests: Requests
     discovery: Text = ""
     calls: Sequence[Call] = ()
+    serving: Text = ""
+    moved: dict[str, int] = Field(default_factory=dict)
+    exchanged: Text = ""
+    back: bool = False
 
 
 class Way(StrEnum):
-    """A way back: of one machine before the next, of all engines with what they hold, by the backup of before."""
+    """A way back to the old engines: with what the new ones left, by the backup of before, by one of afterwards."""
 
-    MACHINE = "machine"
     ENGINES = "engines"
     BACKUP = "backup"
+    LATER_BACKUP = "later-backup"
 
 
 @dataclass(frozen=True, config=_CLOSED)
 class TriedWayBack:
-    """A way back that was tried, whether it leads there, and what was seen."""
+    """A way back that was tried `after` so many steps, whether it leads there, and what was seen where it does not."""
 
     way: Way
-    name: Text
+    after: int
     works: bool
     found: Text
     seconds: float = 0.0
+
+
+@dataclass(frozen=True, config=_CLOSED)
+class Interruption:
+    """An upgrade of one machine that did not go through: what was `left`, and the `repair` that was tried.
+
+    `problem` is what is not as before after that; empty where all is.
+    """
+
+    name: Text
+    machine: str
+    left: Text
+    repair: Text
+    problem: Text
+    seconds: float
 
 
 @dataclass(frozen=True, config=_CLOSED)
@@ -118,35 +146,54 @@ class UpgradeOutcome:
     """The whole file.
 
     Args:
-        reasons: why the verdict is none but GO.
+        reasons: why the verdict is none but GO; `causes` has the ids of those that speak against the upgrade.
+        engines: where each of the `versions` is from.
+        moves: the plan, as `--moves` takes it.
+        files: the SHA-256 of what was drilled, by name.
+        previous: that of the upgrade.json that lay here before; empty without one.
         elections: how many there were.
         compared: whether all that the swarm held was compared with before.
         changes: what is not as before, by kind and name, and changes that were acknowledged and lost.
+        crowded: the services whose tasks are on fewer machines than before.
         docker: lines of engines that say that Docker itself failed.
         not_covered: what this run says nothing of.
     """
 
     format: str
+    name: Text
     verdict: Decision
     reasons: Sequence[Text]
+    causes: Sequence[str]
     issued: datetime
     swarmdrill: str
     versions: Sequence[str]
+    engines: dict[str, str]
     order: str
     seed: int
+    moves: str
     depth: str
     lab: dict[str, str]
+    files: dict[str, str]
+    previous: str
     checks: Sequence[StoredCheck]
     steps: Sequence[UpgradeStep]
     elections: int
     requests: Requests
     compared: bool
     changes: Sequence[Text]
+    crowded: Sequence[Text]
     way_back: Sequence[TriedWayBack]
+    interruptions: Sequence[Interruption]
     docker: Sequence[Text]
     not_covered: Sequence[Text]
     repeat: Text
     seconds: float
+
+    @property
+    def no_return(self) -> int | None:
+        """The first step after which no way back works that was tried; None where there is no such step."""
+        steps = sorted({each.after for each in self.way_back})
+        return next((n for n in steps if not any(each.works for each in self.way_back if each.after == n)), None)
 
     @property
     def tried(self) -> int:

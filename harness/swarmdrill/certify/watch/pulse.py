@@ -9,7 +9,7 @@ import threading
 import time
 from bisect import insort
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import copy_context
 from dataclasses import dataclass, field
@@ -187,6 +187,11 @@ class Pulse:
         """A mark was made since that moment, in seconds since the epoch."""
         is_made = any(each.asked >= moment for each in self.marks)
         return Done(None) if is_made else NotYet(said("no manager takes a config"))
+
+    def forget(self, marks: Collection[str]) -> None:
+        """These marks went with a restore, as they had to."""
+        with self.without_marks():
+            self.marks = [each for each in self.marks if each.name not in marks]
 
     def until(self, moment: float) -> Samples:
         """The answers up to a moment, also of machines that have gone since."""

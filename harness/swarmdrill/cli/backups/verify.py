@@ -108,7 +108,7 @@ def _verified(arguments: argparse.Namespace, settings: Settings, now: datetime) 
 
 def _engine(arguments: argparse.Namespace, settings: Settings, chosen: RestorePlan) -> str:
     """The engine that restores them. Raises UsageProblem where one is asked for that is older than theirs."""
-    if not arguments.engine:
+    if not (arguments.engine or arguments.engine_from or arguments.base):
         return nearest(chosen.engine, settings.engine)
     if is_older(settings.engine, chosen.engine):
         raise UsageProblem(said("{old}: name a newer one with --engine", old=_too_old(settings.engine, chosen)))

@@ -2,19 +2,38 @@
 
 import argparse
 
+from swarmdrill.base.directories import claim_state
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.text import aligned
+from swarmdrill.host.host import Host
 from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
+from swarmdrill.machines.containers import engine_trial, image
+from swarmdrill.machines.containers.provider import Containers
 
 
 def run(_: argparse.Namespace, settings: Settings) -> None:
-    """A line for each version, the oldest first; a user's own take the place of those that come with this."""
+    """A line for each engine, the oldest first; a user's own take the place of those that come with this.
+
+    Of an image that is built, its engine is started once and asked.
+    """
     provider = registry.asked_for(settings)
-    built = provider.digests() if provider.answers() else {}
-    known = {**releases.releases(), **releases.own()}
-    rows = [("VERSION", "FROM", f"BUILT FOR {provider.name.upper()}")]
-    for version in sorted(known, key=as_numbers):
-        rows.append((version, known[version].source, built.get(version, "not yet")))
+    answers, known = provider.answers(), releases.known()
+    are_containers = isinstance(provider, Containers)
+    built = provider.digests() if answers and not are_containers else {}
+    more = ("SIZE", "CONTAINERD", "RUNC", "API") if are_containers else ()
+    rows = [("VERSION", "FROM", f"BUILT FOR {provider.name.upper()}", *more)]
+    for name in sorted(known, key=as_numbers):
+        found: tuple[str, ...] = (built.get(name, "not yet"), *("" for _ in more))
+        if answers and are_containers and image.is_built(tag := image.tag(known[name]), provider.host):
+            claim_state(settings.state_dir)
+            found = _of_image(tag, provider.host)
+        rows.append((name, known[name].source, *found))
     print("\n".join(aligned(rows)))
+
+
+def _of_image(tag: str, host: Host) -> tuple[str, ...]:
+    parts = engine_trial.parts(tag, host)
+    size = int(host.docker("image", "inspect", "--format={{.Size}}", tag))
+    return tag, f"{size / 1e6:.0f} MB", parts.containerd, parts.runc, f"{parts.oldest_api} to {parts.newest_api}"

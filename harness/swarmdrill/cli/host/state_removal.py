@@ -39,6 +39,7 @@ DIRECTORIES = {
     "building": r"",
     "drilling": r"\d+\.lock",
     "engine": r"docker\.pid|dockerd\.(log|pid)",
+    "engines": r"[\d.]+\+[0-9a-f]{12}|packages-[0-9a-f]{12}|parts-[0-9a-f]{12}\.json|new-\w{8}",
     "hypervisor": r"(virtlogd|libvirtd)\.(log|pid)",
     "hypothesis": r"\.gitignore|charmap|constants|examples|patches|tmp|unicode_data",
     "labs": r"identity|\.identity-[0-9a-f]{8}|.+\.lock",

@@ -13,7 +13,7 @@ from swarmdrill.base import languages, places
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import Settings, variables
-from swarmdrill.certify.certificate import files, signature
+from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files, private_files
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
@@ -25,6 +25,7 @@ from swarmdrill.certify.stage.logins import require_passwords
 from swarmdrill.certify.watch import serving
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
+from swarmdrill.cli.engine_choice import with_engine
 from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.shape import settings_of
 from swarmdrill.machines import registry
@@ -68,7 +69,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     # Whatever comes now: nobody may take the last certificate for this run's.
     files.remove(given.reports_dir)
     drill = read_drill(Path(arguments.drill))
-    settings = settings_of(drill, arguments, repeat=arguments.trials)
+    settings = with_engine(settings_of(drill, arguments, repeat=arguments.trials), arguments)
     stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
     able, why_not = registry.asked_for(settings).can(SERVICE_VIPS)
     serving.require_reachable(drill, stacks, mesh="" if able or arguments.publish_as_host else why_not)
@@ -79,7 +80,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     if why := lacking(registry.asked_for(settings), needs_of(coded)):
         raise drill.file.problem(("procedure",), said("it needs {what}", what=why))
     _require_possible(drill, chosen, stacks, settings)
-    key = _key(arguments, settings)
+    key = files.signing_key(arguments.key, settings.state_dir)
     previous = files.digest_of_last(settings.reports_dir)
     as_they_are = partial(drilled_files, drill, stacks, files_of(drill, coded))
     drilled, private = tuple(as_they_are()), tuple(private_files(drill, stacks))
@@ -171,17 +172,6 @@ def _arguments(
     wanted = {f"--swarmdrill-scenario=procedure[{each.value}]": "swarmdrill_scenario=--disaster" for each in disasters}
     given = [*own, NOTHING_DRAWN, "-n0" if alone else f"-n{arguments.side_by_side}", str(SCENARIO)]
     return pytest_arguments(given, wanted, settings, SCENARIO)
-
-
-def _key(arguments: argparse.Namespace, settings: Settings) -> Path:
-    """The key that signs: the one that was named, else this directory's own, which is made at the first certificate."""
-    if arguments.key is not None:
-        signature.read_private_key(Path(arguments.key))
-        return Path(arguments.key)
-    own = settings.state_dir / files.KEY
-    if not own.exists():
-        signature.make_key(own)
-    return own
 
 
 def _lab(settings: Settings, *, as_host: bool) -> dict[str, str]:

@@ -15,7 +15,7 @@ from swarmdrill.base.messages import said
 CATALOGUE = Path(__file__).parents[1] / "nodes" / "engines.toml"
 # In the directory that is worked in.
 OWN = "engines.toml"
-_FIELDS = frozenset({"suite", "packages", "expired_release_ok", "repository", "files"})
+_FIELDS = frozenset({"suite", "packages", "expired_release_ok", "repository", "files", "base", "origin"})
 
 
 @dataclass(frozen=True)
@@ -29,6 +29,9 @@ class EngineRelease:
         repository: a line of apt's sources.list beside the suite, such as Docker's own; empty without one.
         files: a directory of Debian packages, or of programs as Docker publishes them ("static binaries").
         content: a digest of these.
+        base: an OCI image of that suite from which container nodes are built; empty where they are made from packages.
+        name: what it is asked for by: its version, perhaps with `+` and what tells it from others of that version.
+        origin: where it is from, where it is a copy.
     """
 
     version: str
@@ -38,6 +41,9 @@ class EngineRelease:
     repository: str = ""
     files: Path | None = field(default=None, repr=False)
     content: str = ""
+    base: str = ""
+    name: str = ""
+    origin: str = field(default="", repr=False)
 
     @property
     def debs(self) -> tuple[Path, ...]:
@@ -52,7 +58,8 @@ class EngineRelease:
     @property
     def source(self) -> str:
         """Where it is from, in one line."""
-        return str(self.files or self.repository or f"Debian {self.suite}")
+        source = str(self.origin or self.files or self.repository or f"Debian {self.suite}")
+        return f"{source}, on {self.base}" if self.base else source
 
 
 def releases() -> dict[str, EngineRelease]:
@@ -66,14 +73,26 @@ def own() -> dict[str, EngineRelease]:
     return _read(file) if file.is_file() else {}
 
 
-def release(version: str) -> EngineRelease:
-    """The release of that version, the user's own first. Raises UsageProblem that lists the versions there are."""
-    known = {**releases(), **own()}
-    if version not in known:
+def adopted() -> Path:
+    """Where those are kept that were given as files, a directory for each (`adopted`)."""
+    return places.state() / "engines"
+
+
+def known() -> dict[str, EngineRelease]:
+    """All that can be asked for, by name; a user's own take the place of those that come with this."""
+    given = {name: each for file in sorted(adopted().glob(f"*+*/{OWN}")) for name, each in _read(file).items()}
+    return {**releases(), **own(), **given}
+
+
+def release(name: str) -> EngineRelease:
+    """The release of that name, the user's own first. Raises UsageProblem that lists those there are."""
+    file = adopted() / name / OWN
+    there = _read(file) if "+" in name and file.is_file() else {**releases(), **own()}
+    if name not in there:
         raise UsageProblem(
-            said("Docker Engine '{version}' is in no catalogue; choose one of {known:,}", version=version, known=known)
+            said("Docker Engine '{version}' is in no catalogue; choose one of {known:,}", version=name, known=there)
         )
-    return known[version]
+    return there[name]
 
 
 def _read(file: Path) -> dict[str, EngineRelease]:
@@ -98,26 +117,31 @@ def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineReleas
     packages = entry.get("packages", [])
     if not isinstance(packages, list) or not all(isinstance(each, str) for each in packages):
         raise wrong('packages is a list of names: ["docker-ce"]')
-    if not all(isinstance(entry.get(name, ""), str) for name in ("files", "repository")):
-        raise wrong("files and repository are texts")
+    if not all(isinstance(entry.get(name, ""), str) for name in ("files", "repository", "base", "origin")):
+        raise wrong("files, repository and base are texts")
+    if (repository := entry.get("repository", "")) and ("signed-by=" not in repository or "trusted=yes" in repository):
+        raise wrong("its repository has to be signed: deb [signed-by=KEY] URL SUITE COMPONENT")
     files = file.parent / entry["files"] if "files" in entry else None
     if files is not None and not (list(files.glob("*.deb")) or (files / "dockerd").is_file()):
         raise wrong(f"there are neither .deb files nor a dockerd in {files}")
     if not packages and files is None:
         raise wrong("there is nothing to install: say packages, or files")
     return EngineRelease(
-        version=version,
+        version=version.partition("+")[0],
         suite=entry["suite"],
         packages=tuple(packages),
         expired_release_ok=entry.get("expired_release_ok", False),
-        repository=entry.get("repository", ""),
+        repository=repository,
         files=files,
-        content=_digest(files) if files else "",
+        content=digest_of(files) if files else "",
+        base=entry.get("base", ""),
+        name=version,
+        origin=entry.get("origin", ""),
     )
 
 
 @cache
-def _digest(directory: Path) -> str:
+def digest_of(directory: Path) -> str:
     """Twelve hex digits of all files in a directory, and their names."""
     total = hashlib.sha256()
     for path in sorted(directory.iterdir()):

@@ -6,7 +6,7 @@ import shlex
 import shutil
 import tarfile
 import tempfile
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from io import BytesIO
@@ -14,7 +14,7 @@ from pathlib import Path
 
 from swarmdrill.base import programs
 from swarmdrill.base.directories import own_directory
-from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import how_to
 from swarmdrill.host import tools
@@ -41,6 +41,7 @@ CACHES = ("var/cache/*", "var/lib/apt/lists", "var/log/*.log")
 DPKG_OPTIONS = "etc/dpkg/dpkg.cfg.d"
 # A build that is cut off is begun anew, so nothing has to be on the disk at once; a node is another matter.
 UNSAFE = f"{DPKG_OPTIONS}/unsafe-io"
+_UNSIGNED = ("is not signed", "NO_PUBKEY", "Missing key")
 
 
 @dataclass(frozen=True)
@@ -102,7 +103,8 @@ def bootstrap(release: EngineRelease, recipe: Recipe, target: Path) -> None:
     own_directory(sandbox.work(), 0o755)
     nodes = _readable(NODES)
     debs = [_readable(path) for path in recipe.debs]
-    sandbox.run(
+    _run(
+        release,
         [
             # A kernel's package would make an initial RAM disk that no machine boots with (initramfs-tools).
             *("env", f"TMPDIR={sandbox.work()}", "INITRD=No"),
@@ -131,8 +133,20 @@ def bootstrap(release: EngineRelease, recipe: Recipe, target: Path) -> None:
             release.suite,
             str(target),
             *archive(),
-        ]
+        ],
     )
+
+
+def _run(release: EngineRelease, command: list[str]) -> None:
+    """Raises UsageProblem where apt does not believe the user's repository, LabBroken where the build fails else."""
+    try:
+        sandbox.run(command)
+    except LabBroken as problem:
+        refused = [line for line in problem.details.splitlines() if any(words in line for words in _UNSIGNED)]
+        if release.repository and refused:
+            text = said("the repository of Docker {name} is refused: {why}", name=release.name, why=refused[-1])
+            raise UsageProblem(text) from None
+        raise
 
 
 def _written(path: str, *lines: str) -> str:
@@ -151,24 +165,36 @@ def _readable(path: Path) -> Path:
         shutil.copytree(path, copied, dirs_exist_ok=True)
     else:
         shutil.copy(path, copied)
-    for each in (copied, *copied.rglob("*")):
-        each.chmod(0o755 if each.is_dir() or each.stat().st_mode & 0o100 else 0o644)
+    open_to_all(copied)
     return copied if path.is_dir() else copied / path.name
 
 
-def machine(release: EngineRelease, recipe: Recipe, scratch: Path) -> Path:
-    """A machine's root file system with the workload in it, as a tar in `scratch`. Raises as `bootstrap` does."""
+def open_to_all(directory: Path) -> None:
+    """Let everybody read all that is in it, and run what its owner may."""
+    for each in (directory, *directory.rglob("*")):
+        each.chmod(0o755 if each.is_dir() or each.stat().st_mode & 0o100 else 0o644)
+
+
+Bootstrap = Callable[[EngineRelease, Recipe, Path], None]
+
+
+def machine(release: EngineRelease, recipe: Recipe, scratch: Path, make: Bootstrap | None = None) -> Path:
+    """A machine's root file system with the workload in it, as a tar in `scratch`. Raises as `bootstrap` does.
+
+    `make` stands for `bootstrap`.
+    """
+    make = make or bootstrap
     made = scratch / "node.tar"
     with ThreadPoolExecutor() as pool:
-        bootstrapped = pool.submit(bootstrap, release, recipe, made)
-        workload = pool.submit(workload_archive, release, scratch)
+        bootstrapped = pool.submit(make, release, recipe, made)
+        workload = pool.submit(workload_archive, release, scratch, make)
     bootstrapped.result()
     with tarfile.open(made, "a") as root:
         root.add(workload.result(), arcname="./usr/share/swarmdrill/workload.tar")
     return made
 
 
-def workload_archive(release: EngineRelease, scratch: Path) -> Path:
+def workload_archive(release: EngineRelease, scratch: Path, make: Bootstrap) -> Path:
     """An nginx with curl in it, as the archive that `docker load` reads; made without an engine.
 
     It comes from the suite of the engine, so that its C library never asks for system calls that an old
@@ -176,7 +202,7 @@ def workload_archive(release: EngineRelease, scratch: Path) -> Path:
     (moby, image/spec/v1.2.md: "Combined Image JSON + Filesystem Changeset Format").
     """
     layer, archive = scratch / "workload-layer.tar", scratch / "workload.tar"
-    bootstrap(release, _WORKLOAD, layer)
+    make(release, _WORKLOAD, layer)
     with layer.open("rb") as file:
         layer_id = hashlib.file_digest(file, "sha256").hexdigest()
     config = json.dumps(

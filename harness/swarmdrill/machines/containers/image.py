@@ -1,11 +1,13 @@
 """Build the container image of a node from Debian packages, once per content."""
 
+from functools import partial
 from pathlib import Path
 
 from swarmdrill.base import programs, trace
 from swarmdrill.host.host import Host
 from swarmdrill.machines.build import rootfs, sandbox
 from swarmdrill.machines.build.releases import EngineRelease
+from swarmdrill.machines.containers import on_base
 
 LABEL = "swarmdrill.image"
 
@@ -20,7 +22,8 @@ def _recipe(release: EngineRelease) -> rootfs.Recipe:
 
 def tag(release: EngineRelease) -> str:
     """Name of the node image for `release`; it changes whenever anything that goes into it does."""
-    return f"swarmdrill/node:{release.version}-{rootfs.digest(release, _recipe(release), [Path(__file__)])}"
+    sources = [Path(__file__), *([Path(on_base.__file__)] if release.base else [])]
+    return f"swarmdrill/node:{release.version}-{rootfs.digest(release, _recipe(release), sources)}"
 
 
 def ensure(release: EngineRelease, host: Host) -> str:
@@ -44,6 +47,7 @@ def is_built(name: str, host: Host) -> bool:
 
 
 def _build(release: EngineRelease, name: str, scratch: Path, host: Host) -> None:
-    node = rootfs.machine(release, _recipe(release), scratch)
+    make = partial(on_base.bootstrap, host) if release.base else None
+    node = rootfs.machine(release, _recipe(release), scratch, make)
     changes = ('CMD ["/usr/local/sbin/node-init"]', f"LABEL {LABEL}=node")
     sandbox.run(host.docker_command("import", *(f"--change={change}" for change in changes), str(node), name))

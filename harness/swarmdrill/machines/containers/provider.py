@@ -17,7 +17,7 @@ from swarmdrill.host.address import shown
 from swarmdrill.host.engine import ask
 from swarmdrill.host.host import Host
 from swarmdrill.machines import hosts, subnets
-from swarmdrill.machines.build.releases import EngineRelease, releases
+from swarmdrill.machines.build.releases import EngineRelease, known
 from swarmdrill.machines.capabilities import (
     ENGINE_CHANGE,
     OWN_CLOCK,
@@ -154,7 +154,7 @@ class Containers:
         """The digests of the node images that are there, by engine version."""
         rows = ("--no-trunc", "--filter", f"label={image.LABEL}=node", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}")
         there = dict(line.split() for line in self.host.docker("images", *rows).splitlines())
-        tags = {version: image.tag(release) for version, release in releases().items()}
+        tags = {version: image.tag(release) for version, release in known().items()}
         return {version: there[tag] for version, tag in tags.items() if tag in there}
 
     def claim_network(self, lab: str, directory: Path, subnet: str) -> tuple[str, str]:

@@ -2,18 +2,20 @@
 
 import pytest
 
+from swarmdrill.base.errors import ClaimRefuted, LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import variables
 from swarmdrill.certify.course import Order
 from swarmdrill.certify.request.coded import coded_in
 from swarmdrill.certify.upgrades.asked import ASKED, AskedUpgrade
-from swarmdrill.machines.capabilities import ENGINE_CHANGE
+from swarmdrill.certify.upgrades.decision import decide
+from swarmdrill.certify.upgrades.outcome import Decision
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
 
 
-@scenario(id="upgrade", title=said("The swarm is upgraded, and taken back"), needs=(ENGINE_CHANGE,), restarts=8)
+@scenario(id="upgrade", title=said("The swarm is upgraded, and taken back"), restarts=8)
 def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Deploys the stack, changes the engines turn after turn, and goes the way back."""
     asked = pytestconfig.pluginmanager.get_plugin(ASKED)
@@ -28,3 +30,7 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         environment=variables(),
     )
     asked.done.carry_out(order, cluster, cluster.outside)
+    decision = decide(asked.done)
+    if decision.verdict is not Decision.GO:
+        told = said("{verdict}: {reasons:;}", verdict=decision.verdict.value, reasons=decision.reasons)
+        raise ClaimRefuted(told) if decision.verdict is Decision.NO_GO else LabBroken(told)

@@ -3,6 +3,9 @@
 from types import SimpleNamespace
 from typing import Any
 
+import pytest
+from hdrh.histogram import HdrHistogram
+
 from swarmdrill.certify.request.drill_file import Probe
 from swarmdrill.certify.upgrades import load
 from swarmdrill.certify.watch.pulse import Sample
@@ -27,7 +30,16 @@ class TestRequests:
         assert (found.sent, found.failed, found.longest) == (20, 8, 0.2)
         assert (found.late, found.elsewhere) == (0.001, 8)
         assert load.requests(pulse(one="..xxxx....", two="....xxxx.."), 0, 1, {"one"}).elsewhere == 4
-        assert found.median < found.slow < 0.01, "of good answers"
+        assert (found.median, found.slow) == (0.004, 0.01), "of good answers, with the millisecond that each was late"
+
+    def test_an_answer_takes_from_when_it_was_due(self) -> None:
+        """Else a sender that was held up would say that all was quick."""
+        asked = pulse(one="..x")
+        asked.samples()["http://{node}/ on one"][0] = Sample(0, "", late=2.0, took=0.001)
+        found = load.requests(asked, 0, 1)
+        assert found.slow == pytest.approx(2.001, rel=0.001)
+        assert HdrHistogram.decode(found.histogram).get_total_count() == 2
+        assert found.failures == {"http://{node}/": 1}
 
     def test_only_the_time_that_is_asked_for_counts(self) -> None:
         assert load.requests(pulse(one="xxxxx....."), 0.5, 1) == load.requests(pulse(one=".........."), 0.5, 1)

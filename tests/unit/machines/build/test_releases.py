@@ -51,7 +51,7 @@ def test_another_catalogue_is_read(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     catalogue = tmp_path / "engines.toml"
     catalogue.write_text('[engine."9.9.9"]\nsuite = "sid"\npackages = ["a", "b"]\nexpired_release_ok = true\n')
     monkeypatch.setattr(releases, "CATALOGUE", catalogue)
-    assert releases.releases() == {"9.9.9": releases.EngineRelease("9.9.9", "sid", ("a", "b"), True)}
+    assert releases.releases() == {"9.9.9": releases.EngineRelease("9.9.9", "sid", ("a", "b"), True, name="9.9.9")}
 
 
 class TestOwn:
@@ -71,19 +71,19 @@ class TestOwn:
             '[engine."28.1.1"]\nsuite = "trixie"\nfiles = "debs"\n'
             '[engine."27.5.1"]\nsuite = "trixie"\nfiles = "programs"\n'
             '[engine."26.1.5"]\nsuite = "trixie"\npackages = ["docker-ce=5:26.1.5"]\n'
-            'repository = "deb URL trixie stable"\n'
+            'repository = "deb [signed-by=KEY] URL trixie stable"\n'
         )
         debs, programs, repository = (releases.release(each) for each in ("28.1.1", "27.5.1", "26.1.5"))
         assert [path.name for path in debs.debs] == ["docker-ce_28.1.1_amd64.deb"]
         assert (debs.programs, programs.programs) == (None, written.with_name("programs"))
-        assert repository.source == "deb URL trixie stable", "the user's own comes first"
+        assert repository.source == "deb [signed-by=KEY] URL trixie stable", "the user's own comes first"
         assert [*releases.releases()] == [*PLAN], "scenarios choose among those that come with this"
 
     def test_other_files_are_another_release(self, written: Path) -> None:
         written.write_text('[engine."28.1.1"]\nsuite = "trixie"\nfiles = "debs"\n')
         before = releases.release("28.1.1")
         (written.with_name("debs") / "docker-ce_28.1.1_amd64.deb").write_text("another package")
-        releases._digest.cache_clear()
+        releases.digest_of.cache_clear()
         assert releases.release("28.1.1") != before
 
     @pytest.mark.parametrize(
@@ -92,7 +92,7 @@ class TestOwn:
             ('[engine."1.0.0"]\nfiles = "debs"', "engine 1.0.0: suite is missing"),
             ('[engine."1.0.0"]\nsuite = "sid"', "there is nothing to install"),
             ('[engine."1.0.0"]\nsuite = "sid"\nfiles = "none"', "there are neither .deb files nor a dockerd in"),
-            ('[engine."1.0.0"]\nsuite = "sid"\npackage = "x"', "there is no field package; there are expired"),
+            ('[engine."1.0.0"]\nsuite = "sid"\npackage = "x"', "there is no field package; there are base, expired"),
             ("engine = 1", "each engine is a table such as"),
             ("[engine", "Expected ']'"),
         ],

@@ -27,8 +27,7 @@ services:
     networks: [front]
 
 networks:
-  front:
-    labels: {team: shop}
+  front: {external: true}
 
 configs:
   page: {file: ./index.html}

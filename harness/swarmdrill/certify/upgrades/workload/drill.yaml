@@ -1,8 +1,35 @@
+# What is upgraded where nobody names a stack of his own: a locked swarm with settings that are not Docker's own.
 version: 1
 name: the upgrade
 stack: compose.yaml
-procedure: document
-keep: [/var/lib/docker/swarm-bk]
+lab: {autolock: true, address_pool: 10.77.0.0/16, data_path_port: 7789}
+carry: [unlock]
+prepare:
+  - run: |
+      set -e
+      docker node update --label-add disk=ssd manager1
+      # Containers have their host's kernel, which need not have IPsec.
+      docker network create --driver overlay --label team=shop $([ -e /run/systemd/container ] || echo --opt=encrypted) front
+      # An update that is under way: the second task is to follow in a day.
+      docker service create --quiet --no-resolve-image --name updating --replicas 2 --stop-grace-period 1s \
+          --update-delay 24h --update-monitor 100ms nginx
+      docker service update --detach --env-add RELEASE=2 updating
+    on: manager1
+backup:
+  - run: ssh manager1 docker swarm unlock-key --quiet > /srv/unlock-key
+    on: client
+  - run: systemctl stop docker.socket docker
+  - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
+  - run: systemctl start docker
+  - run: bash unlock
+    on: client
+keep: [/srv/backup, /srv/unlock-key]
+restore:
+  - run: systemctl stop docker.socket docker
+  - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm
+  - run: systemctl start docker
+  - run: bash unlock
+    on: client
 probes:
   - http: "http://{node}:8080/"
     contains: hello

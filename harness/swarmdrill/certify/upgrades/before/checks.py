@@ -2,16 +2,29 @@
 
 import ipaddress
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from datetime import UTC, datetime, timedelta
 from enum import StrEnum
 from typing import Any
 
 from swarmdrill.backup.inspector import identity
 from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.messages import UNSAID, Message, in_turn, said
-from swarmdrill.certify.upgrades.facts import SwarmFacts
+from swarmdrill.certify.upgrades.before.facts import SwarmFacts
+from swarmdrill.host.tools import as_numbers
 
 _BOUND = ("node.id", "node.hostname")
+# SwarmKit renews a certificate when half to four fifths of its life are over; one that lasts 90 days has 18 left then.
+SOON = timedelta(days=14)
+FRESH = timedelta(days=1)
+# What services can have, by the first version of Docker that knows it (the Engine API's version history), as paths.
+_SINCE = {
+    "20.10": ("Mode.ReplicatedJob", "Mode.GlobalJob"),
+    "25": ("Healthcheck.StartInterval", "Privileges.Seccomp", "Privileges.AppArmor", "Privileges.NoNewPrivileges"),
+    "26": ("VolumeOptions.Subpath",),
+    "27": ("ContainerSpec.OomScoreAdj",),
+}
+_CLUSTER_VOLUMES = "23"
 
 
 class CheckResult(StrEnum):
@@ -25,26 +38,91 @@ class CheckResult(StrEnum):
 
 @dataclass(frozen=True)
 class Check:
-    """A check by its `id`: what was found, and what to do where it is not passing."""
+    """A check by its `id`: what was found, and what to do where it is not passing; `of` is what was looked at."""
 
     id: str
     result: CheckResult
     found: Message
     advice: Message = UNSAID
+    of: str = ""
 
 
-def checks(facts: SwarmFacts) -> Iterator[Check]:
-    """Every check, in the order in which a person would look."""
-    yield _quorum(facts)
-    yield _alike(facts)
-    yield _available(facts)
-    yield _subnets(facts)
-    yield _single(facts)
-    yield _bound(facts)
-    yield _updating(facts)
+def checks(facts: SwarmFacts, wanted: str = "") -> Iterator[Check]:
+    """Every check, in the order in which a person would look; `wanted` is the version to come, if that is known."""
+    found = [_quorum(facts), _alike(facts), _available(facts), _subnets(facts), _single(facts)]
+    if facts.backups:
+        found += [_backups(facts), _certificates_of(facts)]
+        unread = said("a backup is not read for that: --check-context")
+        found += [Check(name, CheckResult.UNKNOWN, unread) for name in ("constraints", "updates")]
+    else:
+        found += [_bound(facts), _updating(facts)]
     if facts.asked is not None:
-        yield _live_restore(facts.asked)
-        yield _certificates()
+        found += [_live_restore(facts.asked), _certificates()]
+    if wanted:
+        found.append(_known(facts, wanted))
+    return (replace(each, of=facts.of) for each in found)
+
+
+def no_backup() -> Check:
+    """What is known of the user's own backups where he names none."""
+    advice = said("name it with --backup, and restore it with `swarmdrill verify`")
+    return Check("backup", CheckResult.UNKNOWN, said("nobody looked at a backup of your own swarm"), advice, "backup")
+
+
+def _backups(facts: SwarmFacts) -> Check:
+    if bad := [said("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in facts.backups if each.fatal]:
+        return Check("backup", CheckResult.ERROR, in_turn(bad), said("make a new one: it is the way back"))
+    age = datetime.now(UTC) - min(each.written for each in facts.backups)
+    found = said(
+        "{number} can be read, the oldest of {hours:.0f} hours ago",
+        number=len(facts.backups),
+        hours=age / timedelta(hours=1),
+    )
+    if age > FRESH:
+        return Check("backup", CheckResult.WARNING, found, said("make a new one: it is the way back"))
+    return Check("backup", CheckResult.PASSING, found)
+
+
+def _certificates_of(facts: SwarmFacts) -> Check:
+    ends = [(each.identity.valid_until, each.node) for each in facts.backups if each.identity]
+    if not ends:
+        return _certificates()
+    until, node = min(ends)
+    left = until - datetime.now(UTC)
+    found = said("that of {node} is the first to end, on {day}", node=node, day=f"{until:%Y-%m-%d}")
+    if left > SOON:
+        return Check("certificates", CheckResult.PASSING, said("{found}, in {days} days", found=found, days=left.days))
+    advice = said("a manager does not start on one that has ended: have it renewed, and make a new backup")
+    return Check("certificates", CheckResult.WARNING if left > timedelta(0) else CheckResult.ERROR, found, advice)
+
+
+def _known(facts: SwarmFacts, wanted: str) -> Check:
+    """Whether the version to come knows all that the swarm holds. An older one drops the rest when it writes it."""
+    later = [path for since, paths in _SINCE.items() if as_numbers(wanted) < as_numbers(since) for path in paths]
+    unknown = [
+        f"{each['Spec']['Name']} ({path})" for each in facts.services for path in later if _has(each["Spec"], path)
+    ]
+    if as_numbers(wanted) < as_numbers(_CLUSTER_VOLUMES):
+        unknown += [f"volume/{name}" for name in facts.volumes]
+    if unknown:
+        found = said("Docker {version} does not know {things:,}", version=wanted, things=unknown)
+        return Check("known", CheckResult.ERROR, found, said("remove that first (moby#38014)"))
+    if later and facts.backups:
+        return Check("known", CheckResult.UNKNOWN, said("a backup is not read for that: --check-context"))
+    return Check(
+        "known", CheckResult.PASSING, said("nothing that is newer than Docker {version} is used", version=wanted)
+    )
+
+
+def _has(value: Any, path: str) -> bool:
+    """Whether a field is set anywhere below, as `PARENT.NAME`."""
+    if isinstance(value, list):
+        return any(_has(each, path) for each in value)
+    if not isinstance(value, Mapping):
+        return False
+    parent, _, name = path.partition(".")
+    here = isinstance(value.get(parent), Mapping) and value[parent].get(name) not in (None, 0, "")
+    return here or any(_has(each, path) for each in value.values())
 
 
 def _quorum(facts: SwarmFacts) -> Check:

@@ -1,0 +1,88 @@
+"""What is known of a swarm before it is upgraded: a lab's, or somebody's own, which is only ever asked."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from swarmdrill.backup.inspector.inspection import Inspection
+from swarmdrill.backup.inspector.objects import ObjectKind
+from swarmdrill.base import trace
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.certify.stage.cast import leading
+from swarmdrill.swarm.api import questions
+from swarmdrill.swarm.api.lists import NETWORKS, NODES, SERVICES
+from swarmdrill.swarm.cluster import Cluster
+
+ASK_SECONDS = 30
+Documents = Sequence[Mapping[str, Any]]
+
+
+@dataclass(frozen=True)
+class SwarmFacts:
+    """Nodes, services and networks as the engine's API has them.
+
+    `asked` is what the engine that was asked says of itself; None for a lab's, whose machines are nobody's.
+    `of` says where they are from. `volumes` has the names of cluster volumes, `backups` those that all was read from.
+    """
+
+    nodes: Documents
+    services: Documents
+    networks: Documents
+    asked: Mapping[str, Any] | None = None
+    of: str = "lab"
+    volumes: Sequence[str] = ()
+    backups: Sequence[Inspection] = ()
+
+
+def of_context(docker: str, context: str) -> SwarmFacts:
+    """Ask the manager that a context of the docker client leads to, by GET alone. Raises UsageProblem."""
+
+    def ask(resource: str) -> Any:
+        try:
+            answer = questions.get_by_context(docker, context, resource, timeout=ASK_SECONDS)
+        except (questions.NoAnswer, OSError) as problem:
+            raise UsageProblem(said("context {name}: {problem}", name=context, problem=problem)) from None
+        if answer.refused:
+            raise UsageProblem(said("context {name}: {problem}", name=context, problem=answer.refused))
+        return answer.document
+
+    volumes = [each["Name"] for each in ask("/volumes").get("Volumes") or () if each.get("ClusterVolume")]
+    return SwarmFacts(ask("/nodes"), ask("/services"), ask("/networks"), ask("/info"), f"context {context}", volumes)
+
+
+def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
+    """The swarm as the newest of these backups has it. Raises UsageProblem where what they hold cannot be read."""
+    states = [each.state for each in backups if each.state]
+    if not states:
+        why = [said("{backup}: {why:,}", backup=each.name, why=[one.what for one in each.findings]) for each in backups]
+        raise UsageProblem(said("what the backup holds cannot be read: {why:;}", why=why))
+    state = max(states, key=lambda each: each.index)
+    nodes = [
+        {
+            "Spec": {"Role": each.details["role"], "Availability": each.details["availability"]},
+            "Description": {"Hostname": each.name, "Engine": {"EngineVersion": each.details["engine"]}},
+            # Who is reachable is stored nowhere; a manager that the others had not heard of for long is down.
+            "ManagerStatus": {"Reachability": "unreachable" if each.details["state"] == "down" else "reachable"},
+        }
+        for each in state.of_kind(ObjectKind.NODE)
+    ]
+    services = [
+        {"Spec": {"Name": each.name, "Mode": {"Replicated": {"Replicas": each.details.get("replicas")}}}}
+        for each in state.of_kind(ObjectKind.SERVICE)
+    ]
+    networks = [
+        {"Name": each.name, "IPAM": {"Config": [{"Subnet": one} for one in str(each.details["subnets"]).split(", ")]}}
+        for each in state.of_kind(ObjectKind.NETWORK)
+    ]
+    volumes = [each.name for each in state.of_kind(ObjectKind.VOLUME)]
+    return SwarmFacts(nodes, services, networks, of="backup", volumes=volumes, backups=backups)
+
+
+def of_lab(cluster: Cluster) -> SwarmFacts:
+    """The same of a lab, on which the user's stack runs."""
+    engine, why = leading(cluster).engine, said("read what is checked before an upgrade")
+    with trace.private():
+        listed = [engine.listed(kind.whole, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)]
+    nodes, services, networks = listed
+    return SwarmFacts(nodes, services, networks)

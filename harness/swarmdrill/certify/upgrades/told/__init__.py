@@ -1,0 +1,1 @@
+"""An upgrade for people: its plan before, its page afterwards."""

@@ -1,0 +1,64 @@
+"""The plan of an upgrade as a tree, before any machine is there."""
+
+from collections.abc import Iterator, Sequence
+
+from swarmdrill.base.messages import Message, said
+from swarmdrill.certify.upgrades.moves import LEADER, Move, Roster, written
+from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
+
+
+def lines(request: UpgradeRequest, roster: Roster) -> Iterator[str]:
+    """What will be done, and the elections to expect."""
+    first, is_full = request.versions[0], request.depth is Depth.FULL
+    back = [
+        said("the engines back to {version}, with what they hold", version=first),
+        said("the backup of before, restored on {version}", version=first),
+        *([said("a backup of afterwards, restored on {version}", version=first)] if is_full else []),
+    ]
+    parts: list[tuple[Message, Sequence[Message]]] = [
+        (said("checks, and a backup"), ()),
+        (
+            said("the moves, under requests from outside; after each: discovery, every probe"),
+            [*_moves(request, roster)],
+        ),
+        (said("every object as before, and every change that was acknowledged"), ()),
+        (said("the ways back, from every step") if is_full else said("the ways back, from the last step"), back),
+    ]
+    if is_full:
+        parts.append((said("interrupted: a refused daemon.json, half installed packages, a machine that dies"), ()))
+    swarm = said("{managers} managers, {workers} workers", managers=roster.managers, workers=roster.workers)
+    yield f"Docker {' to '.join(request.versions)}: {swarm}, {request.order}, seed {request.seed}"
+    for number, (text, below) in enumerate(parts, 1):
+        sign, stem = ("└── ", "    ") if number == len(parts) else ("├── ", "│   ")
+        yield f"{sign}{text}"
+        yield from (f"{stem}{'└── ' if n == len(below) else '├── '}{each}" for n, each in enumerate(below, 1))
+    yield f"the same moves again: --moves={written(request.moves)}"
+
+
+def _moves(request: UpgradeRequest, roster: Roster) -> Iterator[Message]:
+    """Who leads is known until the leader's turn, and again once all have the same version."""
+    at, leader_is_known = dict.fromkeys(roster.parts, 0), True
+    for move, number in roster.walked(request.moves):
+        leader_is_known |= len(set(at.values())) == 1
+        after = [
+            _elections(move, roster, leader_is_known=leader_is_known),
+            *([said("then administrators work")] if move.mixed else []),
+            *([said("a pause of {seconds} s", seconds=move.pause)] if move.pause else []),
+        ]
+        words = {"who": move.who, "version": request.versions[number], "after": after}
+        yield (
+            said("{who:,} back to {version}: {after:;}", **words)
+            if move.back
+            else said("{who:,} to {version}: {after:;}", **words)
+        )
+        at |= dict.fromkeys(move.who, number)
+        leader_is_known &= LEADER not in move.who
+
+
+def _elections(move: Move, roster: Roster, *, leader_is_known: bool) -> Message:
+    managers = [each for each in move.who if each not in roster.working]
+    if 2 * len(managers) >= roster.managers and managers:
+        return said("one election, and nobody manages the swarm meanwhile")
+    if managers and not leader_is_known:
+        return said("an election if it leads by then")
+    return said("one election") if LEADER in managers else said("no election")

@@ -1,0 +1,132 @@
+"""The ways back from an upgrade: the old engines on what the new ones left, and backups restored on the old engines."""
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from swarmdrill.base import trace
+from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.certify.course import Course
+from swarmdrill.certify.judging.judge import Before
+from swarmdrill.certify.judging.killed import require_none
+from swarmdrill.certify.judging.reasons import Severity
+from swarmdrill.certify.request.drill_file import Disaster
+from swarmdrill.certify.restoring import known, restore
+from swarmdrill.certify.stage.cast import Cast, leader_of
+from swarmdrill.certify.stage.disasters import Scene, strike
+from swarmdrill.certify.taking import back_up
+from swarmdrill.certify.upgrades.changing import Administrator
+from swarmdrill.certify.upgrades.comparing import changes, held
+from swarmdrill.certify.upgrades.outcome import TriedWayBack, Way
+from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
+
+Problems = Sequence[Message]
+
+
+def backed_up(course: Course) -> Before:
+    """Run the user's backup; what has to be back after its restore. Raises ConditionNotMet where nobody leads then."""
+    course.found = []
+    if not back_up(course, len(course.backups) + 1, restored=True):
+        raise ConditionNotMet(said("the swarm cannot be managed after the backup: {why:;}", why=blamed(course)))
+    found = known(course)
+    return replace(found, state=found.state.without(OF_THE_VERSION), aside=OF_THE_VERSION)
+
+
+def blamed(course: Course) -> Problems:
+    """What the last backup or restore did wrong."""
+    return [each.text for each in course.found if each.severity is not Severity.WARNING]
+
+
+@dataclass
+class WaysBack:
+    """Tries them; each ends with the `first` engine on every machine. What came of each is added to `tried`.
+
+    A procedure restores its last backup, wherever it keeps that. So each way by a backup has a backup of its own.
+    """
+
+    administrator: Administrator
+    first: str
+    tried: list[TriedWayBack]
+
+    @property
+    def _course(self) -> Course:
+        return self.administrator.course
+
+    def from_here(self, after: int, before: Before) -> bool:
+        """From where the swarm is `after` so many steps: the engines alone, then the backup of `before`.
+
+        Returns whether the swarm is as it was then.
+        """
+        self._try(Way.ENGINES, after, self._engines)
+        return self._try(Way.BACKUP, after, lambda: self._restored(before))
+
+    def from_step(self, after: int, has: Mapping[str, str]) -> bool:
+        """The same from an earlier step, at which machines had these engines. Raises ConditionNotMet."""
+        before = backed_up(self._course)
+        self._upgrade(has)
+        return self.from_here(after, before)
+
+    def by_later_backup(self, after: int, has: Mapping[str, str]) -> bool:
+        """A backup that is made while machines have these engines, on the old one. Raises ConditionNotMet."""
+
+        def back() -> Problems:
+            later = backed_up(self._course)
+            if problems := blamed(self._course):
+                return problems
+            self._give_first()  # whether they start on what is there does not matter: that is replaced
+            return self._restored(later)
+
+        self._upgrade(has)
+        return self._try(Way.LATER_BACKUP, after, back)
+
+    def _upgrade(self, has: Mapping[str, str]) -> None:
+        cluster = self._course.cast.cluster
+        for engine in dict.fromkeys(each for each in has.values() if each != self.first):
+            machines = [each for each in cluster.machines if has[each.name] == engine]
+            if problem := self.administrator.change(machines, engine).problem:
+                raise ConditionNotMet(problem)
+
+    def _give_first(self) -> Message:
+        """All machines get the first engine again; why they are not back then."""
+        cluster, has = self._course.cast.cluster, self.administrator.has
+        changed = [each for each in cluster.machines if has[each.name] != self.first]
+        return self.administrator.change(changed, self.first).problem
+
+    def _engines(self) -> Problems:
+        try:
+            before = held(self._course)
+        finally:
+            problem = self._give_first()
+        return [problem] if problem else list(changes(self._course, before))
+
+    def _restored(self, before: Before) -> Problems:
+        course = self._course
+        cluster = course.cast.cluster
+        later = {each.name for each in course.pulse.marks if course.backups[-1].ended < each.asked}
+        course.found = []
+        # Without a leader the parts stay as they were: a restore stops all managers anyway.
+        if leader_of(cluster):
+            course.cast = Cast.now(cluster, course.client, course.cast.any_follower)
+            if not course.same_ids:  # else nothing tells whether anything was restored
+                scene = Scene(course.cast, tuple(course.order.stacks), before.state)
+                course.cast = strike(Disaster.STACK_REMOVED, scene)
+        judge = restore(course, before, state_goes_on=True)
+        course.pulse.forget(later - judge.marks)
+        if blamed(course):
+            require_none(cluster)
+        # The user's objects are the same after an upgrade as before it: they tell nothing of a restore.
+        if course.same_ids and (left := later & judge.marks):
+            return [*blamed(course), said("it restored nothing: {n} later changes are there", n=len(left))]
+        return blamed(course)
+
+    def _try(self, way: Way, after: int, deed: Callable[[], Problems]) -> bool:
+        began = time.time()
+        with trace.phase("the way back after step {number}: {way}", number=after, way=way.value):
+            try:
+                problems = deed()
+            except ConditionNotMet as problem:
+                problems = [first_line_of(problem)]
+        found = str(said("{problems:;}", problems=problems)) if problems else ""
+        self.tried.append(TriedWayBack(way, after, not problems, found, round(time.time() - began, 1)))
+        return not problems

@@ -1,0 +1,49 @@
+"""The engine that a command asks for, where that is more than a name: files, or another base for its machines."""
+
+import argparse
+from dataclasses import replace
+from pathlib import Path
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.base.programs import ClientFailed
+from swarmdrill.base.settings import Settings
+from swarmdrill.machines import registry
+from swarmdrill.machines.build import adopted, releases
+
+PULL_SECONDS = 600
+
+
+def with_engine(settings: Settings, arguments: argparse.Namespace) -> Settings:
+    """The settings with the engine that `--engine-from` and `--base` come to. Raises UsageProblem."""
+    files, base = arguments.engine_from, arguments.base
+    if files and arguments.engine:
+        raise UsageProblem(said("say --engine or --engine-from, not both"))
+    if not files and not base:
+        return settings
+    name = _adopted(places.meant(files) if files else settings.engine, base or "", settings)
+    return replace(settings, engine=name, named=settings.named | {"engine"})
+
+
+def named(word: str, base: str | None, settings: Settings) -> str:
+    """The name of the engine that a word means: one of a catalogue, else the files there. Raises UsageProblem."""
+    path = places.meant(word)
+    is_path = word not in releases.known() and ("/" in word or (word and path.exists()))
+    return _adopted(path if is_path else word, base or "", settings)
+
+
+def _adopted(engine: str | Path, base: str, settings: Settings) -> str:
+    if not base:
+        return adopted.adopt(engine) if isinstance(engine, Path) else releases.release(engine).name
+    provider = registry.asked_for(settings)
+    if provider.hypervisor is not None:
+        raise UsageProblem(said("--base is for containers: a virtual machine needs a kernel too"))
+    provider.require()
+    inspect = ("image", "inspect", "--format={{.Id}}", base)
+    try:
+        if not provider.host.run(provider.host.docker_command(*inspect), timeout=PULL_SECONDS).ok:
+            provider.host.docker("pull", "--quiet", base, timeout=PULL_SECONDS)
+        return adopted.adopt(engine, base, provider.host.docker(*inspect))
+    except ClientFailed as problem:
+        raise UsageProblem(said("--base {image}: {why}", image=base, why=problem.words)) from None

@@ -1,0 +1,172 @@
+"""The options of `swarmdrill upgrade`, and what they come to. Nothing boots here."""
+
+import argparse
+import json
+import re
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import TypeVar
+
+import yaml
+
+from swarmdrill.backup.inspector.inspection import inspect
+from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.base.settings import Settings
+from swarmdrill.certify.request.compose_file import read_compose
+from swarmdrill.certify.request.drill_file import ReadDrill, read_drill
+from swarmdrill.certify.upgrades.before import facts, of_engine
+from swarmdrill.certify.upgrades.before.checks import Check, checks
+from swarmdrill.certify.upgrades.moves import MemberOrder, Roster
+from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
+from swarmdrill.cli import engine_choice
+from swarmdrill.cli.ages import read_time
+from swarmdrill.cli.backups import reading, unlock
+from swarmdrill.host import client
+from swarmdrill.machines import registry
+from swarmdrill.machines.build import releases
+from swarmdrill.machines.containers.provider import Containers
+
+WORKLOAD = places.PACKAGE / "certify" / "upgrades" / "workload"
+_CLIENT = re.compile(r"(?:.+=)?1\.\d+")
+Choice = TypeVar("Choice", MemberOrder, Depth)
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """From where to where, how, and with which stack."""
+    parser.usage = f"{parser.prog} --from=ENGINE --to=ENGINE [options]"
+    add = parser.add_argument
+    add_file = partial(add, metavar="FILE", type=places.at_home)
+    add("--from", dest="before", metavar="ENGINE", help="the Docker that is there: a version, or the path of its files")
+    add("--to", dest="after", metavar="ENGINE", help="the one that is wanted")
+    add("--via", metavar="ENGINE", action="append", default=[], help="one between; may be repeated")
+    add_file("--stack", help="your compose file; each published port has a page")
+    add_file("--drill", help="your drill.yaml: its stack, probes, backup and restore")
+    add_file("--daemon-json", help="your configuration of the engines")
+    add("--publish-as-host", action="store_true", help="publish every port in host mode, where machines have no mesh")
+    add_file("--key", help="the private key that signs (see `keygen`)")
+    add = parser.add_argument_group("the plan").add_argument
+    add("--order", help=f"{', '.join(MemberOrder)} (default {MemberOrder.FOLLOWERS_FIRST})")
+    add("--seed", type=int, default=0, metavar="N", help="draws the moves of --order=random")
+    add("--trials", type=int, metavar="N", help="drill so many seeds from that one on, and shrink the first no-go")
+    add("--moves", help="the moves themselves, as a plan names them")
+    add("--depth", default=Depth.QUICK.value, help="quick, or full: every way back from every step, and interruptions")
+    add("--plan", action="store_true", help="print what will be done, and do nothing")
+    add("--max-outage", metavar="TIME", help="no-go where nobody answers for longer: 5s")
+    add("--max-failed", metavar="N", type=int, help="no-go where more requests fail")
+    add = parser.add_argument_group("checks of your own swarm; without --from nothing else is done").add_argument
+    add("--check-context", metavar="NAME", help="look at the swarm of this docker context, which changes nothing")
+    add("--backup", metavar="PATH", action="append", default=[], type=places.at_home, help="look into this backup")
+    add("--api-client", metavar="NAME=API", action="append", default=[], help="a client that you use: traefik=1.24")
+    unlock.add_arguments(parser)
+
+
+def engines(arguments: argparse.Namespace, settings: Settings) -> tuple[str, ...]:
+    """The names of the engines, from the first to the last. Raises UsageProblem."""
+    words = (arguments.before, *arguments.via, arguments.after)
+    if None in words or arguments.engine or arguments.engine_from:
+        there = releases.known()
+        raise UsageProblem(said("say --from=VERSION and --to=VERSION; there are {versions:,}", versions=there))
+    names = tuple(engine_choice.named(word, arguments.base, settings) for word in words)
+    if len(set(names)) < len(names):
+        raise UsageProblem(said("{versions:,}: an upgrade leads to another version", versions=names))
+    return names
+
+
+def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roster) -> UpgradeRequest:
+    """What is asked for. Raises UsageProblem."""
+    if (arguments.max_failed or 0) < 0:
+        raise UsageProblem(said("--max-failed {number}: 0 or more", number=arguments.max_failed))
+    longest = None
+    if arguments.max_outage is not None:
+        longest = read_time("--max-outage", arguments.max_outage, "sm", "5s or 1m").total_seconds()
+    order = _one_of(MemberOrder, "--order", arguments.order or MemberOrder.FOLLOWERS_FIRST)
+    if arguments.moves is not None and arguments.order:
+        raise UsageProblem(said("say --order or --moves, not both"))
+    if arguments.trials is not None and (order is not MemberOrder.RANDOM or arguments.trials < 1):
+        raise UsageProblem(said("--trials {number}: 1 or more, with --order=random", number=arguments.trials))
+    given = arguments.moves is not None
+    return UpgradeRequest(
+        names,
+        roster.read(arguments.moves) if given else roster.moves(order, arguments.seed),
+        "moves as given" if given else order.value,
+        _one_of(Depth, "--depth", arguments.depth),
+        arguments.seed,
+        longest,
+        arguments.max_failed,
+        _daemon_json(arguments),
+    )
+
+
+def own_checks(arguments: argparse.Namespace, settings: Settings, wanted: str) -> list[Check]:
+    """The checks of what is the user's own: his swarm, his backups, and his configuration and clients on `wanted`."""
+    found: list[Check] = []
+    if wrong := [each for each in arguments.api_client if not _CLIENT.fullmatch(each)]:
+        raise UsageProblem(said("--api-client {word}: say its name and its API, as traefik=1.24", word=wrong[0]))
+    if arguments.check_context:
+        found += checks(facts.of_context(client.path(), arguments.check_context), wanted)
+    if arguments.backup:
+        found += checks(_of_backups(arguments.backup, unlock.read(arguments)), wanted)
+    if (configuration := _daemon_json(arguments)) or arguments.api_client:
+        if not wanted:
+            raise UsageProblem(said("say --to=VERSION: that is who is asked of your configuration and your clients"))
+        containers = Containers(registry.asked_for(settings).host)
+        found += of_engine.checks(releases.release(wanted), containers, configuration, arguments.api_client)
+    return found
+
+
+def _of_backups(paths: Sequence[Path], given_keys: str) -> facts.SwarmFacts:
+    files, unread = reading.read_all(paths)
+    if unread:
+        raise unread[0]
+    keys = unlock.keys_in(given_keys)
+    return facts.of_backups([inspect(each, datetime.now(UTC), unlock_keys=keys) for each in files])
+
+
+def _daemon_json(arguments: argparse.Namespace) -> str:
+    """What the user's file says; empty without one. Raises UsageProblem where it is no JSON object."""
+    if arguments.daemon_json is None:
+        return ""
+    try:
+        text = Path(arguments.daemon_json).read_text(encoding="utf-8")
+        is_object = isinstance(json.loads(text), dict)
+    except (OSError, ValueError) as problem:
+        raise UsageProblem(said("{file}: {problem}", file=arguments.daemon_json, problem=problem)) from None
+    if not is_object:
+        raise UsageProblem(said("{file} is no JSON object", file=arguments.daemon_json))
+    return text
+
+
+def drill(arguments: argparse.Namespace, settings: Settings) -> ReadDrill:
+    """The user's drill, a drill made from the user's compose file, or the default drill. Raises UsageProblem."""
+    if arguments.drill and arguments.stack:
+        raise UsageProblem(said("say --drill or --stack, not both: a drill names its stack"))
+    if not arguments.stack:
+        return read_drill(Path(arguments.drill) if arguments.drill else WORKLOAD / "drill.yaml")
+    ports = [port.first for port in read_compose(Path(arguments.stack), {}).ports()]
+    made = {
+        **yaml.safe_load((WORKLOAD / "document.yaml").read_text(encoding="utf-8")),
+        "stack": str(Path(arguments.stack).resolve()),
+        "probes": [{"http": f"http://{{node}}:{port}/"} for port in ports],
+    }
+    if arguments.plan:
+        with TemporaryDirectory() as place:
+            return _written(made, Path(place))
+    settings.state_dir.mkdir(parents=True, exist_ok=True)
+    return _written(made, settings.state_dir)
+
+
+def _written(made: object, directory: Path) -> ReadDrill:
+    file = directory / "upgrade.drill.yaml"
+    file.write_text(yaml.safe_dump(made), encoding="utf-8")
+    return read_drill(file)
+
+
+def _one_of(choices: type[Choice], option: str, word: str) -> Choice:
+    if word not in list(choices):
+        raise UsageProblem(said("{option} {word}: choose {choices:,}", option=option, word=word, choices=list(choices)))
+    return choices(word)

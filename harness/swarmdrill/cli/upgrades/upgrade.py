@@ -1,0 +1,110 @@
+"""`swarmdrill upgrade`: go or no-go for another version of Docker, what it costs, and the way back."""
+
+import argparse
+import dataclasses
+import shlex
+import sys
+import time
+from collections.abc import Mapping
+from pathlib import Path
+
+import pytest
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.messages import UNSAID, said
+from swarmdrill.base.settings import Settings
+from swarmdrill.certify.certificate import files
+from swarmdrill.certify.certificate.document import drilled_files
+from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
+from swarmdrill.certify.request.drill_file import ReadDrill
+from swarmdrill.certify.upgrades.asked import ASKED, AskedUpgrade
+from swarmdrill.certify.upgrades.before.checks import CheckResult, no_backup
+from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
+from swarmdrill.certify.upgrades.decision import Circumstances, decide, outcome
+from swarmdrill.certify.upgrades.moves import Roster
+from swarmdrill.certify.upgrades.outcome import StoredCheck
+from swarmdrill.certify.upgrades.told import page, plan
+from swarmdrill.certify.watch import serving
+from swarmdrill.cli import engine_choice
+from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
+from swarmdrill.cli.drills.drill import Ending
+from swarmdrill.cli.plugins import Registered
+from swarmdrill.cli.procedures.shape import settings_of
+from swarmdrill.cli.upgrades import options, trials
+from swarmdrill.cli.upgrades.trials import STATUSES
+from swarmdrill.machines import registry
+from swarmdrill.machines.build import releases
+from swarmdrill.machines.capabilities import SERVICE_VIPS
+from swarmdrill.swarm.cluster import WORKLOAD
+
+SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "upgraded.py"
+add_arguments = options.add_arguments
+
+
+def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    """Drill the upgrade, write the page, and say the decision."""
+    looks = (arguments.check_context, arguments.backup, arguments.daemon_json, arguments.api_client)
+    if arguments.before is None and any(looks):
+        return _check(arguments, settings)
+    previous = "" if arguments.plan else page.remove(settings.reports_dir)
+    names, drill = options.engines(arguments, settings), options.drill(arguments, settings)
+    own = settings_of(drill, arguments, engine=names[0])
+    shape = dataclasses.replace(own, engine=names[0], reuse=False, keep="never", repeat=1)
+    roster = Roster(shape.managers, shape.workers, len(names) - 1)
+    done = DrilledUpgrade(options.request(arguments, names, roster), roster)
+    stacks = _stacks(drill, shape, as_host=arguments.publish_as_host)
+    if arguments.trials and not arguments.plan:
+        return trials.run(sys.argv[1:], roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
+    print(*plan.lines(done.request, roster), sep="\n", flush=True)
+    if arguments.plan:
+        return ExitStatus.GOOD
+    done.checks = [*options.own_checks(arguments, shape, names[-1]), *([] if arguments.backup else [no_backup()])]
+    key = files.signing_key(arguments.key, shape.state_dir)
+    return _drill(AskedUpgrade(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
+
+
+def _drill(asked: AskedUpgrade, shape: Settings, key: Path, previous: str) -> ExitStatus:
+    done, began, ending = asked.done, time.monotonic(), Ending()
+    digests = {each.name: each.sha256 for each in drilled_files(asked.drill, asked.stacks, {})}
+    told = pytest_arguments(["-n0", NOTHING_DRAWN, "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
+    status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))
+    if done.refused:
+        raise UsageProblem(done.refused)
+    if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
+        return status
+    # The scenario ends as the decision does, unless something went wrong beside it.
+    is_whole = done.is_over and status == STATUSES[decide(done).verdict]
+    broke = UNSAID if is_whole else said("the lab broke: {reports} says why", reports=shape.reports_dir)
+    engines = {name: releases.release(name).source for name in done.request.versions}
+    repeat = shlex.join(["swarmdrill", *sys.argv[1:]])
+    around = Circumstances(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
+    found = outcome(done, decide(done, broke), around)
+    page.write(found, shape.reports_dir, key)
+    print(*page.lines(found, shape.reports_dir), sep="\n")
+    return STATUSES[found.verdict]
+
+
+def _lab(shape: Settings) -> Mapping[str, str]:
+    lab = {name: str(getattr(shape, name)) for name in ("provider", "managers", "workers")}
+    is_emulated = registry.asked_for(shape).pace() > 1
+    return lab | ({"processors": "emulated, so seconds are an order of magnitude"} if is_emulated else {})
+
+
+def _stacks(drill: ReadDrill, settings: Settings, *, as_host: bool) -> Mapping[str, ComposeFile]:
+    """The stacks, which can run and be asked on such machines. Raises UsageProblem."""
+    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
+    able, why = registry.asked_for(settings).can(SERVICE_VIPS)
+    serving.require_reachable(drill, stacks, mesh="" if able or as_host else why)
+    serving.require_images(drill, stacks, () if settings.registry else (WORKLOAD, WORKLOAD.partition(":")[0]))
+    if not any(probe.http for probe in drill.drill.probes):
+        raise drill.file.problem((), said("an upgrade needs a page to ask for: a probe with http"))
+    return stacks
+
+
+def _check(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    """Print what can be known without a lab."""
+    wanted = engine_choice.named(arguments.after, arguments.base, settings) if arguments.after else ""
+    found = options.own_checks(arguments, settings, wanted)
+    print(*(page.checked(StoredCheck.stored(each)) for each in found), sep="\n")
+    return ExitStatus.FAILED if any(check.result is CheckResult.ERROR for check in found) else ExitStatus.GOOD

@@ -1,0 +1,140 @@
+"""Engines from everywhere boot a swarm: packages as files, static binaries, a repository, another base."""
+
+import hashlib
+import json
+import re
+import subprocess
+import tarfile
+import threading
+from collections.abc import Iterator
+from email.utils import formatdate
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+import pytest
+
+from product.checkout import BIN, PROVIDER, ROOT
+from product.running import Product
+from swarmdrill.machines.build import packages, releases, rootfs
+
+pytestmark = [
+    pytest.mark.nightly,
+    pytest.mark.skipif(PROVIDER != "docker", reason="each builds a box, which takes minutes more"),
+]
+VERSION, SUITE, SECONDS = "26.1.5", "trixie", 900
+# No suite has it, so it cannot come from one.
+OWN_VERSION = f"{VERSION}+own-1"
+BASE = "swarmdrill-test-base:13"
+
+
+def run(*command: str | Path, cwd: Path | None = None) -> str:
+    return subprocess.run(command, cwd=cwd, check=True, capture_output=True, text=True, timeout=SECONDS).stdout
+
+
+@pytest.fixture
+def debs(tmp_path: Path) -> Path:
+    """Debian's packages, with a unit that is as in Docker's own: it reads no DOCKER_OPTS."""
+    made = tmp_path / "debs"
+    made.mkdir()
+    for each in packages.of(releases.release(VERSION)):
+        run("dpkg-deb", "--raw-extract", each, root := tmp_path / each.stem)
+        for unit in root.rglob("docker.service"):
+            unit.write_text(unit.read_text(encoding="utf-8").replace(" $DOCKER_OPTS", ""), encoding="utf-8")
+        if each.name.startswith("docker"):
+            control = root / "DEBIAN" / "control"
+            control.write_text(
+                re.sub("(?m)^Version: .*", f"Version: {OWN_VERSION}", control.read_text("utf-8")), "utf-8"
+            )
+        run("dpkg-deb", "--build", "-Znone", "--root-owner-group", root, made / each.name)
+    return made
+
+
+def drilled(directory: Path, *words: str) -> "subprocess.CompletedProcess[str]":
+    """Boot one manager, deploy and restore, from a directory that may have an engines.toml."""
+    own = (f"--state-dir={ROOT / '.swarmdrill'}", f"--reports-dir={directory / 'reports'}", "--managers=1")
+    command = [BIN / "swarmdrill", "drill", *own, "--scenario=full-flow", *words]
+    return subprocess.run(command, cwd=directory, capture_output=True, text=True, timeout=SECONDS, check=False)
+
+
+def engine_of(directory: Path, *words: str) -> str:
+    """The name of the engine in the stored results of a drill that has to go well."""
+    done = drilled(directory, *words)
+    assert done.returncode == 0, done.stdout + done.stderr
+    (file,) = (directory / "reports" / "results").glob("*.json")
+    stored = json.loads(file.read_bytes())["run"]
+    assert stored["nodes"][stored["engine"]].startswith("sha256:")
+    return str(stored["engine"])
+
+
+def test_from_a_directory_of_packages(product: Product, debs: Path) -> None:
+    name = engine_of(product.tmp_path, f"--engine-from={debs}")
+    (line,) = (each for each in product.swarmdrill("engines").stdout.splitlines() if each.startswith(name))
+    assert line.split()[1] == "debs"
+    assert line.endswith("1.24 to 1.45")
+
+
+@pytest.mark.usefixtures("debs")
+def test_from_an_archive_of_programs(product: Product) -> None:
+    here = product.tmp_path
+    with tarfile.open(here / "static.tar", "w") as archive:
+        for program in (*here.glob("*/usr/bin/*"), *here.glob("*/usr/sbin/*")):
+            if not program.is_symlink():
+                archive.add(program, f"docker/{program.name.replace('tini-static', 'docker-init')}")
+    assert engine_of(here, f"--engine-from={here / 'static.tar'}").startswith(f"{VERSION}+")
+
+
+@pytest.fixture
+def repository(debs: Path) -> Iterator[str]:
+    """The address of a flat repository of the packages, on loopback and not signed yet."""
+
+    def listed(file: Path) -> tuple[str, int]:
+        return hashlib.sha256(file.read_bytes()).hexdigest(), file.stat().st_size
+
+    entries = [
+        "{}Filename: ./{}\nSHA256: {}\nSize: {}\n".format(run("dpkg-deb", "--field", each), each.name, *listed(each))
+        for each in debs.glob("*.deb")
+    ]
+    (debs / "Packages").write_text("\n".join(entries), encoding="utf-8")
+    release = "Date: {}\nSHA256:\n {} {} Packages\n".format(formatdate(usegmt=True), *listed(debs / "Packages"))
+    (debs / "Release").write_text(release, encoding="utf-8")
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=debs)) as server:
+        threading.Thread(target=server.serve_forever).start()
+        yield f"http://127.0.0.1:{server.server_port}/"
+        server.shutdown()
+
+
+def test_from_a_repository_once_it_is_signed(product: Product, debs: Path, repository: str) -> None:
+    here, name = product.tmp_path, f"{VERSION}+own"
+    # apt reads the key as another user, and the path of gpg's socket has to be short.
+    with TemporaryDirectory() as keys:
+        Path(keys).chmod(0o755)
+        gpg = ("gpg", "--batch", f"--homedir={keys}/home", "--pinentry-mode=loopback", "--passphrase=")
+        Path(keys, "home").mkdir(mode=0o700)
+        run(*gpg, "--quick-generate-key", "drill", "ed25519")
+        run(*gpg, f"--output={keys}/key.gpg", "--export")
+        run(*gpg, f"--output={here}/InRelease", "--clearsign", debs / "Release")
+        run("gpgconf", f"--homedir={keys}/home", "--kill", "gpg-agent")
+        pins = [f"{each}={OWN_VERSION}" for each in ("docker.io", "docker-cli")]
+        entry = f'suite = "{SUITE}"\nrepository = "deb [signed-by={keys}/key.gpg] {repository} ./"'
+        (here / releases.OWN).write_text(f'[engine."{name}"]\n{entry}\npackages = {json.dumps(pins)}\n', "utf-8")
+        refused = drilled(here, f"--engine={name}")
+        assert (refused.returncode, "is not signed" in refused.stdout + refused.stderr) == (2, True)
+        (here / "InRelease").rename(debs / "InRelease")
+        assert engine_of(here, f"--engine={name}") == name
+
+
+def test_on_a_base_without_mmdebstrap(product: Product) -> None:
+    """No registry is asked: the base is made here, and then mmdebstrap is one that fails."""
+    here = product.tmp_path
+    keyring = f"--keyring={rootfs.trusted_keys()}"
+    run("mmdebstrap", "--quiet", "--variant=minbase", keyring, SUITE, here / "base.tar", *rootfs.archive())
+    run("docker", "import", here / "base.tar", BASE)
+    (here / "mmdebstrap").symlink_to("/bin/false")
+    try:
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setenv("PATH", str(here), prepend=":")
+            assert engine_of(here, f"--base={BASE}").startswith(f"{VERSION}+")
+    finally:
+        run("docker", "image", "rm", BASE)

@@ -1,0 +1,74 @@
+"""`swarmdrill upgrade` where nothing boots: bad requests, and what becomes of many trials."""
+
+from collections.abc import Sequence
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.places import STATE_VARIABLE
+from swarmdrill.certify.upgrades.moves import MemberOrder, Roster, written
+from swarmdrill.certify.upgrades.outcome import Decision
+from swarmdrill.cli import main
+from swarmdrill.cli.upgrades import trials
+
+
+@pytest.mark.parametrize(
+    ("words", "problem"),
+    [
+        ("--to=28.5.2", "say --from=VERSION and --to=VERSION"),
+        ("--from=26.1.5 --to=99.1", "'99.1' is in no catalogue"),
+        ("--from=26.1.5 --to=26.1.5", "an upgrade leads to another version"),
+        ("--from=26.1.5 --to=28.5.2 --order=backwards", "--order backwards: choose followers-first"),
+        ("--from=26.1.5 --to=28.5.2 --stack=a.yaml --drill=b.yaml", "say --drill or --stack, not both"),
+        ("--from=26.1.5 --to=28.5.2 --stack=none.yaml", "none.yaml"),
+        ("--from=26.1.5 --to=28.5.2 --max-outage=soon", "--max-outage 'soon': a time is written as 5s or 1m"),
+        ("--from=26.1.5 --to=28.5.2 --max-outage=", "--max-outage ''"),
+        ("--from=26.1.5 --to=28.5.2 --engine=20.10.24", "say --from=VERSION and --to=VERSION"),
+        ("--from=26.1.5 --to={here}/docker.tgz", "is neither a directory nor a whole tar archive"),
+        ("--from=26.1.5 --to=28.5.2 --moves=follower3", "--moves 'follower3': a move is"),
+        ("--from=26.1.5 --to=28.5.2 --moves=leader --order=random", "say --order or --moves, not both"),
+        ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: 1 or more, with --order=random"),
+        ("--from=26.1.5 --to=28.5.2 --daemon-json={here}/none.json", "none.json: [Errno 2]"),
+        ("--to=28.5.2 --api-client=traefik", "say its name and its API"),
+        ("--api-client=traefik=1.24", "say --to=VERSION"),
+        ("--from=26.1.5 --to=28.5.2 --max-failed=-1", "--max-failed -1: 0 or more"),
+    ],
+)
+def test_a_bad_request_is_one_line(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path, words: str, problem: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
+    assert (
+        main.main(["upgrade", f"--reports-dir={tmp_path}", *words.format(here=tmp_path).split()])
+        == ExitStatus.BAD_REQUEST
+    )
+    assert problem in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("verdicts", "status"),
+    [(["go", "go"], ExitStatus.GOOD), (["go", "unknown"], ExitStatus.LAB_BROKE), (["unknown", "no-go"], 1)],
+)
+def test_trials_end_as_the_worst_and_a_no_go_is_shrunk_for_its_own_cause(
+    verdicts: list[str], status: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    roster, places = Roster(3, 0), []
+
+    def drilled(words: Sequence[str], reports: Path) -> Any:
+        places.append(reports)
+        assert words[:2] == ["upgrade", "--from=a"]
+        assert "--trials" not in " ".join(words)
+        option, _, value = words[-1].partition("=")
+        if option == "--seed":
+            moves = written(roster.moves(MemberOrder.RANDOM, int(value)))
+            return SimpleNamespace(verdict=Decision(verdicts[int(value)]), moves=moves, causes=["changed"])
+        return SimpleNamespace(steps=value.split(","), causes=["changed" if "leader" in value else "check"])
+
+    monkeypatch.setattr(trials, "_drilled", drilled)
+    settings: Any = SimpleNamespace(reports_dir=Path("r"))
+    assert trials.run(["upgrade", "--from=a", "--order", "random", "--trials=2"], roster, range(2), settings) == status
+    assert ("--from=a --moves=leader\n" in capsys.readouterr().out) == ("no-go" in verdicts)
+    assert len(set(places)) == len(places), "no drill writes over another"

@@ -1,0 +1,198 @@
+"""An upgrade after it was drilled: the decision, and its page."""
+
+from html import unescape
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.messages import UNSAID, said
+from swarmdrill.certify.certificate import signature
+from swarmdrill.certify.upgrades.before.checks import Check, CheckResult
+from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
+from swarmdrill.certify.upgrades.decision import ONLY_FULL, Circumstances, decide, outcome
+from swarmdrill.certify.upgrades.moves import Move, Roster
+from swarmdrill.certify.upgrades.outcome import (
+    STORED,
+    Call,
+    Decision,
+    Interruption,
+    Requests,
+    TriedWayBack,
+    UpgradeOutcome,
+    UpgradeStep,
+    Way,
+)
+from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
+from swarmdrill.certify.upgrades.told import page
+from swarmdrill.cli import main
+
+VERSIONS, MOVES = ("26.1.5", "28.5.2"), (Move(("leader",)),)
+REQUESTS = Requests(900, 12, {"http://{node}/": 0.4}, 0.002, 0.003, 0.02)
+
+
+def step(**changed: Any) -> UpgradeStep:
+    said_ = {"seconds": 14.0, "leaderless": None, "problem": "", "unmanaged": 0.0, "requests": REQUESTS}
+    return UpgradeStep(["manager2"], "28.5.2", **{**said_, **changed})
+
+
+def done(**changed: Any) -> DrilledUpgrade:
+    """An upgrade that went well, but for what a test changes."""
+    request = changed.pop("request", UpgradeRequest(VERSIONS, MOVES))
+    found = {
+        "checks": [Check("quorum", CheckResult.PASSING, said("3 managers"))],
+        "steps": [step()],
+        "requests": REQUESTS,
+        "way_back": [
+            TriedWayBack(Way.ENGINES, 1, False, "refused"),
+            TriedWayBack(Way.BACKUP, 1, True, ""),
+        ],
+        "limit": 60.0,
+        "compared": True,
+    }
+    return DrilledUpgrade(request, **{"roster": Roster(1, 0), **found, **changed})
+
+
+def decided(upgrade: DrilledUpgrade, broke: str = "") -> UpgradeOutcome:
+    around = Circumstances({"provider": "docker"}, "swarmdrill upgrade", 200)
+    return outcome(upgrade, decide(upgrade, said(broke) if broke else UNSAID), around)
+
+
+def write(found: UpgradeOutcome, directory: Path) -> None:
+    key = directory.with_name(f"{directory.name}.key")
+    signature.make_key(key)
+    page.write(found, directory, key)
+
+
+class TestDecision:
+    def test_outages_and_failed_requests_are_costs(self) -> None:
+        found = decided(done())
+        assert (found.verdict, found.reasons) == (Decision.GO, [])
+        assert found.not_covered
+
+    @pytest.mark.parametrize(
+        ("changed", "reason"),
+        [
+            ({"checks": [Check("subnets", CheckResult.ERROR, said("front"))]}, "subnets: front"),
+            ({"steps": [step(problem="no leader")]}, "manager2 to 28.5.2: no leader"),
+            ({"steps": [step(unmanaged=75.0)]}, "manager2 to 28.5.2: nobody managed the swarm for 75 s"),
+            ({"steps": [step(discovery="worker1 does not find web.1")]}, "does not find web.1"),
+            ({"steps": [step(serving="web does not run")]}, "manager2 to 28.5.2: web does not run"),
+            ({"interruptions": [Interruption("it dies", "m", "", "", "no leader", 1)]}, "not repaired: no leader"),
+            ({"changes": [said("config/page is lost")]}, "config/page is lost"),
+            (
+                {"way_back": [TriedWayBack(Way.BACKUP, 1, False, "no leader")]},
+                "no way back by the backup: no leader",
+            ),
+            (
+                {"request": UpgradeRequest(VERSIONS, MOVES, max_outage=0.3)},
+                "nobody answered for 0.4 s, 0.3 s are allowed",
+            ),
+            ({"request": UpgradeRequest(VERSIONS, MOVES, max_failed=11)}, "12 requests failed, 11 are allowed"),
+        ],
+    )
+    def test_what_speaks_against_it(self, changed: dict[str, Any], reason: str) -> None:
+        found = decided(done(**changed))
+        assert found.verdict is Decision.NO_GO
+        assert reason in "\n".join(found.reasons)
+
+    @pytest.mark.parametrize(
+        ("changed", "reason"),
+        [
+            ({"steps": []}, "0 of 1 steps were done"),
+            ({"roster": Roster(3, 0)}, "these moves do not upgrade every machine"),
+            ({"cut_short": said("no leader")}, "did not come to its end: no leader"),
+            ({"requests": Requests()}, "nobody sent a request"),
+            ({"silent": ["the page on manager1"]}, "not asked for to the end: the page on manager1"),
+            (
+                {"way_back": [TriedWayBack(Way.ENGINES, 1, False, "refused")]},
+                "the backup of before was not",
+            ),
+            (
+                {
+                    "requests": Requests(9, 9, {"page": 99.0}, late=0.4),
+                    "request": UpgradeRequest(VERSIONS, MOVES, max_failed=0),
+                },
+                "this host is too busy",
+            ),
+            ({"requests": Requests(900, 0, {}, late=0.4)}, "this host is too busy"),
+        ],
+    )
+    def test_what_nobody_knows(self, changed: dict[str, Any], reason: str) -> None:
+        found = decided(done(**changed))
+        assert found.verdict is Decision.UNKNOWN
+        assert reason in "\n".join(found.reasons)
+
+    def test_a_lab_that_breaks_hides_nothing_that_was_seen(self) -> None:
+        assert decided(done(), "ssh: no route").verdict is Decision.UNKNOWN
+        assert decided(done(changes=[said("config/page is lost")]), "ssh: no route").verdict is Decision.NO_GO
+
+
+def test_what_nobody_tried_is_not_covered() -> None:
+    assert {*ONLY_FULL} < {*decided(done()).not_covered}
+    full = UpgradeRequest(VERSIONS, MOVES, depth=Depth.FULL)
+    assert "the drill ended before them" in decided(done(request=full)).not_covered[0]
+    assert decided(done(request=full, untried=[said("a power cut")])).not_covered[0] == "a power cut"
+
+
+@pytest.mark.parametrize(
+    ("works", "words"),
+    [
+        ({1: (True, True), 2: (False, True)}, "There is a way back after every step."),
+        ({2: (True, True)}, "There is a way back after step 2; no other was tried."),
+        ({2: (False, False), 1: (True, False)}, "Point of no return: after step 2 (manager2 to 28.5.2)"),
+    ],
+)
+def test_the_point_of_no_return(works: dict[int, tuple[bool, bool]], words: str) -> None:
+    ways = [TriedWayBack(way, n, ok, "") for n, both in works.items() for way, ok in zip(Way, both, strict=False)]
+    assert page.no_return(decided(done(steps=[step(), step()], way_back=ways))).startswith(words)
+
+
+@pytest.mark.parametrize("changed", [None, page.JSON, page.HTML, page.MARKDOWN])
+def test_it_is_signed(changed: str | None, tmp_path: Path) -> None:
+    write(decided(done(changes=[said("config/page is lost")])), tmp_path)
+    if changed:
+        (tmp_path / changed).write_text("GO", encoding="utf-8")
+    status = main.main(["verify-certificate", str(tmp_path / page.ENVELOPE), f"--key={tmp_path}.key.pub"])
+    assert status == (ExitStatus.FAILED if changed else ExitStatus.GOOD)
+
+
+@pytest.mark.parametrize(
+    ("through", "words"),
+    [(["manager1", "manager2"], "by managers of either version"), (["manager1"], "there was no other")],
+)
+def test_versions_are_mixed_only_where_there_were_two(tmp_path: Path, through: list[str], words: str) -> None:
+    calls = [Call("deploy", each) for each in through]
+    write(decided(done(steps=[step(calls=calls)])), tmp_path)
+    assert words in (tmp_path / page.HTML).read_text(encoding="utf-8")
+
+
+def test_a_page_claims_nothing_that_was_not_done(tmp_path: Path) -> None:
+    found = decided(done(steps=[], compared=False, way_back=[]))
+    assert found.verdict is Decision.UNKNOWN
+    write(found, tmp_path)
+    html = (tmp_path / page.HTML).read_text(encoding="utf-8")
+    assert "It was not compared with before." in html
+    assert "Nothing was tried." in html
+    assert "not compared" in (tmp_path / page.MARKDOWN).read_text(encoding="utf-8")
+
+
+def test_the_decision_is_written_for_people_and_programs(tmp_path: Path) -> None:
+    refused = Call("scale", "manager1", "rpc error: <unknown>")
+    found = decided(
+        done(steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5)], changes=[said("a <b> is lost")])
+    )
+    write(found, tmp_path)
+    assert STORED.validate_json((tmp_path / page.JSON).read_bytes()) == found
+    html, markdown = ((tmp_path / name).read_text(encoding="utf-8") for name in (page.HTML, page.MARKDOWN))
+    for text in (html, markdown):
+        assert "✗ NO-GO" in text
+        assert all(each in unescape(text) for each in found.not_covered)
+    assert "a &lt;b&gt; is lost" in html
+    assert "rpc error: &lt;unknown&gt;" in html
+    said_ = "\n".join(page.lines(found, tmp_path))
+    assert "✗ after step 1: scale, by manager1: rpc error" in said_
+    assert "another leader after 12 s, no management for 11.5 s, 12 of 900 requests failed" in said_
+    page.remove(tmp_path)
+    assert not [*tmp_path.iterdir()]

@@ -1,0 +1,99 @@
+"""Engines that somebody has as files: their names say what went in, and what is no engine is refused."""
+
+import platform
+import tarfile
+from io import BytesIO
+from pathlib import Path
+
+import pytest
+
+from swarmdrill.base import places, programs
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.machines.build import adopted, releases
+from swarmdrill.machines.containers import image
+
+DOCKERS = "docker-ce_5%3a27.5.1-1~debian.12~bookworm_amd64.deb"
+PROGRAMS = ("dockerd", "docker", "containerd", "runc")
+AMD64, ARM64 = (b"\x7fELF\2\1" + bytes(12) + bytes([number, 0]) for number in (62, 183))
+
+
+@pytest.fixture(autouse=True)
+def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(places.STATE_VARIABLE, str(tmp_path / "state"))
+    monkeypatch.setattr(platform, "machine", lambda: "x86_64")
+    monkeypatch.setattr(programs, "run", lambda *_, **__: programs.Ended(127, "", "no such library", 0))
+
+
+def having(directory: Path, *names: str, content: bytes = AMD64) -> Path:
+    directory.mkdir(exist_ok=True)
+    for name in names:
+        (directory / name).write_bytes(content)
+    return directory
+
+
+@pytest.mark.parametrize(
+    ("file", "version", "suite"),
+    [
+        (DOCKERS, "27.5.1", "bookworm"),
+        ("docker.io_28.5.2+dfsg1-1_amd64.deb", "28.5.2", "forky"),
+        ("docker.io_27.5.1+dfsg1-1_amd64.deb", "27.5.1", "trixie"),
+    ],
+)
+def test_packages_say_their_version_and_suite(file: str, version: str, suite: str, tmp_path: Path) -> None:
+    found = releases.release(adopted.adopt(having(tmp_path / "debs", file, "docker-ce-cli_1.2.3_amd64.deb")))
+    assert (found.version, found.suite, found.source, len(found.debs)) == (version, suite, "debs", 2)
+    assert found.expired_release_ok == (suite == "forky")
+
+
+def test_the_name_is_of_the_content_and_hides_no_other(tmp_path: Path) -> None:
+    file = "docker.io_26.1.5_amd64.deb"
+    one, same = (adopted.adopt(having(tmp_path / name, file)) for name in "ab")
+    other = adopted.adopt(having(tmp_path / "a", file, content=b"another"))
+    assert one == same != other
+    assert releases.release(one).debs[0].read_bytes() == AMD64, "it is a copy"
+    assert releases.release("26.1.5").files is None
+    assert len({image.tag(releases.release(each)) for each in (one, other, "26.1.5")}) == 3
+    assert {one, other} < releases.known().keys()
+
+
+def test_an_archive_of_programs_is_taken_without_its_directories(tmp_path: Path) -> None:
+    with tarfile.open(tmp_path / "docker-28.1.1.tgz", "w:gz") as archive:
+        for name in PROGRAMS:
+            member = tarfile.TarInfo(f"../../docker/{name}")
+            member.size = len(AMD64)
+            archive.addfile(member, BytesIO(AMD64))
+    found = releases.release(adopted.adopt(tmp_path / "docker-28.1.1.tgz"))
+    assert found.programs is not None
+    assert (found.version, sorted(each.name for each in found.programs.iterdir())) == ("28.1.1", sorted(PROGRAMS))
+
+
+def test_another_base_is_another_engine() -> None:
+    one, other = (adopted.adopt("26.1.5", "debian:13", each) for each in ("sha256:1", "sha256:2"))
+    assert image.tag(releases.release(one)) != image.tag(releases.release(other))
+    assert releases.release(one).source == "Debian trixie, on debian:13"
+    assert adopted.adopt(one, "debian:13", "sha256:1") == one
+
+
+@pytest.mark.parametrize(
+    ("names", "content", "words"),
+    [
+        (PROGRAMS[1:], AMD64, "has no .deb files, and no dockerd"),
+        (PROGRAMS, ARM64, "dockerd is for arm64, this host is amd64"),
+        (PROGRAMS, AMD64, "does not run here: call that docker-VERSION"),
+        ([DOCKERS.replace("amd64", "arm64")], b"", "is for arm64, this host is amd64"),
+        (["containerd.io_1.7.27-1_amd64.deb"], b"", "has 0 packages of an engine"),
+    ],
+)
+def test_what_is_no_engine_for_this_host(names: list[str], content: bytes, words: str, tmp_path: Path) -> None:
+    with pytest.raises(UsageProblem, match=words):
+        adopted.adopt(having(tmp_path / "files", *names, content=content))
+    assert not [*releases.adopted().iterdir()]
+
+
+@pytest.mark.parametrize("options", ["", "[trusted=yes] ", "[signed-by=/key trusted=yes] "])
+def test_a_repository_has_to_be_signed(options: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    entry = f'suite = "trixie"\npackages = ["a"]\nrepository = "deb {options}http://127.0.0.1/ ./"'
+    (tmp_path / releases.OWN).write_text(f'[engine."1.2.3"]\n{entry}\n', encoding="utf-8")
+    monkeypatch.setattr(places, "project", lambda: tmp_path)
+    with pytest.raises(UsageProblem, match="its repository has to be signed"):
+        releases.own()
