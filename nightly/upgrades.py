@@ -8,7 +8,7 @@ import argparse
 import subprocess
 import sys
 from collections.abc import Iterable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from datetime import UTC, datetime
 from itertools import permutations
 from pathlib import Path
@@ -29,7 +29,7 @@ KEPT = ROOT / "docs" / "measured" / "upgrades.json"
 PAGE = ROOT / "docs" / "upgrade.md"
 BEGIN = "<!-- upgrades: what follows is written by `python -m nightly.upgrades --docs` -->"
 END = "<!-- upgrades: end -->"
-WORK = ROOT / ".swarmdrill" / "upgrades"
+WORK = ROOT / "reports" / "upgrades"
 SECONDS = 1800
 
 
@@ -48,6 +48,8 @@ class DrilledPair:
     ]
     unmanaged: Annotated[float, Field(description="seconds without management at a time, at the longest")]
     back: Annotated[bool | None, Field(description="whether engines alone go back")]
+    seconds: Annotated[float, Field(description="what the drill took, beside whatever else the host did")] = 0.0
+    exchanged: Annotated[bool, Field(description="whether machines were exchanged, and no packages replaced")] = False
 
 
 RECORDS = TypeAdapter(tuple[DrilledPair, ...])
@@ -80,8 +82,8 @@ def _lines(records: Sequence[DrilledPair]) -> Iterable[str]:
     pairs: dict[tuple[str, str], list[DrilledPair]] = {}
     for each in records:
         pairs.setdefault((each.before, each.after), []).append(each)
-    yield "| from | to | decisions | no management | engines alone go back | why not, and what was refused meanwhile |"
-    yield "|---|---|---|---|---|---|"
+    yield "| from | to | decisions | no management | engines alone go back | how | why not, and what was refused |"
+    yield "|---|---|---|---|---|---|---|"
     for (before, after), drilled in sorted(pairs.items(), key=lambda pair: [*map(_numbers, pair[0])]):
         went = [each for each in drilled if each.back is not None]
         words = dict.fromkeys(word for each in drilled for word in (*each.reasons, *each.refused))
@@ -91,6 +93,7 @@ def _lines(records: Sequence[DrilledPair]) -> Iterable[str]:
             _counted([each.verdict for each in drilled]),
             f"{max(each.unmanaged for each in drilled):.0f} s at the most",
             f"{sum(each.back is True for each in went)} of {len(went)}",
+            "machines exchanged" if any(each.exchanged for each in drilled) else "packages replaced",
             "; ".join(words).replace("|", "/") or "nothing",
         )
         yield f"| {' | '.join(cells)} |"
@@ -106,10 +109,9 @@ def _numbers(version: str) -> list[int]:
     return [int(part) for part in version.split(".")]
 
 
-def drill(pair: tuple[str, str]) -> DrilledPair:
-    """Drill one pair in a lab of its own."""
-    before, after = pair
-    reports = WORK / f"{before}-{after}"
+def drill(before: str, after: str, trial: int) -> DrilledPair:
+    """Drill one pair in a lab of its own; its reports are filed under the pair."""
+    reports = WORK / f"{before}-{after}" / str(trial)
     reports.mkdir(parents=True, exist_ok=True)
     command: list[str | Path] = [ROOT / ".venv" / "bin" / "swarmdrill", "upgrade", f"--from={before}", f"--to={after}"]
     more = [f"--reports-dir={reports}", f"--state-dir={ROOT / '.swarmdrill'}"]
@@ -133,6 +135,8 @@ def drill(pair: tuple[str, str]) -> DrilledPair:
         refused=tuple(f"{each.name}: {each.problem}" for each in found.refused),
         unmanaged=max((step.unmanaged for step in found.steps), default=0.0),
         back=next(iter(ways), None),
+        seconds=found.seconds,
+        exchanged=any(step.exchanged for step in found.steps),
     )
     print(f"{SIGNS[found.verdict]} {before} to {after}", *found.reasons, sep="\n  ", flush=True)
     return record
@@ -143,13 +147,17 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m nightly.upgrades", description=__doc__)
     parser.add_argument("pairs", nargs="*", metavar="FROM:TO", help="only these")
     parser.add_argument("--side-by-side", type=int, default=2, help="how many at the same time (default 2)")
+    parser.add_argument("--trials", type=int, default=1, help="how often each is drilled (default 1)")
     parser.add_argument("--docs", action="store_true", help="keep what was found, for docs/upgrade.md")
     options = parser.parse_args()
     chosen: Sequence[tuple[str, str]] = [(pair.partition(":")[0], pair.partition(":")[2]) for pair in options.pairs]
+    pairs, records = chosen or list(permutations(releases.releases(), 2)), []
     with ThreadPoolExecutor(options.side_by_side) as pool:
-        records = list(pool.map(drill, chosen or list(permutations(releases.releases(), 2))))
-    if options.docs:
-        keep(records)
+        drills = [pool.submit(drill, *pair, trial) for trial in range(1, options.trials + 1) for pair in pairs]
+        for each in as_completed(drills):
+            records.append(each.result())
+            if options.docs:  # at once: a run of hours may be cut off
+                keep(records[-1:])
     return 1 if any(each.verdict == Decision.UNKNOWN for each in records) else 0
 
 

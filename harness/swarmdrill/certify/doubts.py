@@ -7,7 +7,7 @@ from swarmdrill.base.messages import Message, said
 from swarmdrill.certify import measuring
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.judging.by_docker import DockerFailure, explained
-from swarmdrill.certify.judging.killed import crashed, killed, silent
+from swarmdrill.certify.judging.killed import crashed, killed, overloaded, silent
 from swarmdrill.certify.judging.reasons import Cause, Severity
 from swarmdrill.certify.outcome import Costs
 
@@ -42,6 +42,8 @@ def _of_machines(course: Course, reached: Collection[str]) -> Iterator[Message]:
         yield said("the engines of {machines:,} were killed, by this host or by the procedure", machines=names)
     if names := silent(cluster):
         yield said("the engines of {machines:,} run and do not answer in time", machines=names)
+    if names := overloaded(cluster):
+        yield said("{machines:,} are overloaded, by this host or by the procedure", machines=names)
 
 
 def _is_certain(course: Course, measured: Costs) -> bool:

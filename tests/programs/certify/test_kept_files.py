@@ -14,7 +14,7 @@ from swarmdrill.certify.backups.kept import Copy, listed
     ("second", "is_new"),
     [
         ("true", False),
-        ("chmod -R go-rwx kept", False),
+        ("chmod -R go-rwx kept/", False),
         ("ln kept/a kept/b", False),
         ("mv kept/a kept/b", False),
         ("echo other > kept/a", True),
@@ -27,8 +27,8 @@ def test_only_what_is_written_is_new(tmp_path: Path, second: str, is_new: bool) 
         return subprocess.run(["bash", "-c", line], cwd=tmp_path, capture_output=True, text=True, check=True).stdout
 
     machine: Any = SimpleNamespace(shell=SimpleNamespace(quietly=run))
-    run("mkdir kept; echo first > source; touch --date=2001-01-01 source; cp -a source kept/a")
+    run("mkdir real; ln -s real kept; echo first > source; touch --date=2001-01-01 source; cp -a source kept/a")
     earlier = listed(machine, ["kept", "not there"])
-    assert [(each.path, each.size) for each in earlier] == [("kept/a", 6)]
+    assert [(each.path, each.size) for each in earlier] == [(f"{tmp_path.resolve()}/real/a", 6)], "as an archive has it"
     run(second)
     assert bool(Copy("manager1", listed(machine, ["kept"]), None, earlier).new) is is_new

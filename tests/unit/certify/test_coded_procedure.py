@@ -1,5 +1,6 @@
 """A user's procedure that is a Python class: what it raises is a step that failed, unless the lab broke."""
 
+import errno
 from collections.abc import Callable, Mapping
 from types import SimpleNamespace
 from typing import Any
@@ -152,3 +153,14 @@ def test_a_class_that_exits_has_failed(with_deed: Callable[..., Any]) -> None:
     found, _, _ = with_deed(raising(SystemExit("tar failed")))
     (run,) = found.backup(cast())
     assert (run.result.status, run.result.output) == (1, "SystemExit: tar failed")
+
+
+def test_a_class_that_exits_well_has_not(with_deed: Callable[..., Any]) -> None:
+    found, _, _ = with_deed(raising(SystemExit(0)))
+    assert [run.done for run in found.backup(cast())] == [True]
+
+
+def test_a_full_disk_of_this_host_is_not_the_class_s_doing(with_deed: Callable[..., Any]) -> None:
+    found, _, _ = with_deed(raising(OSError(errno.ENOSPC, "No space left on device")))
+    with pytest.raises(LabBroken, match="this host refused"):
+        found.backup(cast())

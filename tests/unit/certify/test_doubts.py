@@ -48,7 +48,7 @@ class OneMachine:
     def run(self, line: str, **_: object) -> Any:
         if self.is_away:
             raise LabBroken(said("no route"))
-        return SimpleNamespace(stdout=str(THERE))
+        return SimpleNamespace(stdout=str(THERE), exit_status=0)
 
     def engine_log(self, since: int) -> str:
         return self.run("cat") and self.log

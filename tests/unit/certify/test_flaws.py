@@ -1,10 +1,13 @@
 """What is wrong with a backup, by what was written down while it was made and by what it left."""
 
+import gzip
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
+from swarmdrill.backup.inspector import archives
 from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.certify.backups import flaws
 from swarmdrill.certify.backups.kept import Copy, KeptFile
@@ -151,3 +154,9 @@ def test_copies_of_different_moments_leave_somebody_out(
 ) -> None:
     found = list(flaws.of_starts(started_on))
     assert [(each.cause, each.machine) for each in found] == [(Cause.DIFFERENT_MOMENTS, name) for name in ahead]
+
+
+def test_an_archive_with_a_wrong_checksum_is_damaged(tmp_path: Path) -> None:
+    packed = gzip.compress(bytes(10240))
+    (tmp_path / "swarm.tgz").write_bytes(packed[:-8] + bytes(4) + packed[-4:])
+    assert "CRC" in archives.damage(tmp_path / "swarm.tgz")

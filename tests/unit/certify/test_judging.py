@@ -1,6 +1,7 @@
 """What decides a verdict: a fault of the lab is none of the procedure, damage is not wiped out, no password is told."""
 
 import time
+from itertools import chain, repeat
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -51,6 +52,19 @@ def test_what_a_broken_lab_can_bring_about_is_doubted(
         world.die("manager2", death)
     reached = ALL if death else ("manager1", "manager3")
     assert ["manager2" in each for each in doubts(course(machines, cause), Costs(), [], reached)] == [True] * doubted
+
+
+@pytest.mark.parametrize(("seconds", "doubted"), [([0.3], False), ([4.0, 0.3], False), ([4.0], True)])
+def test_no_leader_on_machines_that_get_no_processor_is_doubted(
+    seconds: list[float], doubted: bool, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    takes = chain(seconds, repeat(seconds[-1]))
+    monkeypatch.setattr("swarmdrill.certify.judging.killed.processes", lambda _: time.sleep(next(takes)) or [1])
+    monkeypatch.setattr("swarmdrill.certify.doubts.crashed", lambda *_: [])
+    monkeypatch.setattr("swarmdrill.certify.doubts.killed", lambda _: [])
+    machines = lab(pretended_time)[1]
+    found = doubts(course(machines.of_machines(machines.managers[:1]), Cause.NO_LEADER), Costs(), [], ALL)
+    assert ["overloaded" in each for each in found] == [True] * doubted
 
 
 def test_a_target_without_a_figure_is_not_met() -> None:

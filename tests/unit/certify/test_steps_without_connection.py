@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.base.waiting import Clock
 from swarmdrill.certify.stage.background import run_script
@@ -42,6 +43,8 @@ class Cut:
         ((None, None, "running activating laid started", "running inactive laid started 0"), 0, ""),
         ((None, "degraded failed laid started 7"), 7, ""),
         ((None, "laid started", "running inactive laid started 0"), 0, ""),
+        (("running activating laid started", "running inactive laid started 0"), 0, ""),
+        (("running failed laid started",), 1, "its shell was killed"),
         ((None, None, "running failed laid started"), 1, "its shell was killed"),
         ((None, "running activating laid started"), None, "no end after 20 s"),
         ((None, "stopping failed laid started", None, "starting inactive", "running inactive"), 1, REBOOTED),
@@ -50,7 +53,8 @@ class Cut:
         (("stopping inactive laid started 0", None, "starting inactive"), None, "no end after 20 s"),
     ],
     ids=[
-        *("never cut", "good", "failed", "systemd says nothing yet", "killed", "too late"),
+        *("never cut", "good", "failed", "systemd says nothing yet", "systemctl is early", "killed at once"),
+        *("killed", "too late"),
         *("rebooted", "killed by a reboot", "asks for a reboot", "never boots to its end"),
     ],
 )
@@ -64,6 +68,11 @@ def test_it_is_waited_for(answers: tuple[str | None, ...], status: int | None, p
 def test_one_that_never_began_is_no_failed_step() -> None:
     with pytest.raises(MachineUnreachable):
         run_script(Cut(None, "running inactive laid"), "1", 20)  # type: ignore[arg-type]
+
+
+def test_one_that_systemd_does_not_start_is_no_failed_step() -> None:
+    with pytest.raises(LabBroken, match="systemd did not start"):
+        run_script(Cut("degraded failed laid"), "1", 20)  # type: ignore[arg-type]
 
 
 def test_a_machine_that_never_comes_back_is_lost(pretended_time: Iterator[None]) -> None:

@@ -103,7 +103,7 @@ def damage(archive: Path) -> str:
     try:
         for _ in members(archive):
             pass
-    except NO_ARCHIVE as problem:
+    except (*NO_ARCHIVE, gzip.BadGzipFile) as problem:
         return str(problem) or type(problem).__name__
     return ""
 

@@ -22,8 +22,8 @@ from swarmdrill.swarm.together import on_each
 
 # Of what one machine keeps.
 COPY_SECONDS = 600
-# Services may be starting meanwhile, and their time is measured. A raft log is 64 MB of zeros that are no hole.
-_PACK = "nice tar --create --sparse --hole-detection=raw --gzip"
+# Services may be starting meanwhile, and their time is measured.
+_PACK = "nice tar --create --sparse --gzip"
 
 
 @dataclass(frozen=True)
@@ -70,9 +70,11 @@ class TakenBackup:
 
 
 def listed(machine: Machine, paths: Sequence[str]) -> tuple[KeptFile, ...]:
-    """The files that lie at or below these paths now."""
+    """The files that lie at or below these paths now, by where those lead: an archive of them has them there."""
     # An inode is used again at once, and `cp -a` keeps the time: only its birth tells such a copy from the last one.
-    find = r'find -H "$path" -type f -exec stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0" {} +'
+    find = (
+        r'find "$(readlink -f "$path")" -type f -exec stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0" {} +'
+    )
     found = machine.shell.quietly(f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || {find}; done')
     return tuple(_file(each) for each in found.split("\0") if each)
 

@@ -1,5 +1,6 @@
-"""Engines that were killed or are silent: by the host or by a procedure, and nobody can tell which from here."""
+"""Engines that were killed, are silent or starve: by the host or by a procedure, and nobody can tell which."""
 
+import time
 from collections.abc import Mapping, Sequence
 
 from swarmdrill.base.errors import LabBroken
@@ -11,6 +12,9 @@ from swarmdrill.swarm import listing
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import ENDED, Machine
 from swarmdrill.swarm.replies import EngineError, EngineSilent
+
+# Not scaled, as SwarmKit's time-outs are not. Emulated machines that lost their leader on a busy host took 4 s.
+OVERLOADED_SECONDS = 2.0
 
 
 def killed(cluster: Cluster) -> Sequence[str]:
@@ -54,6 +58,21 @@ def silent(cluster: Cluster) -> Sequence[str]:
         return False
 
     return [name for name, found in cluster.on_each(is_silent, cluster.machines).items() if found]
+
+
+def overloaded(cluster: Cluster) -> Sequence[str]:
+    """The machines that take seconds to list their processes, twice in turn: such managers lose their leader."""
+
+    def is_slow(machine: Machine) -> bool:
+        began = time.monotonic()
+        try:
+            processes(machine)
+        except LabBroken:
+            return False
+        return time.monotonic() - began > OVERLOADED_SECONDS
+
+    found = cluster.on_each(lambda machine: is_slow(machine) and is_slow(machine), cluster.machines)
+    return [name for name, slow in found.items() if slow]
 
 
 def is_late(problem: Exception) -> bool:

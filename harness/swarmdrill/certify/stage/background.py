@@ -5,7 +5,7 @@ from functools import partial
 from importlib.resources import files
 from itertools import count
 
-from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, NotYet, wait_until
 from swarmdrill.machines.ssh import CommandTimeout, MachineUnreachable
@@ -76,15 +76,15 @@ def _run_to_its_end(machine: Machine, unit: str, name: str, timeout: float) -> t
     line = f"systemctl start {unit} 2>/dev/null; {_state_of_step(unit, name)}"
     try:
         seen = machine.shell.quietly(line, timeout=timeout).split()
-        if _GOES_DOWN not in seen:
+        if _GOES_DOWN not in seen and seen and seen[-1].isdigit():
             return _end(seen)
         lost = None
     except MachineUnreachable as gone:
         lost = gone
     what, ended = said("a step ends whose connection was cut"), partial(_step_ended, machine, unit, name)
     last = wait_until(what, ended, timeout=timeout, clock=machine.shell.clock)
-    if lost and "laid" in last and "started" not in last:
-        raise lost
+    if "laid" in last and "started" not in last:
+        raise lost or LabBroken(said("systemd did not start {unit}", unit=unit))
     return _end(last)
 
 

@@ -1,8 +1,10 @@
 """A user's procedure as it is run: the steps of his file, or a Python class that he wrote."""
 
+import errno
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Protocol
 
 from swarmdrill.backup.backup import Backup
@@ -53,7 +55,7 @@ class CodedProcedure:
 
     def backup(self, cast: Cast) -> tuple[StepRun, ...]:
         def back_up() -> None:
-            self._made.append(self._procedure.backup(cast.cluster))
+            self._made.append(_to_its_end(partial(self._procedure.backup, cast.cluster)))
 
         return self._run("backup", back_up)
 
@@ -71,7 +73,7 @@ class CodedProcedure:
         failed: Mapping[str, LineEnd] = {}
         with trace.phase("the class {name}: {phase}", name=self._name, phase=phase):
             try:
-                deed()
+                _to_its_end(deed)
             except (Exception, SystemExit) as problem:
                 failed = _failures(problem)
         ended = time.time()
@@ -82,9 +84,21 @@ class CodedProcedure:
         return tuple(runs)
 
 
+def _to_its_end(deed: Callable[[], object]) -> object:
+    """What it returns; None where it exits as a program does that went well."""
+    try:
+        return deed()
+    except SystemExit as ended:
+        if ended.code:
+            raise
+        return None
+
+
 def _failures(problem: BaseException) -> Mapping[str, LineEnd]:
     """How it ended, by machine; by no name where it was on none. Raises the problem where it is the lab's."""
     causes = problem.causes if isinstance(problem, MachineErrors) else {"": problem}
+    if short := [each for each in causes.values() if isinstance(each, OSError) and each.errno in _OF_THE_HOST]:
+        raise LabBroken(said("this host refused: {problem}", problem=short[0])) from problem
     if any(isinstance(each, (LabBroken, HarnessError)) and not isinstance(each, _HIS) for each in causes.values()):
         raise problem
     return {name: _ended(cause) for name, cause in causes.items()}
@@ -100,6 +114,8 @@ def _ended(problem: BaseException) -> LineEnd:
 
 # Of what says that the lab is broken, what a procedure can bring about itself.
 _HIS = (CommandFailed, CommandTimeout, UnfaithfulCopy)
+# A class runs on this host, which can be short of these.
+_OF_THE_HOST = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)
 
 
 def _for_successors(backup: Backup, cast: Cast) -> Backup:

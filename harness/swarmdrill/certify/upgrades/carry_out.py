@@ -129,7 +129,10 @@ class DrilledUpgrade:
         except ConditionNotMet as problem:
             self.changes.append(said("nobody manages the swarm: {why}", why=first_line_of(problem)))
         ended = time.time()
-        self.requests, self.silent = load.requests(course.pulse, began, ended), load.silent(course.pulse, ended)
+        self.requests, self.silent = (
+            load.requests(course.pulse, course.expected, began, ended),
+            load.silent(course.pulse, ended),
+        )
         try:
             self.changes += comparing.changes(course, before.state)
             self.compared = True
@@ -176,7 +179,7 @@ class DrilledUpgrade:
             None if done.leaderless is None else round(done.leaderless, 1),
             str(done.problem),
             load.longest(course.pulse.management, began, ended),
-            load.requests(course.pulse, began, ended, names),
+            load.requests(course.pulse, course.expected, began, ended, names),
             discovery,
             calls,
             serving,
@@ -187,25 +190,29 @@ class DrilledUpgrade:
 
     def _in_full(self, administrator: Administrator, ways: WaysBack) -> None:
         """Every way back from every step at which all was well, and the interruptions."""
-        cluster, first = administrator.cluster, self.request.versions[0]
+        first = self.request.versions[0]
         reached = [(number, has) for number, has in enumerate(self._had, 1) if not self.steps[number - 1].problem]
         # One that was reached twice is tried once.
         states = {tuple(has.values()): (number, has) for number, has in reached if set(has.values()) != {first}}
+        steps = sorted(states.values(), key=lambda each: each[0])
         try:
-            for number, has in sorted(states.values(), key=lambda each: each[0]):
-                if number < len(self.steps) and not ways.from_step(number, has):
-                    return
-                if not ways.by_later_backup(number, has):
-                    raise ConditionNotMet(said("the swarm is not well after the last way back"))
-            if len(cluster.managers) < LEAST_TO_INTERRUPT:
-                self.untried.append(said("an upgrade that is interrupted: that needs three managers"))
+            if not all(ways.from_step(number, has) for number, has in steps if number < len(self.steps)):
                 return
-            interrupter = Interrupter(administrator, cluster.followers()[0], self.request.versions[1])
-            self.untried += interrupter.untried()
-            for each in interrupter.tried():
-                self.interruptions.append(each)
+            self._interrupt(administrator)
+            # Last: after one that does not come back there is no swarm to go on with.
+            is_well = not any(each.problem for each in self.interruptions)
+            for number, has in steps:
+                is_well = is_well and ways.by_later_backup(number, has)
         except ConditionNotMet as problem:
             self.cut_short = first_line_of(problem)
+
+    def _interrupt(self, administrator: Administrator) -> None:
+        if len(administrator.cluster.managers) < LEAST_TO_INTERRUPT:
+            self.untried.append(said("an upgrade that is interrupted: that needs three managers"))
+            return
+        interrupter = Interrupter(administrator, administrator.cluster.followers()[0], self.request.versions[1])
+        self.untried += interrupter.untried()
+        self.interruptions.extend(interrupter.tried())
 
 
 def _calls(administrator: Administrator, engine: str) -> Sequence[Call]:

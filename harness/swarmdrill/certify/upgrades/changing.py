@@ -1,12 +1,13 @@
 """Machines get another version of Docker as an administrator gives it to them, and keep all else that they have."""
 
+import re
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
 from swarmdrill.base import programs, trace
-from swarmdrill.base.errors import ConditionNotMet, UsageProblem
+from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, quoted, said
 from swarmdrill.certify.backups import kept
 from swarmdrill.certify.course import Course
@@ -30,6 +31,7 @@ _APT = (
     "DEBIAN_FRONTEND=noninteractive apt-get install --quiet --yes --reinstall --allow-downgrades "
     "--option=Dpkg::Options::=--force-confold"
 )
+_SHORT = re.compile("No space left|enough free space|Cannot allocate memory|signal \\(Killed\\)")
 # After an unlock an engine can be ready and yet have no gossip, and reject every task on an overlay network until it is
 # restarted (moby#34864, docs/findings.md). One that has it opens the port within two seconds.
 _GOSSIPS = "ss -Hltn sport = :7946"
@@ -55,9 +57,10 @@ class Changed:
 
 @dataclass
 class Administrator:
-    """Changes the engines of a drill's machines. `has` is the engine of each by name, `key` that of a locked swarm.
+    """Changes the engines of a drill's machines. `key` unlocks its swarm, where that is locked.
 
-    `remarks` is what had to be done beyond that.
+    `has` is the engine of each machine by its name, empty after an installation that failed. `remarks` is what had to
+    be done beyond the usual.
     """
 
     course: Course
@@ -76,7 +79,6 @@ class Administrator:
         others = [each for each in self.cluster.managers if each not in machines]
         # Machines keep the logs of their engines, so where all managers are changed they tell of it themselves.
         watch, began, problem = LeaderWatch.now(others or self.cluster.managers), time.monotonic(), UNSAID
-        self.has |= {each.name: name for each in machines}
         try:
             if exchanged:
                 self._exchange(machines, name)
@@ -106,7 +108,7 @@ class Administrator:
             if not machine.shell.quietly(f"mkdir -p {PACKAGES}/{name}; ls {PACKAGES}/{name}"):
                 there = f"{machine.name}:{PACKAGES}/{name}"
                 programs.call("scp", "-F", str(machine.remote.ssh_config), *map(str, files), there, timeout=600)
-            if releases.release(self.has[machine.name]).programs:
+            if self.has[machine.name] and releases.release(self.has[machine.name]).programs:
                 return said("static binaries are in the way")
             why = said("see whether the packages install")
             tried = machine.run(f"{_APT} --simulate {PACKAGES}/{name}/*.deb", why=why, check=False)
@@ -116,12 +118,18 @@ class Administrator:
         return next(filter(None, self.cluster.on_each(objection, machines).values()), UNSAID)
 
     def install(self, machine: Machine, name: str) -> None:
-        """Replace the packages on a machine that runs. Raises ConditionNotMet with apt's words."""
-        line = f"{_APT} {PACKAGES}/{name}/*.deb && open-own-socket && systemctl daemon-reload"
+        """Replace the packages on a machine that runs. Raises ConditionNotMet with apt's words.
+
+        Raises LabBroken where the machine is short of room or memory.
+        """
+        self.has[machine.name], line = "", f"{_APT} {PACKAGES}/{name}/*.deb"
         done = machine.run(line, why=said("replace the packages"), check=False, timeout=INSTALL_SECONDS)
         if done.exit_status:
-            words = (done.stderr or done.stdout).strip().splitlines()[-1]
-            raise ConditionNotMet(said("{machine} says {words}", machine=machine, words=words))
+            words = ["", *(done.stderr or done.stdout).strip().splitlines()][-1]
+            kind = LabBroken if _SHORT.search(done.stdout + done.stderr) else ConditionNotMet
+            raise kind(said("{machine} says {words}", machine=machine, words=words))
+        self.has[machine.name] = name
+        machine.run("open-own-socket && systemctl daemon-reload")
 
     def restart(self, machines: Sequence[Machine]) -> None:
         """Restart containerd and docker, and unlock. Raises ConditionNotMet where one does not start."""
@@ -180,6 +188,7 @@ class Administrator:
         course = self.course
         self.provide(name)
         copies = kept.carry_off(machines, KEPT, self.cluster.lab.directory / "beside", {})
+        self.has |= {each.name: name for each in machines}
         try:
             upgrade.change_engine(self.cluster, machines, name)
         finally:

@@ -1,7 +1,7 @@
 """What is not as it was: objects, members, changes that were acknowledged, users who are not served."""
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 
 from swarmdrill.base.errors import ConditionNotMet
@@ -24,8 +24,11 @@ def held(course: Course) -> ClusterState:
     return objects.users_state(through(course.cast.cluster)).without(OF_THE_VERSION)
 
 
-def changes(course: Course, before: ClusterState) -> Iterator[Message]:
-    """What is not as `before`, once users are served or that has taken too long. Raises ConditionNotMet."""
+def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:
+    """What is not as `before`, once users are served or that has taken too long. Raises ConditionNotMet.
+
+    The machines that were `replaced` are members under new ids.
+    """
     cluster = course.cast.cluster
     try:
         course.wait_good()
@@ -35,6 +38,7 @@ def changes(course: Course, before: ClusterState) -> Iterator[Message]:
     yield from (
         each.text for each in (*objects.compare(before, now, same_ids=True), *objects.changed_nodes(before, now, {}))
     )
+    yield from new_members(before, now, replaced)
     away = [each.text for each in objects.lost_nodes(before, members(cluster), cluster.machines, {})]
     yield from away
     if not away:  # else an engine is down, and nobody can tell what runs
@@ -43,10 +47,20 @@ def changes(course: Course, before: ClusterState) -> Iterator[Message]:
             cluster.wait(said("every service runs"), partial(none_idle, led), seconds=RUNNING_SECONDS)
         except ConditionNotMet as problem:
             yield said("not every service runs: {why}", why=first_line_of(problem))
+        if course.canaries and not undiscovered(course):
+            yield from (text for _, text in course.canaries.wrong(active(cluster), course.service))
     marks = [each.name for each in course.pulse.marks]
     there = names_of(through(cluster).engine, "config")
     if lost := [name for name in marks if name not in there]:
         yield said("{number} changes were acknowledged and are lost", number=len(lost))
+
+
+def new_members(before: ClusterState, now: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:
+    """Members that were none before, or under another id (swarmkit#2284)."""
+    known = {each.id for each in before.beginning("node/")}
+    for node in now.beginning("node/"):
+        if node.id not in known and node.name not in replaced:
+            yield said("{machine} is a member as {id}, which it was not before", machine=node.name, id=node.id)
 
 
 def placements(course: Course) -> Mapping[str, Placement]:

@@ -15,6 +15,7 @@ from swarmdrill.certify.upgrades.request import Depth
 # By how much a request may be late before the times that it tells are not believed.
 LATE_SECONDS = 0.1
 NEVER_COVERED = (
+    said("outages of services that no http probe asks for"),
     said("what your services do with their data when they are moved"),
     said("the times of your own machines: these are the lab's"),
 )
@@ -98,7 +99,7 @@ def _texts(messages: Sequence[Message]) -> list[str]:
 def _not_covered(done: DrilledUpgrade) -> Iterator[Message]:
     if done.request.depth is not Depth.FULL:
         yield from ONLY_FULL
-    elif not done.interruptions and not done.untried:
+    elif not any(each.way is Way.LATER_BACKUP and each.after == len(done.steps) for each in done.way_back):
         yield said("the ways back and the interruptions that are not listed: the drill ended before them")
     yield from done.untried
     if not any(step.calls for step in done.steps):
@@ -116,8 +117,9 @@ def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Message]]:
         who = said("{machines:,} to {version}", machines=step.machines, version=step.version)
         seen = {"not-back": step.problem, "discovery-split": step.discovery, "not-serving": step.serving}
         yield from ((cause, said("{who}: {problem}", who=who, problem=text)) for cause, text in seen.items() if text)
-        # Where all managers are upgraded at the same time, nobody manages the swarm meanwhile.
-        if step.unmanaged > done.limit and len(step.machines) == 1:
+        # Where half of the managers or more are upgraded at the same time, nobody manages the swarm meanwhile.
+        managers = sum(name.startswith("manager") for name in step.machines)
+        if step.unmanaged > done.limit and (managers < 2 or 2 * managers < done.roster.managers):
             text = said("{who}: nobody managed the swarm for {seconds:.0f} s", who=who, seconds=step.unmanaged)
             yield "quorum-lost", text
     yield from (("changed", each) for each in done.changes)

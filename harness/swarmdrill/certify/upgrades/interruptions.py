@@ -9,6 +9,7 @@ from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.certify.judging.killed import require_none
 from swarmdrill.certify.stage.cast import leader_of
 from swarmdrill.certify.upgrades.changing import INSTALL_SECONDS, PACKAGES, Administrator
 from swarmdrill.certify.upgrades.comparing import changes, held
@@ -26,12 +27,13 @@ _UNCONFIGURED = "dpkg-query --show --showformat='${db:Status-Status} ${Package}\
 
 @dataclass(frozen=True)
 class _Case:
-    """`happens` does it and says what is left; `repair` mends it, as `advice` tells people."""
+    """`happens` does it and says what is left; `repair` mends it as `advice` says, which perhaps `replaces` a node."""
 
     name: Message
     happens: Callable[[], Message]
     advice: str
     repair: Callable[[], None]
+    replaces: bool = False
 
 
 @dataclass
@@ -68,7 +70,7 @@ class Interrupter:
             if self.administrator.cluster.hypervisor.there:
                 yield _Case(said("the power is cut"), self._power_cut, f"{again}; {restart}", self._installed)
         replaced = "docker node demote; docker node rm; docker swarm join on a new machine; give it the labels"
-        yield _Case(said("the machine dies, with its disk"), self._dies, replaced, self._replaced)
+        yield _Case(said("the machine dies, with its disk"), self._dies, replaced, self._replaced, replaces=True)
 
     def _one(self, case: _Case) -> Interruption:
         course, began, left = self.administrator.course, time.time(), said("nobody knows")
@@ -78,9 +80,11 @@ class Interrupter:
                 left = said("{left}; {others}", left=case.happens(), others=self._of_others())
                 case.repair()
                 self.administrator.wait_back([self.machine])
-                problems = list(changes(course, before))
+                problems = list(changes(course, before, replaced=[self.machine.name] if case.replaces else []))
             except (ConditionNotMet, EngineRefused) as problem:
                 problems = [first_line_of(problem)]
+            if problems:
+                require_none(self.administrator.cluster)
         words = str(said("{problems:;}", problems=problems)) if problems else ""
         seconds = round(time.time() - began, 1)
         return Interruption(str(case.name), self.machine.name, str(left), case.advice, words, seconds)

@@ -1,7 +1,7 @@
 """What the users of a swarm noticed of an upgrade: requests from outside, and calls to managers."""
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from hdrh.histogram import HdrHistogram  # type: ignore[import-untyped]
 
@@ -16,10 +16,15 @@ SILENCE_SECONDS = 5.0
 _MICROSECONDS, _HOUR, _DIGITS = 1_000_000, 3600, 3
 
 
-def requests(pulse: Pulse, since: float, until: float, upgraded: Collection[str] = ()) -> Requests:
-    """Add up the requests of a time, in seconds since the epoch; `upgraded` are the machines that were, meanwhile."""
+def requests(
+    pulse: Pulse, expected: Mapping[str, int], since: float, until: float, upgraded: Collection[str] = ()
+) -> Requests:
+    """Add up the requests of a time, in seconds since the epoch; `upgraded` are the machines that were, meanwhile.
+
+    `expected` is at how many machines each probe has to be good.
+    """
     samples = _pages(pulse)
-    within = [(name, each) for name, answers in samples.items() for each in answers if since <= each.at < until]
+    within = [(name, each) for name, each in _of_users(samples, expected) if since <= each.at < until]
     if not within:
         return Requests()
     failed = [name.rpartition(ON) for name, each in within if not each.good]
@@ -38,6 +43,26 @@ def requests(pulse: Pulse, since: float, until: float, upgraded: Collection[str]
         dict(Counter(probe for probe, _, _ in failed)),
         took.encode().decode(),
     )
+
+
+def _of_users(samples: Samples, expected: Mapping[str, int]) -> Iterator[tuple[str, Sample]]:
+    """The requests that a user would have made, with their pages' names: none to a machine that is not to answer.
+
+    A port in host mode is open only where a task runs. So a machine fails where it has answered before, and while too
+    few others do.
+    """
+    served, good = set[str](), set[str]()
+    in_turn = sorted(((page, each) for page in samples for each in samples[page]), key=lambda one: one[1].at)
+    for name, sample in in_turn:
+        probe = name.rpartition(ON)[0]
+        if sample.good:
+            served.add(name)
+            good.add(name)
+            yield name, sample
+            continue
+        good.discard(name)
+        if name in served and sum(each.rpartition(ON)[0] == probe for each in good) < expected[probe]:
+            yield name, sample
 
 
 def _histogram(seconds: Iterable[float]) -> HdrHistogram:

@@ -97,13 +97,13 @@ class Roster:
     def walked(self, moves: Sequence[Move]) -> Iterator[tuple[Move, int]]:
         """Each move with the number of the version that it leads to, 0 for the first one.
 
-        Raises ValueError for one that names nobody, leads to no version, or to two.
+        Raises ValueError for one that names nobody or anybody twice, leads to no version, or to two.
         """
         at = Counter[str]()
         for move in moves:
             at.update(dict.fromkeys(move.who, -1 if move.back else 1))
             (reached,) = {at[each] for each in move.who}
-            if not set(move.who) <= set(self.parts) or not 0 <= reached <= self.passes:
+            if len({*move.who} & {*self.parts}) < len(move.who) or not 0 <= reached <= self.passes:
                 raise ValueError(move)
             yield move, reached
 

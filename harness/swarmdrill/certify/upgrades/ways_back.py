@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.judging.judge import Before
@@ -25,10 +25,15 @@ Problems = Sequence[Message]
 
 
 def backed_up(course: Course) -> Before:
-    """Run the user's backup; what has to be back after its restore. Raises ConditionNotMet where nobody leads then."""
+    """Run the user's backup; what has to be back after its restore.
+
+    Raises ConditionNotMet where nobody leads then, LabBroken where Docker itself failed on it.
+    """
     course.found = []
     if not back_up(course, len(course.backups) + 1, restored=True):
         raise ConditionNotMet(said("the swarm cannot be managed after the backup: {why:;}", why=blamed(course)))
+    if course.doubts:
+        raise LabBroken(said("{problems:;}", problems=course.doubts))
     found = known(course)
     return replace(found, state=found.state.without(OF_THE_VERSION), aside=OF_THE_VERSION)
 
@@ -82,8 +87,9 @@ class WaysBack:
 
     def _upgrade(self, has: Mapping[str, str]) -> None:
         cluster = self._course.cast.cluster
-        for engine in dict.fromkeys(each for each in has.values() if each != self.first):
-            machines = [each for each in cluster.machines if has[each.name] == engine]
+        wrong = [each for each in cluster.machines if has[each.name] != self.administrator.has[each.name]]
+        for engine in dict.fromkeys(has[each.name] for each in wrong):
+            machines = [each for each in wrong if has[each.name] == engine]
             if problem := self.administrator.change(machines, engine).problem:
                 raise ConditionNotMet(problem)
 
@@ -103,7 +109,10 @@ class WaysBack:
     def _restored(self, before: Before) -> Problems:
         course = self._course
         cluster = course.cast.cluster
-        later = {each.name for each in course.pulse.marks if course.backups[-1].ended < each.asked}
+        if others := [name for name, engine in self.administrator.has.items() if engine != self.first]:
+            return [said("{machines:,} did not get Docker {version} again", machines=others, version=self.first)]
+        taken = course.backups[-1]
+        later = {each.name for each in course.pulse.marks if taken.ended < each.asked}
         course.found = []
         # Without a leader the parts stay as they were: a restore stops all managers anyway.
         if leader_of(cluster):
@@ -112,9 +121,9 @@ class WaysBack:
                 scene = Scene(course.cast, tuple(course.order.stacks), before.state)
                 course.cast = strike(Disaster.STACK_REMOVED, scene)
         judge = restore(course, before, state_goes_on=True)
-        course.pulse.forget(later - judge.marks)
-        if blamed(course):
-            require_none(cluster)
+        course.pulse.forget(
+            {each.name for each in course.pulse.marks if each.acknowledged >= taken.began} - judge.marks
+        )
         # The user's objects are the same after an upgrade as before it: they tell nothing of a restore.
         if course.same_ids and (left := later & judge.marks):
             return [*blamed(course), said("it restored nothing: {n} later changes are there", n=len(left))]
@@ -125,8 +134,10 @@ class WaysBack:
         with trace.phase("the way back after step {number}: {way}", number=after, way=way.value):
             try:
                 problems = deed()
-            except ConditionNotMet as problem:
+            except (ConditionNotMet, UsageProblem) as problem:
                 problems = [first_line_of(problem)]
+            if problems:
+                require_none(self._course.cast.cluster)
         found = str(said("{problems:;}", problems=problems)) if problems else ""
         self.tried.append(TriedWayBack(way, after, not problems, found, round(time.time() - began, 1)))
         return not problems

@@ -62,7 +62,12 @@ class _Again:
 
     def __call__(self, moves: Moves) -> bool:
         self.drills += 1
-        found = _drilled([*self.words, f"--moves={written(moves)}"], self.reports / str(self.drills))
+        try:
+            found = _drilled([*self.words, f"--moves={written(moves)}"], self.reports / str(self.drills))
+        except (LabBroken, UsageProblem) as problem:  # the no-go that is shrunk stays one
+            print(f"{page.SIGNS[Decision.UNKNOWN]} {problem}", flush=True)
+            self.undecided += 1
+            return False
         self.undecided += len(found.steps) < len(moves) and not found.causes
         return bool(set(found.causes) & set(self.causes))
 

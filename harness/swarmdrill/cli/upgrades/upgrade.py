@@ -24,6 +24,7 @@ from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
 from swarmdrill.certify.upgrades.decision import Circumstances, decide, outcome
 from swarmdrill.certify.upgrades.moves import Roster
 from swarmdrill.certify.upgrades.outcome import StoredCheck
+from swarmdrill.certify.upgrades.request import Depth
 from swarmdrill.certify.upgrades.told import page, plan
 from swarmdrill.certify.watch import serving
 from swarmdrill.cli import engine_choice
@@ -104,7 +105,14 @@ def _stacks(drill: ReadDrill, settings: Settings, *, as_host: bool) -> Mapping[s
 
 def _check(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print what can be known without a lab."""
+    of_a_drill = ("via", "stack", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
+    if arguments.depth != Depth.QUICK or any(vars(arguments)[each] for each in of_a_drill) or arguments.max_failed == 0:
+        raise UsageProblem(said("say --from=VERSION: without it nothing is drilled"))
     wanted = engine_choice.named(arguments.after, arguments.base, settings) if arguments.after else ""
     found = options.own_checks(arguments, settings, wanted)
     print(*(page.checked(StoredCheck.stored(each)) for each in found), sep="\n")
-    return ExitStatus.FAILED if any(check.result is CheckResult.ERROR for check in found) else ExitStatus.GOOD
+    if any(check.result is CheckResult.ERROR for check in found):
+        return ExitStatus.FAILED
+    # These are asked for by name. What no manager and no backup tells is unknown of every swarm.
+    unanswered = any(each.result is CheckResult.UNKNOWN and each.id in ("daemon-json", "clients") for each in found)
+    return ExitStatus.LAB_BROKE if unanswered else ExitStatus.GOOD

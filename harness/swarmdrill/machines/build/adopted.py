@@ -30,6 +30,7 @@ _VERSION = re.compile(r"\d+\.\d+\.\d+")
 # As Debian calls them: by what uname(1) says, and by `e_machine` of elf(5).
 _OF_HOSTS = {"x86_64": "amd64", "aarch64": "arm64"}
 _OF_PROGRAMS = {62: "amd64", 183: "arm64", 40: "armhf", 21: "ppc64el", 22: "s390x", 243: "riscv64"}
+_AR = b"!<arch>\n"
 _NEEDED = ("dockerd", "docker", "containerd", "runc")
 
 
@@ -103,6 +104,9 @@ def _copy(path: Path, to: Path) -> None:
 def _of_packages(path: Path, debs: list[Path]) -> str:
     """The version of the engine among packages, by their names."""
     for each in debs:
+        with each.open("rb") as package:
+            if package.read(len(_AR)) != _AR or "ubuntu" in each.name:
+                raise UsageProblem(said("{file} is no package for Debian", file=path / each.name))
         _require_architecture(path / each.name, each.stem.rpartition("_")[2])
     versions = [found[1] for each in debs if (found := _ENGINE_PACKAGE.fullmatch(each.name))]
     if len(versions) != 1:

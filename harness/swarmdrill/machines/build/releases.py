@@ -1,6 +1,7 @@
 """The Docker Engine versions that nodes can have: those of `nodes/engines.toml`, and a user's own beside his files."""
 
 import hashlib
+import re
 import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -119,7 +120,9 @@ def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineReleas
         raise wrong('packages is a list of names: ["docker-ce"]')
     if not all(isinstance(entry.get(name, ""), str) for name in ("files", "repository", "base", "origin")):
         raise wrong("files, repository and base are texts")
-    if (repository := entry.get("repository", "")) and ("signed-by=" not in repository or "trusted=yes" in repository):
+    if (repository := entry.get("repository", "")) and (
+        "signed-by=" not in repository or re.search("trusted=|allow-", repository.partition("]")[0])
+    ):
         raise wrong("its repository has to be signed: deb [signed-by=KEY] URL SUITE COMPONENT")
     files = file.parent / entry["files"] if "files" in entry else None
     if files is not None and not (list(files.glob("*.deb")) or (files / "dockerd").is_file()):

@@ -33,6 +33,7 @@ from swarmdrill.cli.upgrades import trials
         ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: 1 or more, with --order=random"),
         ("--from=26.1.5 --to=28.5.2 --daemon-json={here}/none.json", "none.json: [Errno 2]"),
         ("--to=28.5.2 --api-client=traefik", "say its name and its API"),
+        ("--to=28.5.2 --api-client=1.24 --max-failed=0", "without it nothing is drilled"),
         ("--api-client=traefik=1.24", "say --to=VERSION"),
         ("--from=26.1.5 --to=28.5.2 --max-failed=-1", "--max-failed -1: 0 or more"),
     ],

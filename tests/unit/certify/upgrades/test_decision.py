@@ -1,5 +1,6 @@
 """An upgrade after it was drilled: the decision, and its page."""
 
+from dataclasses import replace
 from html import unescape
 from pathlib import Path
 from typing import Any
@@ -129,11 +130,20 @@ class TestDecision:
         assert decided(done(changes=[said("config/page is lost")]), "ssh: no route").verdict is Decision.NO_GO
 
 
+@pytest.mark.parametrize(
+    ("machines", "causes"),
+    [("manager1 manager2 manager3", []), ("manager1 manager2", ["quorum-lost"]), ("worker1 worker2", ["quorum-lost"])],
+)
+def test_only_a_majority_that_is_upgraded_excuses_the_quorum(machines: str, causes: list[str]) -> None:
+    steps = [replace(step(unmanaged=600.0), machines=machines.split())]
+    assert decided(done(steps=steps, roster=Roster(5, 2))).causes == causes
+
+
 def test_what_nobody_tried_is_not_covered() -> None:
     assert {*ONLY_FULL} < {*decided(done()).not_covered}
     full = UpgradeRequest(VERSIONS, MOVES, depth=Depth.FULL)
     assert "the drill ended before them" in decided(done(request=full)).not_covered[0]
-    assert decided(done(request=full, untried=[said("a power cut")])).not_covered[0] == "a power cut"
+    assert decided(done(request=full, untried=[said("a power cut")])).not_covered[1] == "a power cut"
 
 
 @pytest.mark.parametrize(
@@ -141,7 +151,8 @@ def test_what_nobody_tried_is_not_covered() -> None:
     [
         ({1: (True, True), 2: (False, True)}, "There is a way back after every step."),
         ({2: (True, True)}, "There is a way back after step 2; no other was tried."),
-        ({2: (False, False), 1: (True, False)}, "Point of no return: after step 2 (manager2 to 28.5.2)"),
+        ({2: (False, False), 1: (True, False)}, "Point of no return: step 2 (manager2 to 28.5.2). After"),
+        ({2: (False, False)}, "Point of no return: step 2 (manager2 to 28.5.2) or earlier, which was not tried."),
     ],
 )
 def test_the_point_of_no_return(works: dict[int, tuple[bool, bool]], words: str) -> None:

@@ -10,6 +10,8 @@ from swarmdrill.certify.request.drill_file import Probe
 from swarmdrill.certify.upgrades import load
 from swarmdrill.certify.watch.pulse import Sample
 
+PAGE = "http://{node}/"
+
 
 def pulse(**answers: str) -> Any:
     """Ten answers a second from each machine, `.` for a good one."""
@@ -26,24 +28,31 @@ def pulse(**answers: str) -> Any:
 
 class TestRequests:
     def test_nobody_answers_only_where_no_machine_does(self) -> None:
-        found = load.requests(pulse(one="..xxxx....", two="....xxxx.."), 0, 1)
+        found = load.requests(pulse(one="..xxxx....", two="....xxxx.."), {PAGE: 2}, 0, 1)
         assert (found.sent, found.failed, found.longest) == (20, 8, 0.2)
         assert (found.late, found.elsewhere) == (0.001, 8)
-        assert load.requests(pulse(one="..xxxx....", two="....xxxx.."), 0, 1, {"one"}).elsewhere == 4
+        assert load.requests(pulse(one="..xxxx....", two="....xxxx.."), {PAGE: 2}, 0, 1, {"one"}).elsewhere == 4
         assert (found.median, found.slow) == (0.004, 0.01), "of good answers, with the millisecond that each was late"
 
     def test_an_answer_takes_from_when_it_was_due(self) -> None:
         """Else a sender that was held up would say that all was quick."""
         asked = pulse(one="..x")
         asked.samples()["http://{node}/ on one"][0] = Sample(0, "", late=2.0, took=0.001)
-        found = load.requests(asked, 0, 1)
+        found = load.requests(asked, {PAGE: 1}, 0, 1)
         assert found.slow == pytest.approx(2.001, rel=0.001)
         assert HdrHistogram.decode(found.histogram).get_total_count() == 2
         assert found.failures == {"http://{node}/": 1}
 
+    def test_a_machine_that_is_not_to_answer_does_not_fail(self) -> None:
+        """One task in host mode moves from the first machine to the second."""
+        found = load.requests(pulse(one="...xxxxxxx", two="xxxxx....."), {PAGE: 1}, 0, 1)
+        assert (found.sent, found.failed, found.longest) == (11, 3, 0.2)
+
     def test_only_the_time_that_is_asked_for_counts(self) -> None:
-        assert load.requests(pulse(one="xxxxx....."), 0.5, 1) == load.requests(pulse(one=".........."), 0.5, 1)
-        assert load.requests(pulse(one="....."), 5, 9).sent == 0
+        assert load.requests(pulse(one="xxxxx....."), {PAGE: 1}, 0.5, 1) == load.requests(
+            pulse(one=".........."), {PAGE: 1}, 0.5, 1
+        )
+        assert load.requests(pulse(one="....."), {PAGE: 1}, 5, 9).sent == 0
 
     def test_a_generator_that_stopped_is_noticed(self) -> None:
         assert load.silent(pulse(one="....", two="." * 80), 8) == ["http://{node}/ on one"]

@@ -38,7 +38,9 @@ def test_most_random_moves_take_a_machine_back() -> None:
     assert len(set(drawn)) > 90
 
 
-@pytest.mark.parametrize("text", ["", "boss", "leader:back", "leader,leader", "leader,leader+worker1:back", "leader:5"])
+@pytest.mark.parametrize(
+    "text", ["", "boss", "leader:back", "leader,leader", "leader+leader", "leader,leader+worker1:back", "leader:5"]
+)
 def test_moves_that_cannot_be_made(text: str) -> None:
     with pytest.raises(UsageProblem, match="a move is WHO"):
         ROSTER.read(text)

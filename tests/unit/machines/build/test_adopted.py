@@ -14,6 +14,7 @@ from swarmdrill.machines.containers import image
 
 DOCKERS = "docker-ce_5%3a27.5.1-1~debian.12~bookworm_amd64.deb"
 PROGRAMS = ("dockerd", "docker", "containerd", "runc")
+AR = b"!<arch>\n"
 AMD64, ARM64 = (b"\x7fELF\2\1" + bytes(12) + bytes([number, 0]) for number in (62, 183))
 
 
@@ -27,7 +28,7 @@ def host(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def having(directory: Path, *names: str, content: bytes = AMD64) -> Path:
     directory.mkdir(exist_ok=True)
     for name in names:
-        (directory / name).write_bytes(content)
+        (directory / name).write_bytes(AR + content if content and name.endswith(".deb") else content)
     return directory
 
 
@@ -50,7 +51,7 @@ def test_the_name_is_of_the_content_and_hides_no_other(tmp_path: Path) -> None:
     one, same = (adopted.adopt(having(tmp_path / name, file)) for name in "ab")
     other = adopted.adopt(having(tmp_path / "a", file, content=b"another"))
     assert one == same != other
-    assert releases.release(one).debs[0].read_bytes() == AMD64, "it is a copy"
+    assert releases.release(one).debs[0].read_bytes() == AR + AMD64, "it is a copy"
     assert releases.release("26.1.5").files is None
     assert len({image.tag(releases.release(each)) for each in (one, other, "26.1.5")}) == 3
     assert {one, other} < releases.known().keys()
@@ -80,8 +81,10 @@ def test_another_base_is_another_engine() -> None:
         (PROGRAMS[1:], AMD64, "has no .deb files, and no dockerd"),
         (PROGRAMS, ARM64, "dockerd is for arm64, this host is amd64"),
         (PROGRAMS, AMD64, "does not run here: call that docker-VERSION"),
-        ([DOCKERS.replace("amd64", "arm64")], b"", "is for arm64, this host is amd64"),
-        (["containerd.io_1.7.27-1_amd64.deb"], b"", "has 0 packages of an engine"),
+        ([DOCKERS.replace("amd64", "arm64")], b"a", "is for arm64, this host is amd64"),
+        (["containerd.io_1.7.27-1_amd64.deb"], b"a", "has 0 packages of an engine"),
+        ([DOCKERS], b"", "is no package for Debian"),
+        (["docker-ce_28.1.1-1~ubuntu.24.04~noble_amd64.deb"], b"a", "is no package for Debian"),
     ],
 )
 def test_what_is_no_engine_for_this_host(names: list[str], content: bytes, words: str, tmp_path: Path) -> None:
@@ -90,7 +93,7 @@ def test_what_is_no_engine_for_this_host(names: list[str], content: bytes, words
     assert not [*releases.adopted().iterdir()]
 
 
-@pytest.mark.parametrize("options", ["", "[trusted=yes] ", "[signed-by=/key trusted=yes] "])
+@pytest.mark.parametrize("options", ["", "[trusted=yes] ", "[signed-by=/key trusted=true] "])
 def test_a_repository_has_to_be_signed(options: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     entry = f'suite = "trixie"\npackages = ["a"]\nrepository = "deb {options}http://127.0.0.1/ ./"'
     (tmp_path / releases.OWN).write_text(f'[engine."1.2.3"]\n{entry}\n', encoding="utf-8")

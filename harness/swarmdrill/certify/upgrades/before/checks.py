@@ -66,7 +66,9 @@ def checks(facts: SwarmFacts, wanted: str = "") -> Iterator[Check]:
 def no_backup() -> Check:
     """What is known of the user's own backups where he names none."""
     advice = said("name it with --backup, and restore it with `swarmdrill verify`")
-    return Check("backup", CheckResult.UNKNOWN, said("nobody looked at a backup of your own swarm"), advice, "backup")
+    return Check(
+        "backup", CheckResult.UNKNOWN, said("nobody looked at a backup of your own swarm"), advice, "your swarm"
+    )
 
 
 def _backups(facts: SwarmFacts) -> Check:

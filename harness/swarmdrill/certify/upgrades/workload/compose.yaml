@@ -25,6 +25,8 @@ services:
       resources:
         limits: {memory: 64M}
     networks: [front]
+    ports:
+      - {target: 80, published: 8081, mode: host}
 
 networks:
   front: {external: true}

@@ -33,6 +33,7 @@ restore:
 probes:
   - http: "http://{node}:8080/"
     contains: hello
+  - http: "http://{node}:8081/"
   - exec: cat /run/secrets/token
     service: everywhere
     contains: no secret

@@ -1,0 +1,52 @@
+"""A way back is one only on the old engines, and what it rightly takes back is not lost; nobody comes in unseen."""
+
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from pretended.cluster import cluster, machine
+from swarmdrill.certify.upgrades import comparing, ways_back
+from swarmdrill.certify.upgrades.outcome import TriedWayBack
+from swarmdrill.certify.watch.pulse import KnownChange, Pulse
+from swarmdrill.observe.state import ClusterState, SwarmObject
+
+
+def restored(monkeypatch: pytest.MonkeyPatch, has: str, back: set[str]) -> tuple[TriedWayBack, list[str]]:
+    """What comes of a restore of the backup of second 10 to 20 that brings these marks back, and the marks then."""
+    pulse = Pulse(cluster(), machine("client"), [], lambda _: (), Path())
+    pulse.marks = [KnownChange(name, at, at + 1) for name, at in (("before", 5), ("meanwhile", 15), ("after", 25))]
+    course = SimpleNamespace(pulse=pulse, backups=[SimpleNamespace(began=10, ended=20)], same_ids=True)
+    course.cast = SimpleNamespace(cluster=None)
+    administrator: Any = SimpleNamespace(course=course, has={"manager1": has})
+    monkeypatch.setattr(ways_back, "restore", lambda *_, **__: SimpleNamespace(marks=back))
+    for name in ("leader_of", "require_none"):
+        monkeypatch.setattr(ways_back, name, lambda _: "")
+    monkeypatch.setattr(ways_back.WaysBack, "_engines", lambda _: [])
+    ways = ways_back.WaysBack(administrator, "old", [])
+    ways.from_here(1, SimpleNamespace())  # type: ignore[arg-type]
+    return ways.tried[-1], [each.name for each in pulse.marks]
+
+
+def test_changes_since_the_backup_began_may_go(monkeypatch: pytest.MonkeyPatch) -> None:
+    way, marks = restored(monkeypatch, "old", {"before"})
+    assert (way.works, marks) == (True, ["before"])
+
+
+@pytest.mark.parametrize(
+    ("has", "back", "words"),
+    [("", {"before"}, "did not get Docker old again"), ("old", {"before", "after"}, "it restored nothing")],
+)
+def test_what_is_no_way_back(has: str, back: set[str], words: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    way, _ = restored(monkeypatch, has, back)
+    assert (way.works, words in way.found) == (False, True)
+
+
+def test_a_member_too_many_or_under_another_id() -> None:
+    def state(**ids: str) -> ClusterState:
+        return ClusterState(tuple(SwarmObject("node", name, id_, {}) for name, id_ in ids.items()))
+
+    before, now = state(a="1", b="2"), state(a="1", b="3", client="4")
+    assert [each.split()[0] for each in comparing.new_members(before, now)] == ["b", "client"]
+    assert [each.split()[0] for each in comparing.new_members(before, now, ["b"])] == ["client"]
