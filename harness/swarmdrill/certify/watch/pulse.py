@@ -255,16 +255,17 @@ class Pulse:
     def _execute(self, probes: Sequence[Probe]) -> None:
         """Run the commands in containers, wherever those are.
 
-        A service without a container is looked for more often: that runs no command, and tells when it is back.
+        A service without a container is looked for more often: that runs no command, and tells when it is back. The
+        pauses are scaled: emulated machines have little time left beside these questions.
         """
-        due = dict.fromkeys(probes, 0.0)
-        while not self._over.wait(LOOK_SECONDS):
+        due, scaled = dict.fromkeys(probes, 0.0), self.cluster.clock.seconds
+        while not self._over.wait(scaled(LOOK_SECONDS)):
             for probe in (each for each in probes if due[each] <= time.monotonic()):
-                asked, began, has_run = time.time(), time.monotonic(), True
+                asked, has_run = time.time(), True
                 with suppress(LabBroken):
                     problem, has_run = self._run(probe)
                     self.commands.setdefault(self.names[probe], []).append(Sample(asked, problem))
-                due[probe] = began + EXEC_SECONDS if has_run else began
+                due[probe] = time.monotonic() + (scaled(EXEC_SECONDS) if has_run else 0)
 
     def _run(self, probe: Probe) -> tuple[str, bool]:
         """Why the command's answer is no good, empty where it is; and whether it was run in any container."""
