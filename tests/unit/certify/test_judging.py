@@ -14,6 +14,7 @@ from pretended.world.deaths import Death
 from pretended.world.lab import lab
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import UNSAID, said
+from swarmdrill.base.waiting import Clock
 from swarmdrill.certify import taking
 from swarmdrill.certify.doubts import doubts
 from swarmdrill.certify.judging import objects
@@ -111,6 +112,7 @@ def test_a_command_runs_every_two_seconds_and_its_container_is_looked_for_more_o
     began, probe = time.monotonic(), Probe(exec="true", service="web")
     pulse: Any = Pulse(cluster(), machine("client"), [probe], lambda _: (), Path())
     pulse._over, pulse._run = SimpleNamespace(wait=five_seconds), lambda _: ("no good", has_run)
+    pulse.cluster = SimpleNamespace(clock=Clock())
     pulse._execute([probe])
     assert len(pulse.commands[probe.name]) == asked
 
