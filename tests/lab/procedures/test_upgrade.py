@@ -45,9 +45,9 @@ def drill_with(product: Product, **changed: object) -> str:
 
 
 def with_the_packages(line: str) -> dict[str, str]:
-    """A step after which apt runs that line on manager2, once, when it has installed anything."""
+    """A step after which apt runs that line on a manager, once, when it has installed anything."""
     hook = "/etc/apt/apt.conf.d/planted"
-    return {"run": f"""echo 'DPkg::Post-Invoke {{"rm {hook}; {line}";}};' > {hook}""", "on": "manager2"}
+    return {"run": f"""echo 'DPkg::Post-Invoke {{"rm {hook}; {line}";}};' > {hook}""", "on": "managers"}
 
 
 def test_one_that_goes_well_is_a_go(product: Product) -> None:

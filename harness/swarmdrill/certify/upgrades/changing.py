@@ -13,6 +13,7 @@ from swarmdrill.certify.backups import kept
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.stage import furnishing
 from swarmdrill.faults.engines import DAEMON_FILE
+from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import packages, releases
 from swarmdrill.machines.capabilities import ENGINE_CHANGE
@@ -31,6 +32,8 @@ _APT = (
     "DEBIAN_FRONTEND=noninteractive apt-get install --quiet --yes --reinstall --allow-downgrades "
     "--option=Dpkg::Options::=--force-confold"
 )
+# With it packages start no service (invoke-rc.d(8)).
+_POLICY = "/usr/sbin/policy-rc.d"
 _SHORT = re.compile("No space left|enough free space|Cannot allocate memory|signal \\(Killed\\)")
 # After an unlock an engine can be ready and yet have no gossip, and reject every task on an overlay network until it is
 # restarted (moby#34864, docs/findings.md). One that has it opens the port within two seconds.
@@ -122,7 +125,12 @@ class Administrator:
 
         Raises LabBroken where the machine is short of room or memory.
         """
-        self.has[machine.name], line = "", f"{_APT} {PACKAGES}/{name}/*.deb"
+        line = f"{_APT} {PACKAGES}/{name}/*.deb"
+        if as_numbers(name) < as_numbers(self.has[machine.name]):
+            # An older containerd loses the containers that run, and those go on running (docs/findings.md).
+            machine.stop_docker()
+            line = f"printf '#!/bin/sh\\nexit 101\\n' > {_POLICY}; chmod +x {_POLICY}; trap 'rm {_POLICY}' EXIT; {line}"
+        self.has[machine.name] = ""
         done = machine.run(line, why=said("replace the packages"), check=False, timeout=INSTALL_SECONDS)
         if done.exit_status:
             words = ["", *(done.stderr or done.stdout).strip().splitlines()][-1]

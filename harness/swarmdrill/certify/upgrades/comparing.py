@@ -9,11 +9,12 @@ from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.waiting import Done
 from swarmdrill.certify.course import RUNNING_SECONDS, Course
 from swarmdrill.certify.judging import objects
-from swarmdrill.certify.judging.way_back import active, led_first
+from swarmdrill.certify.judging.way_back import LOST_SECONDS, active, led_first
 from swarmdrill.certify.stage.cast import members, through
 from swarmdrill.certify.watch.pulse import OWN
 from swarmdrill.certify.watch.serving import all_run, none_idle
 from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
+from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.state import ClusterState
 from swarmdrill.workload.objects import names_of
 from swarmdrill.workload.services import Placement, what_runs
@@ -31,7 +32,10 @@ def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()
     """
     cluster = course.cast.cluster
     try:
-        course.wait_good()
+        # Nobody waits long for the users of an engine that is down.
+        course.wait_good(
+            RUNNING_SECONDS if all(cluster.on_each(processes, cluster.machines).values()) else LOST_SECONDS
+        )
     except ConditionNotMet as problem:
         yield said("users are not served: {why}", why=first_line_of(problem))
     now = held(course)
@@ -47,7 +51,9 @@ def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()
             cluster.wait(said("every service runs"), partial(none_idle, led), seconds=RUNNING_SECONDS)
         except ConditionNotMet as problem:
             yield said("not every service runs: {why}", why=first_line_of(problem))
-        if course.canaries and not undiscovered(course):
+        if split := undiscovered(course):
+            yield said("tasks do not find each other: {why}", why=split)
+        elif course.canaries:
             yield from (text for _, text in course.canaries.wrong(active(cluster), course.service))
     marks = [each.name for each in course.pulse.marks]
     there = names_of(through(cluster).engine, "config")

@@ -14,7 +14,7 @@ JSON, HTML, MARKDOWN, ENVELOPE = "upgrade.json", "upgrade.html", "upgrade.md", "
 SIGNS = {Decision.GO: "✓ GO", Decision.NO_GO: "✗ NO-GO", Decision.UNKNOWN: "? UNKNOWN"}
 MARKS = {CheckResult.PASSING: "✓", CheckResult.WARNING: "!", CheckResult.ERROR: "✗", CheckResult.UNKNOWN: "?"}
 WAYS = {
-    Way.ENGINES: "the old engines alone, with every change since",
+    Way.ENGINES: "the old engines alone, installed while docker is stopped",
     Way.BACKUP: "the old engines and the backup of before",
     Way.LATER_BACKUP: "the old engines and a backup of that moment",
 }
