@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet, UsageProblem
+from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.certify.beginning import begin
 from swarmdrill.certify.course import Course, Order
@@ -38,6 +38,7 @@ class DrilledUpgrade:
     Args:
         roster: the members that the request's moves are made with.
         refused: why nothing was upgraded: the request was bad.
+        broke: why the lab could not go on.
         compared: whether `changes`, which are not as it was before, are all that there are.
         crowded: the services whose tasks are on fewer machines than before.
         silent: what was asked no more, so that nobody knows whether it answered.
@@ -50,6 +51,7 @@ class DrilledUpgrade:
     request: UpgradeRequest
     roster: Roster
     refused: Message = UNSAID
+    broke: Message = UNSAID
     checks: Sequence[Check] = ()
     steps: list[UpgradeStep] = field(default_factory=list)
     requests: Requests = field(default_factory=Requests)
@@ -89,6 +91,9 @@ class DrilledUpgrade:
             self.is_over = True
         except UsageProblem as problem:
             self.refused = problem.message
+            raise
+        except LabBroken as problem:
+            self.broke = first_line_of(problem)
             raise
         finally:
             course.pulse.end()

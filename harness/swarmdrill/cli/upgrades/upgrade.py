@@ -77,6 +77,7 @@ def _drill(asked: AskedUpgrade, shape: Settings, key: Path, previous: str) -> Ex
     # The scenario ends as the decision does, unless something went wrong beside it.
     is_whole = done.is_over and status == STATUSES[decide(done).verdict]
     broke = UNSAID if is_whole else said("the lab broke: {reports} says why", reports=shape.reports_dir)
+    broke = said("the lab broke: {problem}", problem=done.broke) if done.broke else broke
     engines = {name: releases.release(name).source for name in done.request.versions}
     repeat = shlex.join(["swarmdrill", *sys.argv[1:]])
     around = Circumstances(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
