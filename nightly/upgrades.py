@@ -117,19 +117,15 @@ def drill(before: str, after: str, trial: int) -> DrilledPair:
     more = [f"--reports-dir={reports}", f"--state-dir={ROOT / '.swarmdrill'}"]
     with (reports / "output").open("wb") as output:
         subprocess.run([*command, *more], stdout=output, stderr=subprocess.STDOUT, timeout=SECONDS, check=False)
-    said = {"when": datetime.now(UTC).strftime("%Y-%m-%dT%H:%MZ"), "commit": commit()}
+    known = (before, after, datetime.now(UTC).strftime("%Y-%m-%dT%H:%MZ"), commit())
     try:
         found = OUTCOME.validate_json((reports / JSON).read_bytes())
     except FileNotFoundError:
         last = (reports / "output").read_text(errors="replace").strip().splitlines()[-1]
-        return DrilledPair(
-            before, after, **said, verdict="unknown", reasons=(last,), refused=(), unmanaged=0.0, back=None
-        )
+        return DrilledPair(*known, verdict="unknown", reasons=(last,), refused=(), unmanaged=0.0, back=None)
     ways = [each.works for each in found.way_back if each.way is Way.ENGINES]
     record = DrilledPair(
-        before,
-        after,
-        **said,
+        *known,
         verdict=found.verdict.value,
         reasons=tuple(found.reasons),
         refused=tuple(f"{each.name}: {each.problem}" for each in found.refused),
