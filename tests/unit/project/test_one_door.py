@@ -31,7 +31,8 @@ TYPES = (*RUNS, "run_line")
 TYPED = re.compile(r"(?<!service )\bdocker (?!(start|stop|restart|status)\b|&|\||;)")
 # The wait, the run, and a limit that is no wait: members.upgrade.longest_leaderless.
 SCALES = {"base/waiting.py", "base/clock.py", "swarm/shell.py", "swarm/engine.py", "machines/vagrant.py"}
-SCALES |= {"members/upgrade.py"}
+# And the pauses between probes, which no wait makes.
+SCALES |= {"members/upgrade.py", "certify/watch/pulse.py"}
 
 
 def texts_in(node: ast.AST) -> Iterator[str]:

@@ -8,7 +8,7 @@ from functools import partial
 
 from swarmdrill.base import programs, trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
-from swarmdrill.base.messages import UNSAID, Message, first_line_of, quoted, said
+from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.certify.backups import kept
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.stage import furnishing
@@ -22,7 +22,7 @@ from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.leadership import LeaderWatch
 from swarmdrill.swarm.boot import require_version
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.machine import Machine, Taken
 
 # What a machine that is exchanged keeps, besides /var/lib/docker. Anything installed elsewhere is lost.
 KEPT = ("/srv", "/opt", "/home", "/var/backups")
@@ -48,7 +48,7 @@ class Changed:
     Args:
         exchanged: why they were exchanged for others with the same state; empty where their packages were replaced.
         seconds: until every manager was ready again.
-        leaderless: how many of these passed until the others had their new leader; None where they held no election.
+        leaderless: seconds from their stop until the others had their new leader; None where they held no election.
         problem: why they are not back; empty where they are.
     """
 
@@ -87,6 +87,8 @@ class Administrator:
                 self._exchange(machines, name)
             else:
                 self.cluster.on_each(partial(self.install, name=name), machines)
+                if not any(Taken.ENGINE in each.taken for each in machines):  # they ran on meanwhile
+                    watch = LeaderWatch.now(others or self.cluster.managers)
                 self.restart(machines)
             self.wait_back(machines)
         except ConditionNotMet as why:
@@ -116,7 +118,8 @@ class Administrator:
             why = said("see whether the packages install")
             tried = machine.run(f"{_APT} --simulate {PACKAGES}/{name}/*.deb", why=why, check=False)
             unmet = [" ".join(line.split()) for line in tried.stdout.splitlines() if "Depends:" in line]
-            return quoted([*unmet, *tried.stderr.splitlines(), "apt-get failed"][0]) if tried.exit_status else UNSAID
+            words = unmet[0] if unmet else tried.stderr.strip()
+            return said("{machine} says {words}", machine=machine, words=words) if tried.exit_status else UNSAID
 
         return next(filter(None, self.cluster.on_each(objection, machines).values()), UNSAID)
 

@@ -31,7 +31,7 @@ class _Case:
 
     name: Message
     happens: Callable[[], Message]
-    advice: str
+    advice: Message
     repair: Callable[[], None]
     replaces: bool = False
 
@@ -63,13 +63,14 @@ class Interrupter:
                 return
 
     def _cases(self) -> Iterator[_Case]:
-        restart, again = "systemctl restart docker", "apt-get install the packages again"
-        yield _Case(said("daemon.json is refused"), self._refused, f"mend daemon.json; {restart}", self._configured)
+        mended = said("mend daemon.json, then systemctl restart docker")
+        again = said("apt-get install the packages again, then systemctl restart docker")
+        yield _Case(said("daemon.json is refused"), self._refused, mended, self._configured)
         if not self.administrator.why_not_in_place([self.machine], self.new):
-            yield _Case(said("packages are half installed"), self._unpacked, f"{again}; {restart}", self._installed)
+            yield _Case(said("packages are half installed"), self._unpacked, again, self._installed)
             if self.administrator.cluster.hypervisor.there:
-                yield _Case(said("the power is cut"), self._power_cut, f"{again}; {restart}", self._installed)
-        replaced = "docker node demote; docker node rm; docker swarm join on a new machine; give it the labels"
+                yield _Case(said("the power is cut"), self._power_cut, again, self._installed)
+        replaced = said("docker node demote, docker node rm; then a new machine joins, and gets the labels")
         yield _Case(said("the machine dies, with its disk"), self._dies, replaced, self._replaced, replaces=True)
 
     def _one(self, case: _Case) -> Interruption:
@@ -87,7 +88,7 @@ class Interrupter:
                 require_none(self.administrator.cluster)
         words = str(said("{problems:;}", problems=problems)) if problems else ""
         seconds = round(time.time() - began, 1)
-        return Interruption(str(case.name), self.machine.name, str(left), case.advice, words, seconds)
+        return Interruption(str(case.name), self.machine.name, str(left), str(case.advice), words, seconds)
 
     def _of_others(self) -> Message:
         leader = leader_of(self.administrator.cluster)
@@ -126,7 +127,7 @@ class Interrupter:
         self._unpacked()
         power.cut_power(self.administrator.cluster, [self.machine])
         power.power_on(self.administrator.cluster, [self.machine])
-        return self._half_installed()
+        return said("{left}; {others}", left=self._half_installed(), others=power.NOT_TRIED)
 
     def _installed(self) -> None:
         self.administrator.install(self.machine, self.new)

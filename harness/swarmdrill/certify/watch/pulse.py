@@ -258,14 +258,14 @@ class Pulse:
         A service without a container is looked for more often: that runs no command, and tells when it is back. The
         pauses are scaled: emulated machines have little time left beside these questions.
         """
-        due, scaled = dict.fromkeys(probes, 0.0), self.cluster.clock.seconds
-        while not self._over.wait(scaled(LOOK_SECONDS)):
+        due, clock = dict.fromkeys(probes, 0.0), self.cluster.clock
+        while not self._over.wait(clock.seconds(LOOK_SECONDS)):
             for probe in (each for each in probes if due[each] <= time.monotonic()):
                 asked, has_run = time.time(), True
                 with suppress(LabBroken):
                     problem, has_run = self._run(probe)
                     self.commands.setdefault(self.names[probe], []).append(Sample(asked, problem))
-                due[probe] = time.monotonic() + (scaled(EXEC_SECONDS) if has_run else 0)
+                due[probe] = time.monotonic() + (clock.seconds(EXEC_SECONDS) if has_run else 0)
 
     def _run(self, probe: Probe) -> tuple[str, bool]:
         """Why the command's answer is no good, empty where it is; and whether it was run in any container."""

@@ -41,7 +41,7 @@ def parts(image: str, host: Host) -> EngineParts:
     file = _remembered(image)
     if not file.exists():
         rights = (*abilities.rights(image, host), "--cgroupns=private")
-        told = host.docker(*_run(*rights, image, "sh", "-c", _ASK), timeout=TRIAL_SECONDS)
+        told = host.docker(*_in_a_container(*rights, image, "sh", "-c", _ASK), timeout=TRIAL_SECONDS)
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(told, encoding="utf-8")
     server = json.loads(file.read_bytes())
@@ -56,7 +56,9 @@ def refusal(image: str, host: Host, daemon_json: str) -> str:
 
     Raises LabBroken where it says nothing either way.
     """
-    command = host.docker_command(*_run(f"--user={_NOBODY}", image, "sh", "-c", _CONFIGURE, "sh", daemon_json))
+    command = host.docker_command(
+        *_in_a_container(f"--user={_NOBODY}", image, "sh", "-c", _CONFIGURE, "sh", daemon_json)
+    )
     ended = host.run(command, timeout=TRIAL_SECONDS)
     if _WAS_READ in ended.stdout:
         return ""
@@ -65,7 +67,7 @@ def refusal(image: str, host: Host, daemon_json: str) -> str:
     return ended.stdout.strip().splitlines()[-1].replace("/tmp/daemon.json", "daemon.json")
 
 
-def _run(*words: str) -> tuple[str, ...]:
+def _in_a_container(*words: str) -> tuple[str, ...]:
     return ("run", "--rm", "--network=none", *abilities.LABELS, *words)
 
 

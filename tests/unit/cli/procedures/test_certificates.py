@@ -72,14 +72,10 @@ def test_who_changes_a_certificate_is_found_out(name: str, capsys: pytest.Captur
     assert main(["verify-certificate", "nowhere", "--key=certificate.key.pub"]) == ExitStatus.BAD_REQUEST
 
 
-def test_another_statement_of_the_same_key_is_none(
-    here: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_another_statement_of_the_same_key_is_none(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
     write(certificate(1))
-    monkeypatch.setattr(signature, "FORMAT", "https://slsa.dev/provenance/v1")
-    sealed = signature.sealed({}, {"other": b""}, signature.read_private_key(Path("certificate.key")))
-    monkeypatch.undo()
-    monkeypatch.chdir(here)
+    key = signature.read_private_key(here / "certificate.key")
+    sealed = signature.sealed({}, {"other": b""}, key, "https://slsa.dev/provenance/v1")
     Path("other.dsse.json").write_bytes(sealed)
     assert main(["verify-certificate", "other.dsse.json", "--key=certificate.key.pub"]) == ExitStatus.FAILED
     assert "what was signed is no certificate" in capsys.readouterr().out

@@ -45,12 +45,11 @@ def _moves(request: UpgradeRequest, roster: Roster) -> Iterator[Message]:
             *([said("then administrators work")] if move.mixed else []),
             *([said("a pause of {seconds} s", seconds=move.pause)] if move.pause else []),
         ]
-        words = {"who": move.who, "version": request.versions[number], "after": after}
-        yield (
-            said("{who:,} back to {version}: {after:;}", **words)
-            if move.back
-            else said("{who:,} to {version}: {after:;}", **words)
-        )
+        version = request.versions[number]
+        if move.back:
+            yield said("{who:,} back to {version}: {after:;}", who=move.who, version=version, after=after)
+        else:
+            yield said("{who:,} to {version}: {after:;}", who=move.who, version=version, after=after)
         at |= dict.fromkeys(move.who, number)
         leader_is_known &= LEADER not in move.who
 
