@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 
 from swarmdrill.base.errors import ConditionNotMet
-from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.base.messages import Message, first_line_of, quoted, said
 from swarmdrill.base.waiting import Done
 from swarmdrill.certify.course import RUNNING_SECONDS, Course
 from swarmdrill.certify.judging import objects
@@ -88,6 +88,15 @@ def moved(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> di
 def crowded(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> list[str]:
     """The services whose tasks are on fewer machines than before: a swarm never spreads them again by itself."""
     return [name for name in moved(before, after) if len(after[name]) < len(before[name])]
+
+
+def settle(course: Course) -> None:
+    """Wait until all tasks run, serve and are found. Raises ConditionNotMet.
+
+    An engine that is stopped while it starts tasks can run them without their names (docs/findings.md).
+    """
+    if problem := unserved(course) or undiscovered(course):
+        raise ConditionNotMet(quoted(problem))
 
 
 def unserved(course: Course) -> str:

@@ -12,7 +12,7 @@ from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.judging.killed import require_none
 from swarmdrill.certify.stage.cast import leader_of
 from swarmdrill.certify.upgrades.changing import INSTALL_SECONDS, PACKAGES, Administrator
-from swarmdrill.certify.upgrades.comparing import changes, held
+from swarmdrill.certify.upgrades.comparing import changes, held, settle
 from swarmdrill.certify.upgrades.outcome import Interruption
 from swarmdrill.faults import engines, power
 from swarmdrill.members import conditions, membership
@@ -97,9 +97,13 @@ class Interrupter:
     def _change(self, engine: str) -> None:
         if problem := self.administrator.change([self.machine], engine).problem:
             raise ConditionNotMet(problem)
+        settle(self.administrator.course)
 
     def _refused(self) -> Message:
-        self._change(self.new)
+        if self.administrator.why_not_in_place([self.machine], self.new):
+            self._change(self.new)
+        else:
+            self.administrator.install(self.machine, self.new)
         self.administrator.configure([self.machine], _UNKNOWN_KEY)
         try:
             self.administrator.restart([self.machine])

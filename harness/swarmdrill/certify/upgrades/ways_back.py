@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from swarmdrill.base import trace
@@ -17,7 +18,7 @@ from swarmdrill.certify.stage.cast import Cast, leader_of
 from swarmdrill.certify.stage.disasters import Scene, strike
 from swarmdrill.certify.taking import back_up
 from swarmdrill.certify.upgrades.changing import Administrator
-from swarmdrill.certify.upgrades.comparing import changes, held
+from swarmdrill.certify.upgrades.comparing import changes, held, settle
 from swarmdrill.certify.upgrades.outcome import TriedWayBack, Way
 from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 
@@ -79,7 +80,10 @@ class WaysBack:
             later = backed_up(self._course)
             if problems := blamed(self._course):
                 return problems
-            self._give_first()  # whether they start on what is there does not matter: that is replaced
+            # Whether they work on what is there does not matter: that is replaced.
+            with suppress(ConditionNotMet):
+                if not self._give_first():
+                    settle(self._course)
             return self._restored(later)
 
         self._upgrade(has)
@@ -92,6 +96,7 @@ class WaysBack:
             machines = [each for each in wrong if has[each.name] == engine]
             if problem := self.administrator.change(machines, engine).problem:
                 raise ConditionNotMet(problem)
+            settle(self._course)
 
     def _give_first(self) -> Message:
         """All machines get the first engine again; why they are not back then."""

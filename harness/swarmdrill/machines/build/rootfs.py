@@ -14,11 +14,12 @@ from pathlib import Path
 
 from swarmdrill.base import programs
 from swarmdrill.base.directories import own_directory
-from swarmdrill.base.errors import LabBroken, UsageProblem
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import how_to
 from swarmdrill.host import tools
 from swarmdrill.machines.build import sandbox
+from swarmdrill.machines.build.apt import Apt
 from swarmdrill.machines.build.releases import EngineRelease
 
 NODES = Path(__file__).parents[1] / "nodes"
@@ -41,7 +42,6 @@ CACHES = ("var/cache/*", "var/lib/apt/lists", "var/log/*.log")
 DPKG_OPTIONS = "etc/dpkg/dpkg.cfg.d"
 # A build that is cut off is begun anew, so nothing has to be on the disk at once; a node is another matter.
 UNSAFE = f"{DPKG_OPTIONS}/unsafe-io"
-_UNSIGNED = ("is not signed", "NO_PUBKEY", "Missing key")
 
 
 @dataclass(frozen=True)
@@ -103,8 +103,7 @@ def bootstrap(release: EngineRelease, recipe: Recipe, target: Path) -> None:
     own_directory(sandbox.work(), 0o755)
     nodes = _readable(NODES)
     debs = [_readable(path) for path in recipe.debs]
-    _run(
-        release,
+    sandbox.run(
         [
             # A kernel's package would make an initial RAM disk that no machine boots with (initramfs-tools).
             *("env", f"TMPDIR={sandbox.work()}", "INITRD=No"),
@@ -133,20 +132,8 @@ def bootstrap(release: EngineRelease, recipe: Recipe, target: Path) -> None:
             release.suite,
             str(target),
             *archive(),
-        ],
+        ]
     )
-
-
-def _run(release: EngineRelease, command: list[str]) -> None:
-    """Raises UsageProblem where apt does not believe the user's repository, LabBroken where the build fails else."""
-    try:
-        sandbox.run(command)
-    except LabBroken as problem:
-        refused = [line for line in problem.details.splitlines() if any(words in line for words in _UNSIGNED)]
-        if release.repository and refused:
-            text = said("the repository of Docker {name} is refused: {why}", name=release.name, why=refused[-1])
-            raise UsageProblem(text) from None
-        raise
 
 
 def _written(path: str, *lines: str) -> str:
@@ -183,6 +170,8 @@ def machine(release: EngineRelease, recipe: Recipe, scratch: Path, make: Bootstr
 
     `make` stands for `bootstrap`.
     """
+    if release.repository and make is None:  # mmdebstrap does not tell why apt refuses one
+        Apt(release, release.repository, scratch / "apt").update()
     make = make or bootstrap
     made = scratch / "node.tar"
     with ThreadPoolExecutor() as pool:
