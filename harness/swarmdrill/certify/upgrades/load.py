@@ -48,8 +48,8 @@ def requests(
 def _of_users(samples: Samples, expected: Mapping[str, int]) -> Iterator[tuple[str, Sample]]:
     """The requests that a user would have made, with their pages' names: none to a machine that is not to answer.
 
-    A port in host mode is open only where a task runs. So a machine fails where it has answered before, and while too
-    few others do.
+    A port in host mode is open only where a task runs. So a machine fails where it has answered before, until enough
+    others do.
     """
     served, good = set[str](), set[str]()
     in_turn = sorted(((page, each) for page in samples for each in samples[page]), key=lambda one: one[1].at)
@@ -61,7 +61,9 @@ def _of_users(samples: Samples, expected: Mapping[str, int]) -> Iterator[tuple[s
             yield name, sample
             continue
         good.discard(name)
-        if name in served and sum(each.rpartition(ON)[0] == probe for each in good) < expected[probe]:
+        if sum(each.rpartition(ON)[0] == probe for each in good) >= expected[probe]:
+            served.discard(name)
+        elif name in served:
             yield name, sample
 
 

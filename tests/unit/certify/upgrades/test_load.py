@@ -47,6 +47,7 @@ class TestRequests:
         """One task in host mode moves from the first machine to the second."""
         found = load.requests(pulse(one="...xxxxxxx", two="xxxxx....."), {PAGE: 1}, 0, 1)
         assert (found.sent, found.failed, found.longest) == (11, 3, 0.2)
+        assert load.requests(pulse(one="...xxxxxxx", two="xxxxx...xx"), {PAGE: 1}, 0, 1).failed == 3 + 2
 
     def test_only_the_time_that_is_asked_for_counts(self) -> None:
         assert load.requests(pulse(one="xxxxx....."), {PAGE: 1}, 0.5, 1) == load.requests(
