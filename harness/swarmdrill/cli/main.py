@@ -214,6 +214,7 @@ def _add_options(parser: argparse.ArgumentParser, *, boots: bool) -> None:
         else:
             group.add_argument(option.flag, metavar=option.name.upper(), help=option.described())
     if boots:
+        group = parser.add_argument_group("an engine that is in no catalogue")
         group.add_argument(
             "--engine-from",
             metavar="PATH",
