@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from swarmdrill.base.errors import UsageProblem
@@ -42,21 +43,23 @@ class LiveSwarm:
     configs: tuple[str, ...]
 
 
+def ask_context(docker: str, context: str, resource: str) -> Any:
+    """What the engine of a context of this docker client answers to a GET. Raises UsageProblem where it does not."""
+    try:
+        answer = questions.get_by_context(docker, context, resource, timeout=ASK_SECONDS)
+    except (questions.NoAnswer, OSError) as problem:
+        raise UsageProblem(said("context {name}: {problem}", name=context, problem=problem)) from None
+    if answer.refused:
+        raise UsageProblem(said("context {name}: {problem}", name=context, problem=answer.refused))
+    return answer.document
+
+
 def read_live(docker: str, context: str) -> LiveSwarm:
     """Ask the manager that the context of this docker client leads to.
 
     Raises UsageProblem where it does not answer, or is no manager.
     """
-
-    def ask(resource: str) -> Any:
-        try:
-            answer = questions.get_by_context(docker, context, resource, timeout=ASK_SECONDS)
-        except (questions.NoAnswer, OSError) as problem:
-            raise UsageProblem(said("context {name}: {problem}", name=context, problem=problem)) from None
-        if answer.refused:
-            raise UsageProblem(said("context {name}: {problem}", name=context, problem=answer.refused))
-        return answer.document
-
+    ask = partial(ask_context, docker, context)
     nodes = sorted(ask("/nodes"), key=_name)
     services = [each for each in ask("/services") if _STACK in _labels(each)]
     containers = [each["Spec"]["TaskTemplate"].get("ContainerSpec") or {} for each in services]

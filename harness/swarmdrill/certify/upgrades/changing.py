@@ -12,6 +12,7 @@ from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.certify.backups import kept
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.stage import furnishing
+from swarmdrill.certify.upgrades.comparing import settle
 from swarmdrill.faults.engines import DAEMON_FILE
 from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines import registry
@@ -94,6 +95,12 @@ class Administrator:
         except ConditionNotMet as why:
             problem = first_line_of(why)
         return Changed(exchanged, time.monotonic() - began, watch.leaderless(), problem)
+
+    def change_and_settle(self, machines: Sequence[Machine], name: str) -> None:
+        """The same where it is only the way to something else, and until all tasks run. Raises ConditionNotMet."""
+        if problem := self.change(machines, name).problem:
+            raise ConditionNotMet(problem)
+        settle(self.course)
 
     def wait_back(self, machines: Sequence[Machine]) -> None:
         """Wait until every manager lists them with their versions, and all as ready. Raises ConditionNotMet."""

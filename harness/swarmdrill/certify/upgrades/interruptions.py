@@ -3,7 +3,7 @@
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
-from functools import partial
+from functools import cached_property, partial
 
 from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
@@ -12,14 +12,13 @@ from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.judging.killed import require_none
 from swarmdrill.certify.stage.cast import leader_of
 from swarmdrill.certify.upgrades.changing import INSTALL_SECONDS, PACKAGES, Administrator
-from swarmdrill.certify.upgrades.comparing import changes, held, settle
+from swarmdrill.certify.upgrades.comparing import changes, held
 from swarmdrill.certify.upgrades.outcome import Interruption
 from swarmdrill.faults import engines, power
 from swarmdrill.members import conditions, membership
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.swarm.cluster import READY_SECONDS
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import EngineRefused
 
 _UNKNOWN_KEY = '{"no-such-key": true}'
 _UNCONFIGURED = "dpkg-query --show --showformat='${db:Status-Status} ${Package}\\n' | sed -n 's/^unpacked //p'"
@@ -45,9 +44,14 @@ class Interrupter:
     new: str
     _labels: Mapping[str, str] = field(default_factory=dict)
 
+    @cached_property
+    def _why_not_in_place(self) -> Message:
+        """Asked once: every case begins with the same engine."""
+        return self.administrator.why_not_in_place([self.machine], self.new)
+
     def untried(self) -> Iterator[Message]:
         """What cannot happen to these machines, and why."""
-        if why := self.administrator.why_not_in_place([self.machine], self.new):
+        if why := self._why_not_in_place:
             yield said("packages that are half installed, with or without a power cut: {why}", why=why)
         elif not self.administrator.cluster.hypervisor.there:
             yield said("a power cut during the upgrade: containers have no power to cut (--provider=libvirt)")
@@ -66,7 +70,7 @@ class Interrupter:
         mended = said("mend daemon.json, then systemctl restart docker")
         again = said("apt-get install the packages again, then systemctl restart docker")
         yield _Case(said("daemon.json is refused"), self._refused, mended, self._configured)
-        if not self.administrator.why_not_in_place([self.machine], self.new):
+        if not self._why_not_in_place:
             yield _Case(said("packages are half installed"), self._unpacked, again, self._installed)
             if self.administrator.cluster.hypervisor.there:
                 yield _Case(said("the power is cut"), self._power_cut, again, self._installed)
@@ -82,7 +86,7 @@ class Interrupter:
                 case.repair()
                 self.administrator.wait_back([self.machine])
                 problems = list(changes(course, before, replaced=[self.machine.name] if case.replaces else []))
-            except (ConditionNotMet, EngineRefused) as problem:
+            except ConditionNotMet as problem:
                 problems = [first_line_of(problem)]
             if problems:
                 require_none(self.administrator.cluster)
@@ -95,12 +99,10 @@ class Interrupter:
         return said("{machine} leads", machine=leader) if leader else said("nobody leads")
 
     def _change(self, engine: str) -> None:
-        if problem := self.administrator.change([self.machine], engine).problem:
-            raise ConditionNotMet(problem)
-        settle(self.administrator.course)
+        self.administrator.change_and_settle([self.machine], engine)
 
     def _refused(self) -> Message:
-        if self.administrator.why_not_in_place([self.machine], self.new):
+        if self._why_not_in_place:
             self._change(self.new)
         else:
             self.administrator.install(self.machine, self.new)

@@ -93,10 +93,7 @@ class WaysBack:
         cluster = self._course.cast.cluster
         wrong = [each for each in cluster.machines if has[each.name] != self.administrator.has[each.name]]
         for engine in dict.fromkeys(has[each.name] for each in wrong):
-            machines = [each for each in wrong if has[each.name] == engine]
-            if problem := self.administrator.change(machines, engine).problem:
-                raise ConditionNotMet(problem)
-            settle(self._course)
+            self.administrator.change_and_settle([each for each in wrong if has[each.name] == engine], engine)
 
     def _give_first(self) -> Message:
         """All machines get the first engine again; why they are not back then."""

@@ -18,21 +18,19 @@ from swarmdrill.certify.certificate.document import Certificate, certificate, dr
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
 from swarmdrill.certify.request.coded import coded_in, files_of, needs_of
-from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
+from swarmdrill.certify.request.compose_file import ComposeFile
 from swarmdrill.certify.request.drill_file import Disaster, ReadDrill, read_drill
 from swarmdrill.certify.request.fields import MACHINE_NAME, On
 from swarmdrill.certify.stage.logins import require_passwords
-from swarmdrill.certify.watch import serving
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.engine_choice import with_engine
 from swarmdrill.cli.procedures import words
-from swarmdrill.cli.procedures.shape import settings_of
+from swarmdrill.cli.procedures.shape import settings_of, stacks_of
 from swarmdrill.machines import registry
-from swarmdrill.machines.capabilities import SERVICE_VIPS, lacking
+from swarmdrill.machines.capabilities import lacking
 from swarmdrill.procedures import loading
 from swarmdrill.report import summary
-from swarmdrill.swarm.cluster import WORKLOAD
 
 DRILL = "drill.yaml"
 # The scenario that carries out each disaster.
@@ -70,10 +68,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     files.remove(given.reports_dir)
     drill = read_drill(Path(arguments.drill))
     settings = with_engine(settings_of(drill, arguments, repeat=arguments.trials), arguments)
-    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
-    able, why_not = registry.asked_for(settings).can(SERVICE_VIPS)
-    serving.require_reachable(drill, stacks, mesh="" if able or arguments.publish_as_host else why_not)
-    serving.require_images(drill, stacks, () if settings.registry else (WORKLOAD, WORKLOAD.partition(":")[0]))
+    stacks = stacks_of(drill, settings, as_host=arguments.publish_as_host)
     require_passwords(drill, variables())
     chosen = _chosen(arguments, drill)
     coded = coded_in(drill, loading.named)

@@ -7,7 +7,12 @@ from typing import Any
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import OPTIONS, Settings, ini_file
+from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
 from swarmdrill.certify.request.drill_file import ReadDrill
+from swarmdrill.certify.watch import serving
+from swarmdrill.machines import registry
+from swarmdrill.machines.capabilities import SERVICE_VIPS
+from swarmdrill.swarm.cluster import WORKLOAD
 
 
 def settings_of(drill: ReadDrill, arguments: argparse.Namespace, **wanted: object) -> Settings:
@@ -32,6 +37,15 @@ def settings_of(drill: ReadDrill, arguments: argparse.Namespace, **wanted: objec
     found = Settings.read(merged, ini_file(), origin)
     require_whole(found)
     return found
+
+
+def stacks_of(drill: ReadDrill, settings: Settings, *, as_host: bool) -> Mapping[str, ComposeFile]:
+    """The drill's compose files by stack. Raises UsageProblem where they cannot run or be asked on such machines."""
+    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
+    able, why = registry.asked_for(settings).can(SERVICE_VIPS)
+    serving.require_reachable(drill, stacks, mesh="" if able or as_host else why)
+    serving.require_images(drill, stacks, () if settings.registry else (WORKLOAD, WORKLOAD.partition(":")[0]))
+    return stacks
 
 
 def require_whole(settings: Settings) -> None:

@@ -16,8 +16,6 @@ from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import drilled_files
-from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
-from swarmdrill.certify.request.drill_file import ReadDrill
 from swarmdrill.certify.upgrades.asked import ASKED, AskedUpgrade
 from swarmdrill.certify.upgrades.before.checks import CheckResult, no_backup
 from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
@@ -26,18 +24,15 @@ from swarmdrill.certify.upgrades.moves import Roster
 from swarmdrill.certify.upgrades.outcome import StoredCheck
 from swarmdrill.certify.upgrades.request import Depth
 from swarmdrill.certify.upgrades.told import page, plan
-from swarmdrill.certify.watch import serving
 from swarmdrill.cli import engine_choice
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.plugins import Registered
-from swarmdrill.cli.procedures.shape import settings_of
+from swarmdrill.cli.procedures.shape import settings_of, stacks_of
 from swarmdrill.cli.upgrades import options, trials
 from swarmdrill.cli.upgrades.trials import STATUSES
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
-from swarmdrill.machines.capabilities import SERVICE_VIPS
-from swarmdrill.swarm.cluster import WORKLOAD
 
 SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "upgraded.py"
 add_arguments = options.add_arguments
@@ -54,7 +49,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     shape = dataclasses.replace(own, engine=names[0], reuse=False, keep="never", repeat=1)
     roster = Roster(shape.managers, shape.workers, len(names) - 1)
     done = DrilledUpgrade(options.request(arguments, names, roster), roster)
-    stacks = _stacks(drill, shape, as_host=arguments.publish_as_host)
+    stacks = stacks_of(drill, shape, as_host=arguments.publish_as_host)
+    if not any(probe.http for probe in drill.drill.probes):
+        raise drill.file.problem((), said("an upgrade needs a page to ask for: a probe with http"))
     if arguments.trials and not arguments.plan:
         return trials.run(sys.argv[1:], roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
     print(*plan.lines(done.request, roster), sep="\n", flush=True)
@@ -91,17 +88,6 @@ def _lab(shape: Settings) -> Mapping[str, str]:
     lab = {name: str(getattr(shape, name)) for name in ("provider", "managers", "workers")}
     is_emulated = registry.asked_for(shape).pace() > 1
     return lab | ({"processors": "emulated, so seconds are an order of magnitude"} if is_emulated else {})
-
-
-def _stacks(drill: ReadDrill, settings: Settings, *, as_host: bool) -> Mapping[str, ComposeFile]:
-    """The stacks, which can run and be asked on such machines. Raises UsageProblem."""
-    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
-    able, why = registry.asked_for(settings).can(SERVICE_VIPS)
-    serving.require_reachable(drill, stacks, mesh="" if able or as_host else why)
-    serving.require_images(drill, stacks, () if settings.registry else (WORKLOAD, WORKLOAD.partition(":")[0]))
-    if not any(probe.http for probe in drill.drill.probes):
-        raise drill.file.problem((), said("an upgrade needs a page to ask for: a probe with http"))
-    return stacks
 
 
 def _check(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

@@ -50,9 +50,10 @@ def adopt(named: str | Path, base: str = "", base_id: str = "") -> str:
     with tempfile.TemporaryDirectory(prefix="new-", dir=releases.adopted()) as scratch:
         made = Path(scratch) / "engine"
         (made / _FILES).mkdir(parents=True)
-        version, entry = (_of_files if isinstance(named, Path) else _of_release)(named, made / _FILES)
+        files = made / _FILES
+        version, entry = _of_files(named, files) if isinstance(named, Path) else _of_release(named, files)
         entry = {**entry, **({"base": base} if base else {})}
-        went_in = [releases.digest_of(made / _FILES), base_id, {**entry, "origin": ""}]
+        went_in = [releases.digest_of(files), base_id, {**entry, "origin": ""}]
         name = f"{version}+{hashlib.sha256(json.dumps(went_in).encode()).hexdigest()[:12]}"
         lines = [f'[engine."{name}"]', *(f"{key} = {json.dumps(value)}" for key, value in entry.items())]
         (made / releases.OWN).write_text("\n".join([*lines, ""]), encoding="utf-8")
@@ -61,9 +62,9 @@ def adopt(named: str | Path, base: str = "", base_id: str = "") -> str:
     return name
 
 
-def _of_release(name: str | Path, files: Path) -> tuple[str, Mapping[str, object]]:
+def _of_release(name: str, files: Path) -> tuple[str, Mapping[str, object]]:
     """The version and the entry of one that has a name; what it has as `files` is copied."""
-    known = releases.release(str(name))
+    known = releases.release(name)
     if known.files:
         _copy(known.files, files)
     entry = {"suite": known.suite, "packages": known.packages, "expired_release_ok": known.expired_release_ok}
@@ -71,9 +72,8 @@ def _of_release(name: str | Path, files: Path) -> tuple[str, Mapping[str, object
     return known.version, {**entry, **{key: value for key, value in more.items() if value}}
 
 
-def _of_files(named: str | Path, files: Path) -> tuple[str, Mapping[str, object]]:
+def _of_files(path: Path, files: Path) -> tuple[str, Mapping[str, object]]:
     """The version and the entry of a directory or an archive, whose content is copied to `files`."""
-    path = Path(named)
     _copy(path, files)
     debs = sorted(files.glob("*.deb"))
     version = _of_packages(path, debs) if debs else _of_programs(path, files)

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 from swarmdrill.backup.inspector.inspection import Inspection
@@ -9,12 +10,11 @@ from swarmdrill.backup.inspector.objects import ObjectKind
 from swarmdrill.base import trace
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
+from swarmdrill.certify.live import ask_context
 from swarmdrill.certify.stage.cast import leading
-from swarmdrill.swarm.api import questions
 from swarmdrill.swarm.api.lists import NETWORKS, NODES, SERVICES
 from swarmdrill.swarm.cluster import Cluster
 
-ASK_SECONDS = 30
 Documents = Sequence[Mapping[str, Any]]
 
 
@@ -37,16 +37,7 @@ class SwarmFacts:
 
 def of_context(docker: str, context: str) -> SwarmFacts:
     """Ask the manager that a context of the docker client leads to, by GET alone. Raises UsageProblem."""
-
-    def ask(resource: str) -> Any:
-        try:
-            answer = questions.get_by_context(docker, context, resource, timeout=ASK_SECONDS)
-        except (questions.NoAnswer, OSError) as problem:
-            raise UsageProblem(said("context {name}: {problem}", name=context, problem=problem)) from None
-        if answer.refused:
-            raise UsageProblem(said("context {name}: {problem}", name=context, problem=answer.refused))
-        return answer.document
-
+    ask = partial(ask_context, docker, context)
     volumes = [each["Name"] for each in ask("/volumes").get("Volumes") or () if each.get("ClusterVolume")]
     return SwarmFacts(ask("/nodes"), ask("/services"), ask("/networks"), ask("/info"), f"context {context}", volumes)
 
