@@ -29,7 +29,7 @@ from swarmdrill.swarm.machine import Machine, Taken
 KEPT = ("/srv", "/opt", "/home", "/var/backups")
 PACKAGES = "/var/cache/swarmdrill"
 INSTALL_SECONDS = 300
-_APT = (
+APT = (
     "DEBIAN_FRONTEND=noninteractive apt-get install --quiet --yes --reinstall --allow-downgrades "
     "--option=Dpkg::Options::=--force-confold"
 )
@@ -123,7 +123,7 @@ class Administrator:
             if self.has[machine.name] and releases.release(self.has[machine.name]).programs:
                 return said("static binaries are in the way")
             why = said("see whether the packages install")
-            tried = machine.run(f"{_APT} --simulate {PACKAGES}/{name}/*.deb", why=why, check=False)
+            tried = machine.run(f"{APT} --simulate {PACKAGES}/{name}/*.deb", why=why, check=False)
             unmet = [" ".join(line.split()) for line in tried.stdout.splitlines() if "Depends:" in line]
             words = unmet[0] if unmet else tried.stderr.strip()
             return said("{machine} says {words}", machine=machine, words=words) if tried.exit_status else UNSAID
@@ -135,7 +135,7 @@ class Administrator:
 
         Raises LabBroken where the machine is short of room or memory.
         """
-        line = f"{_APT} {PACKAGES}/{name}/*.deb"
+        line = f"{APT} {PACKAGES}/{name}/*.deb"
         if as_numbers(name) < as_numbers(self.has[machine.name]):
             # An older containerd loses the containers that run, and those go on running (docs/findings.md).
             machine.stop_docker()

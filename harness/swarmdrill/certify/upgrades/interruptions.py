@@ -11,7 +11,7 @@ from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.judging.killed import require_none
 from swarmdrill.certify.stage.cast import leader_of
-from swarmdrill.certify.upgrades.changing import INSTALL_SECONDS, PACKAGES, Administrator
+from swarmdrill.certify.upgrades.changing import APT, INSTALL_SECONDS, PACKAGES, Administrator
 from swarmdrill.certify.upgrades.comparing import changes, held
 from swarmdrill.certify.upgrades.outcome import Interruption
 from swarmdrill.faults import engines, power
@@ -68,7 +68,7 @@ class Interrupter:
 
     def _cases(self) -> Iterator[_Case]:
         mended = said("mend daemon.json, then systemctl restart docker")
-        again = said("apt-get install the packages again, then systemctl restart docker")
+        again = said("apt-get install --fix-broken, the packages again, then systemctl restart docker")
         yield _Case(said("daemon.json is refused"), self._refused, mended, self._configured)
         if not self._why_not_in_place:
             yield _Case(said("packages are half installed"), self._unpacked, again, self._installed)
@@ -136,6 +136,8 @@ class Interrupter:
         return said("{left}; {others}", left=self._half_installed(), others=power.NOT_TRIED)
 
     def _installed(self) -> None:
+        # apt installs nothing beside packages that break each other. Where this does not help, the next one says why.
+        self.machine.run(f"{APT} --fix-broken", why=said("replace the packages"), check=False, timeout=INSTALL_SECONDS)
         self.administrator.install(self.machine, self.new)
         self.administrator.restart([self.machine])
 
