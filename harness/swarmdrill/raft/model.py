@@ -141,6 +141,8 @@ def predict(logs: Mapping[str, Log]) -> Prediction:
        One election between backup and restore is enough, and the usual case.
     5. An entry that a follower has beyond the leader's log and not committed is replaced (`log.go` maybeAppend).
        What is committed is never taken back: where somebody keeps more than the log that rules, not all are ALIKE.
+       Unless that is only the empty entry with which each leader begins its term (`raft.go` becomeLeader): whoever
+       leads at that term again writes the same one.
     6. If a leader of rule 2 committed its first entry before it stepped down, it cannot go back. The next leader can
        count it as a match in vain: FROZEN, or STUCK if a majority is like that.
 
@@ -167,7 +169,7 @@ def predict(logs: Mapping[str, Log]) -> Prediction:
         if fate:
             usual.add(StartOutcome(history, fate))
         fates = {Fate.ALIKE, Fate.FROZEN, Fate.DIVERGED, Fate.STUCK} if contested else set()
-        if _keeping(name, logs):
+        if any(not _only_beginnings(logs[name], logs[other]) for other in _keeping(name, logs)):
             fates.discard(Fate.ALIKE)
         possible |= {StartOutcome(history, each) for each in fates | ({fate} if fate else set())}
     never = [name for name in logs if name not in able]
@@ -255,6 +257,11 @@ def _ahead(name: str, logs: Mapping[str, Log]) -> list[str]:
 def _keeping(name: str, logs: Mapping[str, Log]) -> list[str]:
     """The managers that have committed more than the log of `name` holds. No leader can make them take that back."""
     return [other for other in _ahead(name, logs) if logs[other].commit > logs[name].last_index]
+
+
+def _only_beginnings(old: Log, newer: Log) -> bool:
+    """Whether all that `newer` has committed beyond `old` can be leaders' empty entries, of which a term has one."""
+    return newer.commit - old.last_index <= newer.last_term - old.last_term
 
 
 def _like(name: str, able: Iterable[str], logs: Mapping[str, Log]) -> list[str]:

@@ -11,7 +11,8 @@ from nightly.sabotage.cases import Case, cases
 from product.checkout import PROVIDER
 from swarmdrill.machines.capabilities import OWN_CLOCK, SNAPSHOTS
 
-# Three good ones, and nine mistakes. All are among the quickest: none waits for what never comes.
+# Three good ones, and nine mistakes. All are among the quickest: none waits for what never comes. None restores hot
+# copies of several managers: what comes of those is chance, from a swarm that is back to one that nobody leads.
 CHOSEN = (
     "document-into-what-is-there",
     "tar-all-managers-lost",
@@ -24,7 +25,7 @@ CHOSEN = (
     "files",
     "api-export-secrets-removed",
     "service-waits-for-an-answer",
-    "tar-never-stopped",
+    "tar-copies-again-while-it-runs",
 )
 ON_MACHINES = [case for case in cases() if {SNAPSHOTS, OWN_CLOCK} & set(case.needs)]
 OTHERS = [case for case in cases() if case not in ON_MACHINES and case.name not in CHOSEN]

@@ -56,6 +56,15 @@ class TestAgainstTheModel:
         prediction = predict(logs)
         assert prediction.allows(run.outcome), prediction.why
 
+    def test_a_committed_empty_entry_is_written_again_by_another_leader_of_its_term(self) -> None:
+        entries = [*(Entry(1, f"entry {n}") for n in range(14)), Entry(2), Entry(3), Entry(3, "a"), Entry(3, "b")]
+        held = [Log(3, 3, 18, 15, NEWEST), *[Log(1, 1, 1, 1, "oldest")] * 3, Log(1, 1, 14, 14, BACKED_UP)]
+        logs = {f"manager{number}": log for number, log in enumerate(held)}
+        run = restart(entries, logs, random.Random(1), Conditions(skew=0.5, delay=0.001, disk=0.001, writes=0))
+        assert run.outcome == StartOutcome(BACKED_UP, Fate.ALIKE)
+        assert predict(logs).allows(run.outcome)
+        assert not predict(logs | {"manager0": Log(3, 3, 18, 17, NEWEST)}).allows(run.outcome)
+
     @pytest.mark.parametrize("uneven", [0, 1])
     @pytest.mark.parametrize("elections", [0, 1, 2])
     @pytest.mark.parametrize(("managers", "restored"), [(3, 1), (3, 2), (4, 3), (5, 2), (5, 3), (5, 4)])
