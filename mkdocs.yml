@@ -69,6 +69,7 @@ nav:
   - Use it:
       - certify.md
       - upgrade.md
+      - upgrade-matrix.md
       - demo.md
       - challenges.md
       - training/course.md

@@ -58,7 +58,9 @@ class StepRunner:
         for step in steps:
             machines = [machine for machine in cast.on(step.on) if machine.name not in given_up]
             if not machines:
-                self.note(said("nobody runs `{line}`: no machine is left for `on: {part}`", line=step.run, part=step.on))
+                self.note(
+                    said("nobody runs `{line}`: no machine is left for `on: {part}`", line=step.run, part=step.on)
+                )
                 continue
             with trace.phase("{machines:,}: {line}", machines=machines, line=_first_line(step.run)):
                 ended = self._on(phase, step, machines, cast)

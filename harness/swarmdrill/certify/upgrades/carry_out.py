@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
@@ -21,6 +21,7 @@ from swarmdrill.certify.upgrades.interruptions import Interrupter
 from swarmdrill.certify.upgrades.moves import Move, Roster
 from swarmdrill.certify.upgrades.outcome import Call, Interruption, Requests, TriedWayBack, UpgradeStep
 from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
+from swarmdrill.certify.upgrades.standing import Standing
 from swarmdrill.certify.upgrades.ways_back import WaysBack, backed_up, blamed
 from swarmdrill.machines.build import packages, releases
 from swarmdrill.members import autolock, upgrade
@@ -150,13 +151,17 @@ class DrilledUpgrade:
 
     def _moves(self, administrator: Administrator) -> None:
         cluster, plays = administrator.cluster, dict[str, Machine]()
+        standing = Standing.now(cluster)
         for move, number in self.roster.walked(self.request.moves):
             if len(set(administrator.has.values())) == 1:
                 leader = leading(cluster)
                 others = (each for each in cluster.machines if each != leader)
                 plays = dict(zip(self.roster.parts, (leader, *others), strict=True))
-            step = self._step(administrator, move, [plays[each] for each in move.who], self.request.versions[number])
-            if step.problem or step.discovery or step.serving:
+            machines = [plays[each] for each in move.who]
+            step = self._step(administrator, move, machines, self.request.versions[number])
+            if not step.problem:
+                step = replace(step, members=standing.misnamed(), ingress=standing.without_ingress(machines))
+            if step.findings:
                 require_none(cluster)
             self.steps.append(step)
             self._had.append(dict(administrator.has))

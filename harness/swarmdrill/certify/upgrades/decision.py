@@ -115,8 +115,7 @@ def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Message]]:
             yield "check", said("{check}: {found}", check=check.id, found=check.found)
     for step in done.steps:
         who = said("{machines:,} to {version}", machines=step.machines, version=step.version)
-        seen = {"not-back": step.problem, "discovery-split": step.discovery, "not-serving": step.serving}
-        yield from ((cause, said("{who}: {problem}", who=who, problem=text)) for cause, text in seen.items() if text)
+        yield from ((cause, said("{who}: {problem}", who=who, problem=text)) for cause, text in step.findings.items())
         # Where half of the managers or more are upgraded at the same time, nobody manages the swarm meanwhile.
         managers = sum(name.startswith("manager") for name in step.machines)
         if step.unmanaged > done.limit and (managers < 2 or 2 * managers < done.roster.managers):

@@ -90,6 +90,8 @@ class UpgradeStep:
         moved: how many tasks run on another machine than before, by service.
         exchanged: why the machines were exchanged for others with their state; empty where packages were replaced.
         back: whether they were taken back to an earlier version, as the plan said.
+        members: which members are not listed under their ids after it; empty where all are.
+        ingress: which of them have not joined the ingress network again; None where none had joined it before.
     """
 
     machines: Sequence[str]
@@ -105,6 +107,20 @@ class UpgradeStep:
     moved: dict[str, int] = Field(default_factory=dict)
     exchanged: Text = ""
     back: bool = False
+    members: Text = ""
+    ingress: Text | None = None
+
+    @property
+    def findings(self) -> dict[str, str]:
+        """What is wrong after it, by the id of each cause."""
+        found = {
+            "not-back": self.problem,
+            "discovery-split": self.discovery,
+            "not-serving": self.serving,
+            "members-changed": self.members,
+            "no-ingress": self.ingress,
+        }
+        return {cause: text for cause, text in found.items() if text}
 
 
 class Way(StrEnum):
@@ -117,13 +133,18 @@ class Way(StrEnum):
 
 @dataclass(frozen=True, config=_CLOSED)
 class TriedWayBack:
-    """A way back that was tried `after` so many steps, whether it leads there, and what was seen where it does not."""
+    """A way back that was tried `after` so many steps, whether it leads there, and what was seen where it does not.
+
+    Of the engines alone `read` says whether they came up with every object that the other version had left them, even
+    if users are not served then; it is None for the other ways, and where that could not be told.
+    """
 
     way: Way
     after: int
     works: bool
     found: Text
     seconds: float = 0.0
+    read: bool | None = None
 
 
 @dataclass(frozen=True, config=_CLOSED)

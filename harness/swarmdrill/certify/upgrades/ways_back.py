@@ -11,6 +11,7 @@ from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.judging.judge import Before
 from swarmdrill.certify.judging.killed import require_none
+from swarmdrill.certify.judging.objects import compare
 from swarmdrill.certify.judging.reasons import Severity
 from swarmdrill.certify.request.drill_file import Disaster
 from swarmdrill.certify.restoring import known, restore
@@ -21,6 +22,7 @@ from swarmdrill.certify.upgrades.changing import Administrator
 from swarmdrill.certify.upgrades.comparing import changes, held, settle
 from swarmdrill.certify.upgrades.outcome import TriedWayBack, Way
 from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
+from swarmdrill.observe.engine_state import processes
 
 Problems = Sequence[Message]
 
@@ -54,6 +56,8 @@ class WaysBack:
     administrator: Administrator
     first: str
     tried: list[TriedWayBack]
+    # What the engines alone have just come to, as `TriedWayBack.read` has it.
+    _read: bool | None = None
 
     @property
     def _course(self) -> Course:
@@ -64,7 +68,9 @@ class WaysBack:
 
         Returns whether the swarm is as it was then.
         """
+        self._read = None
         self._try(Way.ENGINES, after, self._engines)
+        self.tried[-1] = replace(self.tried[-1], read=self._read)
         return self._try(Way.BACKUP, after, lambda: self._restored(before))
 
     def from_step(self, after: int, has: Mapping[str, str]) -> bool:
@@ -106,7 +112,13 @@ class WaysBack:
             before = held(self._course)
         finally:
             problem = self._give_first()
-        return [problem] if problem else list(changes(self._course, before))
+        if problem:
+            # An engine that runs may be away for any reason; one that has ended has not taken what it was left.
+            self._read = None if all(map(processes, self._course.cast.cluster.managers)) else False
+            return [problem]
+        problems = list(changes(self._course, before))
+        self._read = not problems or not any(compare(before, held(self._course), same_ids=True))
+        return problems
 
     def _restored(self, before: Before) -> Problems:
         course = self._course

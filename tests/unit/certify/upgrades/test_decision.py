@@ -80,6 +80,8 @@ class TestDecision:
             ({"steps": [step(unmanaged=75.0)]}, "manager2 to 28.5.2: nobody managed the swarm for 75 s"),
             ({"steps": [step(discovery="worker1 does not find web.1")]}, "does not find web.1"),
             ({"steps": [step(serving="web does not run")]}, "manager2 to 28.5.2: web does not run"),
+            ({"steps": [step(members="manager1 is no member")]}, "manager2 to 28.5.2: manager1 is no member"),
+            ({"steps": [step(ingress="not joined")]}, "manager2 to 28.5.2: not joined"),
             ({"interruptions": [Interruption("it dies", "m", "", "", "no leader", 1)]}, "not repaired: no leader"),
             ({"changes": [said("config/page is lost")]}, "config/page is lost"),
             (

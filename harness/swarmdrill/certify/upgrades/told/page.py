@@ -88,7 +88,7 @@ def checked(check: StoredCheck) -> str:
 
 def _steps(found: UpgradeOutcome) -> Iterator[str]:
     for number, step in enumerate(found.steps, 1):
-        mark = "✗" if step.problem or step.discovery or step.serving else "✓"
+        mark = "✗" if step.findings else "✓"
         yield f"{mark} step {number}, {who(step)}: {costs(step)}"
 
 

@@ -1,0 +1,125 @@
+"""What docs/upgrade-matrix.md shows: a picture, and tables of the pairs, the troubles, and what went wrong."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from statistics import median
+
+from nightly.record import ROOT
+from nightly.upgrades.plans import ORDERS
+from nightly.upgrades.record import DrilledPair, kept
+from nightly.upgrades.troubles import TROUBLES
+from swarmdrill.base.text import between
+from swarmdrill.certify.upgrades.outcome import Decision
+from swarmdrill.certify.upgrades.told.page import SIGNS
+from swarmdrill.host.tools import as_numbers
+from swarmdrill.report import templates
+
+PAGE = ROOT / "docs" / "upgrade-matrix.md"
+PICTURE = ROOT / "docs" / "images" / "upgrades.svg"
+BEGIN = "<!-- upgrades: what follows is written by `python -m nightly.upgrades --docs` -->"
+END = "<!-- upgrades: end -->"
+
+Pairs = Mapping[tuple[str, str], Sequence[DrilledPair]]
+
+
+def write(records: Sequence[DrilledPair]) -> None:
+    """Write the page and its picture anew."""
+    PAGE.write_text(with_pairs(PAGE.read_text(encoding="utf-8"), records), encoding="utf-8")
+    PICTURE.write_text(picture(records), encoding="utf-8")
+
+
+def check() -> bool:
+    """Whether both say what is kept."""
+    page = PAGE.read_text(encoding="utf-8")
+    return page == with_pairs(page, kept()) and PICTURE.read_text(encoding="utf-8") == picture(kept())
+
+
+def with_pairs(page: str, records: Sequence[DrilledPair]) -> str:
+    """The page with the tables of these records."""
+    parts = (_of_pairs(_pairs(records)), _of_troubles(records), _of_the_rest(records))
+    return between(page, BEGIN, END, "\n\n".join("\n".join(part) for part in parts))
+
+
+def picture(records: Sequence[DrilledPair]) -> str:
+    """A grid of the pairs as SVG, with a mark for each drill."""
+    pairs = _pairs(records)
+    versions = sorted({each for pair in pairs for each in pair}, key=as_numbers)
+    told = "; ".join(f"{before} to {after}: {_counted(drilled)}" for (before, after), drilled in pairs.items())
+    template = templates.environment("nightly.upgrades", "drawn").get_template("upgrades.svg")
+    return template.render(versions=versions, pairs=pairs, told=told, signs=SIGNS, how=_how, back=_back)
+
+
+def _pairs(records: Iterable[DrilledPair]) -> Pairs:
+    """The drills of the usual workload."""
+    pairs: dict[tuple[str, str], list[DrilledPair]] = {}
+    for each in sorted(records, key=lambda each: (as_numbers(each.before), as_numbers(each.after))):
+        if each.variant in ORDERS:
+            pairs.setdefault((each.before, each.after), []).append(each)
+    return pairs
+
+
+def _of_pairs(pairs: Pairs) -> Iterator[str]:
+    yield "| from | to | decisions | how | no management | no answer | engines alone go back |"
+    yield "|---|---|---|---|---|---|---|"
+    for pair, drilled in pairs.items():
+        # Where no decision was come to, the seconds may be the lab's.
+        decided = [each for each in drilled if each.verdict is not Decision.UNKNOWN]
+        seconds = _spread(each.unmanaged for each in decided), _spread(each.outage for each in decided)
+        yield _row(*pair, _counted(drilled), _how(drilled), *seconds, _back(drilled))
+
+
+def _of_troubles(records: Sequence[DrilledPair]) -> Iterator[str]:
+    yield "## What others reported\n"
+    yield "| reported | what was looked for | verdict | seen |"
+    yield "|---|---|---|---|"
+    for trouble in TROUBLES:
+        tried = [each for each in records if trouble.id in each.seen]
+        seen = [each for each in tried if each.seen[trouble.id]]
+        word = "reproduced" if len(seen) == len(tried) else "sometimes" if seen else "not reproduced"
+        pairs = len({(each.before, each.after) for each in tried})
+        verdict = f"{word}: {len(seen)} of {len(tried)} drills, of {pairs} pairs" if tried else "not tried"
+        where = "; ".join(dict.fromkeys(map(_name, seen)))
+        yield _row(f"[{trouble.id}]({trouble.link})", trouble.text, verdict, where)
+
+
+def _of_the_rest(records: Sequence[DrilledPair]) -> Iterator[str]:
+    yield "## Every drill in which anything was amiss\n"
+    amiss = [each for each in records if each.reasons or each.refused or each.back]
+    for each in amiss:
+        yield f"- {_name(each)}, {each.when[:10]}, commit {each.commit}: {SIGNS[each.verdict]}"
+        back = [f"engines alone do not go back: {each.back}"] if each.back else []
+        for words in dict.fromkeys((*each.reasons, *(f"refused: {call}" for call in each.refused), *back)):
+            yield f"    - `` {' '.join(words.split())} ``"
+    if not amiss:
+        yield "There was none."
+
+
+def _name(drilled: DrilledPair) -> str:
+    return f"{drilled.before} to {drilled.after}, {drilled.variant}"
+
+
+def _row(*cells: str) -> str:
+    return f"| {' | '.join(cells)} |"
+
+
+def _counted(drilled: Sequence[DrilledPair]) -> str:
+    verdicts = [each.verdict for each in drilled]
+    return ", ".join(f"{SIGNS[each]} {verdicts.count(each)} of {len(drilled)}" for each in Decision if each in verdicts)
+
+
+def _how(drilled: Sequence[DrilledPair]) -> str:
+    if all(each.unmanaged is None for each in drilled):
+        return "nothing upgraded"
+    return "machines exchanged" if any(each.exchanged for each in drilled) else "packages replaced"
+
+
+def _back(drilled: Sequence[DrilledPair]) -> str:
+    tried = [each.back for each in drilled if each.back is not None]
+    return f"{tried.count('')} of {len(tried)}"
+
+
+def _spread(values: Iterable[float | None]) -> str:
+    """The median with the range."""
+    known = [each for each in values if each is not None]
+    if len(known) < 2:
+        return f"{known[0]:.1f} s" if known else "not measured"
+    return f"{median(known):.1f} s ({min(known):.1f} to {max(known):.1f})"

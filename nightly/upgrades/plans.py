@@ -1,0 +1,93 @@
+"""What is drilled: each pair of versions with the leader at each place, and some with what troubled others."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from itertools import permutations
+from pathlib import Path
+
+import yaml
+
+from nightly.record import ROOT
+from swarmdrill.host.tools import as_numbers
+
+DOCUMENT = ROOT / "examples" / "procedures" / "document" / "drill.yaml"
+
+
+class Variant(StrEnum):
+    """How a pair is drilled."""
+
+    LEADER_LAST = "leader last"
+    LEADER_FIRST = "leader first"
+    LEADER_BETWEEN = "leader between"
+    HOST_BITS = "subnet with host bits"
+    NEW_OPTIONS = "options that are newer"
+    CLUSTER_VOLUME = "a cluster volume"
+
+
+# The trials of a pair take these in turn. Followers are alike, so three managers have no other order.
+ORDERS = {
+    Variant.LEADER_LAST: "--order=followers-first",
+    Variant.LEADER_FIRST: "--order=leader-first",
+    Variant.LEADER_BETWEEN: "--moves=follower1:mixed,leader:mixed,follower2:mixed",
+}
+_SERVICE = "docker service create --quiet --no-resolve-image --mode=global --stop-grace-period=1s"
+# What the others make on a manager before they begin.
+_PREPARED = {
+    Variant.HOST_BITS: [
+        "docker network create --driver=overlay --subnet=10.11.0.1/16 host-bits",
+        f"{_SERVICE} --name=host-bits --network=host-bits nginx",
+    ],
+    Variant.NEW_OPTIONS: [
+        f"{_SERVICE} --name=oom --oom-score-adj=500 nginx",
+        f"{_SERVICE} --name=health --health-cmd=true --health-start-period=9s --health-start-interval=1s nginx",
+        f"{_SERVICE} --name=bind --mount=type=bind,source=/srv,target=/srv,readonly,bind-recursive=writable nginx",
+        # No machine has that directory, so it has no task.
+        "docker service create --detach --no-resolve-image --replicas=0 --name=subpath "
+        "--mount=source=data,target=/data,volume-subpath=part nginx",
+    ],
+    # It waits for its plugin, and is in the log meanwhile.
+    Variant.CLUSTER_VOLUME: ["docker volume create --driver=absent --type=mount --sharing=none --scope=single data"],
+}
+# They are drilled where the two versions lie on either side of that one: downwards, or upwards.
+_DOWN_PAST = {Variant.NEW_OPTIONS: "27", Variant.CLUSTER_VOLUME: "23"}
+_UP_PAST = {Variant.HOST_BITS: "25"}
+
+
+@dataclass(frozen=True)
+class PlannedPair:
+    """One drill."""
+
+    before: str
+    after: str
+    variant: Variant
+
+    def words(self, directory: Path) -> list[str]:
+        """What follows `swarmdrill upgrade`; a drill of its own is written into `directory`."""
+        versions = [f"--from={self.before}", f"--to={self.after}"]
+        if self.variant in ORDERS:
+            return [*versions, ORDERS[self.variant]]
+        drill = yaml.safe_load(DOCUMENT.read_bytes())
+        drill["stack"] = str((DOCUMENT.parent / drill["stack"]).resolve())
+        drill["prepare"] = [{"run": line, "on": "manager1"} for line in _PREPARED[self.variant]]
+        (directory / "drill.yaml").write_text(yaml.safe_dump(drill), encoding="utf-8")
+        return [*versions, "--moves=follower1,leader+follower2", f"--drill={directory / 'drill.yaml'}"]
+
+
+def planned(versions: Sequence[str], trials: int) -> Iterator[PlannedPair]:
+    """Every pair once before any is drilled again, so that a run that is cut off has all of them."""
+    orders = [*ORDERS]
+    for trial in range(trials):
+        yield from (PlannedPair(*pair, orders[trial % len(orders)]) for pair in permutations(versions, 2))
+
+
+def troubling(versions: Sequence[str]) -> Iterator[PlannedPair]:
+    """Once each: from the newest version down to each that knows less, and up from the last that was not strict."""
+    known = sorted(versions, key=as_numbers)
+    for variant, first in _DOWN_PAST.items():
+        # The last of each major version stands for it.
+        older = {each.partition(".")[0]: each for each in known if as_numbers(each) < as_numbers(first)}
+        yield from (PlannedPair(known[-1], each, variant) for each in older.values() if each != known[-1])
+    for variant, first in _UP_PAST.items():
+        lenient = [each for each in known if as_numbers(each) < as_numbers(first)]
+        yield from (PlannedPair(last, each, variant) for last in lenient[-1:] for each in known[len(lenient) :])

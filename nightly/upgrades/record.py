@@ -1,0 +1,76 @@
+"""What is kept of each drill of a pair, in `docs/measured/upgrades.json`."""
+
+from collections.abc import Iterable, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Annotated
+
+from pydantic import Field, TypeAdapter
+from pydantic.dataclasses import dataclass
+
+from nightly.record import ROOT
+from nightly.upgrades import troubles
+from nightly.upgrades.plans import PlannedPair, Variant
+from swarmdrill.base.stored import OPEN, Text
+from swarmdrill.certify.upgrades.outcome import Decision, UpgradeOutcome, Way
+
+KEPT = ROOT / "docs" / "measured" / "upgrades.json"
+
+
+@dataclass(frozen=True, config=OPEN)
+class DrilledPair:
+    """One drill of one way between two versions."""
+
+    before: Text
+    after: Text
+    variant: Variant
+    when: Annotated[Text, Field(description="UTC, to the minute")]
+    commit: Annotated[Text, Field(description="with -dirty where anything was not committed")]
+    verdict: Decision
+    reasons: tuple[Text, ...] = ()
+    refused: Annotated[tuple[Text, ...], Field(description="what administrators could not do meanwhile")] = ()
+    unmanaged: Annotated[float | None, Field(description="seconds without management at a time, at most")] = None
+    outage: Annotated[float | None, Field(description="the same of seconds in which no machine answered")] = None
+    back: Annotated[Text | None, Field(description="why engines alone do not go back; None where not tried")] = None
+    seconds: Annotated[float, Field(description="what the drill took, beside whatever else the host did")] = 0.0
+    exchanged: Annotated[bool, Field(description="whether machines were exchanged, and no packages replaced")] = False
+    seen: Annotated[dict[str, bool], Field(description="each trouble that was tried")] = Field(default_factory=dict)
+
+
+RECORDS = TypeAdapter(tuple[DrilledPair, ...])
+
+
+def of(plan: PlannedPair, commit: str, found: UpgradeOutcome | str) -> DrilledPair:
+    """The record of a drill that ends now, with what it found, or with the words of one that wrote nothing."""
+    known = (plan.before, plan.after, plan.variant, datetime.now(UTC).strftime("%Y-%m-%dT%H:%MZ"), commit)
+    if isinstance(found, str):
+        return DrilledPair(*known, verdict=Decision.UNKNOWN, reasons=_anywhere([found]))
+    return DrilledPair(
+        *known,
+        verdict=found.verdict,
+        reasons=_anywhere(found.reasons),
+        refused=_anywhere(f"{each.name}: {each.problem}" for each in found.refused),
+        unmanaged=max((step.unmanaged for step in found.steps), default=None),
+        outage=found.requests.longest if found.requests.sent else None,
+        back=next((each.found for each in found.way_back if each.way is Way.ENGINES), None),
+        seconds=found.seconds,
+        exchanged=any(step.exchanged for step in found.steps),
+        seen=troubles.verdicts(found, plan.variant),
+    )
+
+
+def _anywhere(texts: Iterable[str]) -> tuple[str, ...]:
+    """The same without the place of this checkout."""
+    return tuple(each.replace(f"{ROOT}/", "") for each in texts)
+
+
+def kept(path: Path = KEPT) -> tuple[DrilledPair, ...]:
+    """Every record, the oldest first. None is ever removed."""
+    return RECORDS.validate_json(path.read_bytes()) if path.is_file() else ()
+
+
+def keep(new: Iterable[DrilledPair], path: Path = KEPT) -> Sequence[DrilledPair]:
+    """Add records; returns all that there are."""
+    records = (*kept(path), *new)
+    path.write_bytes(RECORDS.dump_json(records, indent=1) + b"\n")
+    return records

@@ -1,0 +1,125 @@
+"""What people reported of upgrades, and whether a drill saw the same. A drill that did not try one says nothing."""
+
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+
+from nightly.upgrades.plans import ORDERS, Variant
+from swarmdrill.certify.upgrades.outcome import Decision, UpgradeOutcome, Way
+from swarmdrill.host.tools import as_numbers
+
+_GITHUB = "https://github.com"
+_MANAGER = {"join", "promote", "demote"}
+
+
+@dataclass(frozen=True)
+class Trouble:
+    """`seen` is True where a drill shows it, False where it tried and does not, and None where it cannot say."""
+
+    id: str
+    link: str
+    text: str
+    seen: Callable[[UpgradeOutcome], bool | None]
+    variants: Collection[Variant] = tuple(ORDERS)
+    upwards_only: bool = True
+
+
+def _is_through(found: UpgradeOutcome) -> bool:
+    """Whether every machine was upgraded and came back."""
+    return len(found.steps) == len(found.moves.split(",")) and not found.steps[-1].problem
+
+
+def _unless_through(found: UpgradeOutcome, *, seen: bool) -> bool | None:
+    return seen or (False if _is_through(found) else None)
+
+
+def _other_version_is_refused(found: UpgradeOutcome) -> bool | None:
+    """All managers start at the same time on the directories that another version wrote, as after a restore."""
+    read = next((each.read for each in found.way_back if each.way is Way.ENGINES), None)
+    return None if read is None or not _is_through(found) else not read
+
+
+def _no_ingress(found: UpgradeOutcome) -> bool | None:
+    looked = [step.ingress for step in found.steps[: len(found.moves.split(",")) - 1] if step.ingress is not None]
+    return any(looked) if looked else None
+
+
+def _stuck(found: UpgradeOutcome) -> bool | None:
+    return _unless_through(found, seen=bool({"not-back", "quorum-lost"} & {*found.causes}))
+
+
+def _newcomer_is_not_taken(found: UpgradeOutcome) -> bool | None:
+    """The last step has no manager of the old version any more."""
+    steps = found.steps[: len(found.moves.split(",")) - 1]
+    calls = [call for step in steps for call in step.calls if call.name in _MANAGER]
+    return any(call.problem for call in calls) if calls else None
+
+
+def _misnamed(found: UpgradeOutcome) -> bool | None:
+    return _unless_through(found, seen="members-changed" in found.causes)
+
+
+def _swarm_is_lost(found: UpgradeOutcome) -> bool | None:
+    if not found.compared:  # with changes: nobody could be asked for it
+        return bool(found.changes) or None
+    return _misnamed(found)
+
+
+def _newer_things_harm(found: UpgradeOutcome) -> bool | None:
+    return _unless_through(found, seen=bool({"not-back", "changed"} & {*found.causes}))
+
+
+def _no_task_runs(found: UpgradeOutcome) -> bool | None:
+    return _unless_through(found, seen=any("host-bits" in step.serving for step in found.steps))
+
+
+def _thread(repository: str, number: int) -> tuple[str, str]:
+    return f"{repository.partition('/')[2]}#{number}", f"{_GITHUB}/{repository}/issues/{number}"
+
+
+TROUBLES = (
+    Trouble(
+        "E4",
+        "claims.md#E4",
+        "Managers do not come up with all their objects on state directories that another version wrote.",
+        _other_version_is_refused,
+        upwards_only=False,
+    ),
+    Trouble(
+        *_thread("moby/moby", 35941), "A manager that is upgraded before others has no ingress network.", _no_ingress
+    ),
+    Trouble(*_thread("moby/moby", 36712), "A manager does not come back, or the quorum is lost.", _stuck),
+    Trouble(
+        *_thread("moby/moby", 38124),
+        "While versions are mixed, a new machine does not become a manager, or cannot be demoted.",
+        _newcomer_is_not_taken,
+    ),
+    Trouble(
+        *_thread("neuroforgede/swarmsible", 11),
+        "Where the leader is upgraded first, a member is listed with the id of another.",
+        _misnamed,
+        (Variant.LEADER_FIRST,),
+    ),
+    Trouble(*_thread("moby/swarmkit", 2284), "After the upgrade the swarm is lost, or a member of it.", _swarm_is_lost),
+    Trouble(
+        *_thread("moby/moby", 38014),
+        "With what an older engine does not know, a manager does not come back, or an object is not as it was.",
+        _newer_things_harm,
+        (Variant.NEW_OPTIONS, Variant.CLUSTER_VOLUME),
+        upwards_only=False,
+    ),
+    Trouble(
+        *_thread("moby/moby", 47331),
+        "No task runs any more on a network whose subnet is written with a host's address.",
+        _no_task_runs,
+        (Variant.HOST_BITS,),
+    ),
+)
+
+
+def verdicts(found: UpgradeOutcome, variant: Variant) -> dict[str, bool]:
+    """Whether each was seen, by id; of those that this drill tried. One that came to no decision says nothing."""
+    if found.verdict is Decision.UNKNOWN:
+        return {}
+    upwards = as_numbers(found.versions[0]) < as_numbers(found.versions[-1])
+    tried = [each for each in TROUBLES if variant in each.variants and (upwards or not each.upwards_only)]
+    return {each.id: seen for each in tried if (seen := each.seen(found)) is not None}
