@@ -1,4 +1,4 @@
-"""`python -m bench [--base COMMIT] [--rounds N] [--docs] [--parallel | --procedures]`: how long things take.
+"""`python -m bench [--base COMMIT] [--rounds N] [--docs] [--parallel | --procedures | --upgrade]`: what takes how long.
 
 With a base, HEAD and that commit are measured in one run, in turns: each round boots a lab of either, the one that was
 second before first, so that what else the computer does falls on both. The exit status is 1 where a median is above its
@@ -53,6 +53,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--docs", action="store_true", help="write docs/measured/bench.json and docs/performance.md")
     parser.add_argument("--parallel", action="store_true", help="only the main scenarios, serially and with -n 4")
     parser.add_argument("--procedures", action="store_true", help="only `certify` and `verify`, of HEAD")
+    parser.add_argument("--upgrade", action="store_true", help="only `upgrade`, of HEAD")
     options = parser.parse_args(arguments)
     if options.rounds < 1:
         parser.error("--rounds: at least 1")
@@ -60,8 +61,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if options.parallel:
             parallel()
             return ExitStatus.GOOD
-        if options.procedures:
-            return of_procedures(options.rounds, docs=options.docs)
+        if options.procedures or options.upgrade:
+            return of_commands(
+                page.PROCEDURES if options.procedures else page.UPGRADE, options.rounds, docs=options.docs
+            )
         return compare(options.base, options.rounds, docs=options.docs)
     except UsageProblem as problem:
         print(f"make bench: {problem}", file=sys.stderr)
@@ -81,12 +84,12 @@ def compare(base: str, rounds: int, *, docs: bool) -> int:
     return _tell(checkouts, rounds, measured, page.FLOW if docs else None)
 
 
-def of_procedures(rounds: int, *, docs: bool) -> int:
-    """Measure `certify` and `verify`."""
-    from bench import procedures  # noqa: PLC0415  (it loads the product, which the other sides do for themselves)
+def of_commands(table: page.Table, rounds: int, *, docs: bool) -> int:
+    """Measure what that table has: `certify` and `verify`, or `upgrade`."""
+    from bench import procedures, upgrade  # noqa: PLC0415  (they load the product, as the other sides do themselves)
 
-    head = here()
-    return _tell([head], rounds, {head.name: procedures.measure(rounds)}, page.PROCEDURES if docs else None)
+    head, module = here(), procedures if table is page.PROCEDURES else upgrade
+    return _tell([head], rounds, {head.name: module.measure(rounds)}, table if docs else None)
 
 
 def _tell(checkouts: Sequence[Checkout], rounds: int, measured: figures.Measured, table: page.Table | None) -> int:

@@ -44,7 +44,7 @@ class Table(NamedTuple):
         )
 
 
-FLOW, PROCEDURES = Table("bench"), Table("procedures", "--procedures")
+FLOW, PROCEDURES, UPGRADE = Table("bench"), Table("procedures", "--procedures"), Table("upgrade", "--upgrade")
 
 
 @dataclass(frozen=True, config=CLOSED)
@@ -121,4 +121,4 @@ def stored(path: Path) -> Bench | None:
 def check() -> bool:
     """Whether the page has the tables of the runs that are stored."""
     page = PAGE.read_text(encoding="utf-8")
-    return all(page == with_table(page, stored(table.file), table) for table in (FLOW, PROCEDURES))
+    return all(page == with_table(page, stored(table.file), table) for table in (FLOW, PROCEDURES, UPGRADE))

@@ -24,12 +24,17 @@ PROBED_SECONDS = 10
 
 def measure(rounds: int) -> Mapping[str, list[float]]:
     """Seconds by name: of each thing in each round, but of four disasters once. Raises LabBroken where one fails."""
-    found: dict[str, list[float]] = defaultdict(list)
     with tempfile.TemporaryDirectory() as scratch:
-        for number, measured in enumerate(_in_turn(Path(scratch), rounds)):
-            print(f"{number + 1}: {', '.join(f'{name} {value:.2f}' for name, value in measured.items())}", flush=True)
-            for name, value in measured.items():
-                found[name].append(value)
+        return collected(_in_turn(Path(scratch), rounds))
+
+
+def collected(measurements: Iterator[Seconds]) -> Mapping[str, list[float]]:
+    """All values by name; each is said as it comes."""
+    found: dict[str, list[float]] = defaultdict(list)
+    for number, measured in enumerate(measurements):
+        print(f"{number + 1}: {', '.join(f'{name} {value:.4g}' for name, value in measured.items())}", flush=True)
+        for name, value in measured.items():
+            found[name].append(value)
     return found
 
 
@@ -47,14 +52,14 @@ def _in_turn(scratch: Path, rounds: int) -> Iterator[Seconds]:
     for number in range(rounds):
         reports = scratch / str(number)
         yield subject.pace()
-        yield {"certify": _seconds(reports, "certify", str(DOCUMENT), f"--disaster={FOUR[0]}"), **_parts(reports)}
-        yield {"verify": _seconds(reports, "verify", *backups)}
-        yield {"verify, offline": _seconds(reports, "verify", "--offline", *backups)}
+        yield {"certify": seconds_of(reports, "certify", str(DOCUMENT), f"--disaster={FOUR[0]}"), **_parts(reports)}
+        yield {"verify": seconds_of(reports, "verify", *backups)}
+        yield {"verify, offline": seconds_of(reports, "verify", "--offline", *backups)}
     four = (f"--disaster={each}" for each in FOUR)
-    yield {"certify, four": _seconds(scratch / "four", "certify", str(DOCUMENT), "--side-by-side=4", *four)}
+    yield {"certify, four": seconds_of(scratch / "four", "certify", str(DOCUMENT), "--side-by-side=4", *four)}
 
 
-def _seconds(reports: Path, *words: str) -> float:
+def seconds_of(reports: Path, *words: str) -> float:
     """What a command takes that ends well."""
     began = time.monotonic()
     command = [sys.executable, "-m", "swarmdrill", *words, f"--reports-dir={reports}"]

@@ -1,6 +1,7 @@
 """Upgrades on real machines: one that goes well is a go, and whatever is planted into one is seen and named."""
 
 import json
+import re
 import shutil
 from pathlib import Path
 from typing import Any
@@ -92,6 +93,28 @@ def test_what_is_planted_is_named(product: Product) -> None:
     assert (refused["name"], "AlreadyExists" in refused["problem"]) == ("create a config", True)
     assert found["requests"]["failures"][one] == 1
     assert found["requests"]["outages"][outage] == pytest.approx(OUTAGE, abs=0.2)
+
+
+def test_a_machine_that_stays_out_of_the_ingress_network(product: Product) -> None:
+    """No probe notices: the ports are in host mode."""
+    drill = drill_with(product, prepare=[with_the_packages("echo y | docker network rm ingress")])
+    found = upgraded(product, drill, "--moves=follower1")
+    assert (found["verdict"], found["steps"][0]["serving"]) == ("no-go", "")
+    assert "no-ingress" in found["causes"]
+
+
+def test_a_no_go_of_random_moves_is_shrunk(product: Product) -> None:
+    """Whichever manager is upgraded first removes a config: one move is enough."""
+    prepare = [
+        {"run": "echo planted | docker config create planted -", "on": "manager1"},
+        with_the_packages("docker config rm planted || true"),
+    ]
+    words = (*WAY, drill_with(product, prepare=prepare), "--order=random", "--seed=3", "--trials=1")
+    done = product.swarmdrill(
+        "upgrade", f"--reports-dir={product.tmp_path / 'reports'}", *words, seconds=UPGRADE_SECONDS
+    )
+    assert done.returncode == 1, done.stdout + done.stderr
+    assert re.search(r"--moves=(leader|follower[12])\s*$", done.stdout, re.MULTILINE), done.stdout
 
 
 def test_a_manager_that_does_not_come_back(product: Product) -> None:

@@ -1,29 +1,116 @@
-"""The ways between versions: every drill of a pair counts, whatever came of it."""
+"""The ways between versions: every drill counts, and each trouble is told apart in two worlds."""
 
+from dataclasses import replace
 from pathlib import Path
+from typing import Any
+from xml.etree import ElementTree
 
 import pytest
 
-from nightly import upgrades
-from nightly.upgrades import DrilledPair
+from nightly.upgrades import page, plans, record
+from nightly.upgrades.__main__ import lacking
+from nightly.upgrades.plans import PlannedPair, Variant
+from nightly.upgrades.record import DrilledPair
+from nightly.upgrades.troubles import TROUBLES, verdicts
+from pretended.drilled.upgrades import VERSIONS, decided, done, step
+from swarmdrill.base.messages import said
+from swarmdrill.certify.request.drill_file import read_drill
+from swarmdrill.certify.upgrades.moves import Roster
+from swarmdrill.certify.upgrades.outcome import Call, Decision, TriedWayBack, UpgradeOutcome, Way
+from swarmdrill.certify.upgrades.request import UpgradeRequest
+
+FOUR = ("20.10.5", "20.10.24", "26.1.5", "28.5.2")
+ROSTER = Roster(2, 0)
+BY_BACKUP = TriedWayBack(Way.BACKUP, 2, True, "")
 
 
-def pair(verdict: str, *reasons: str, before: str = "26.1.5", back: bool | None = True) -> DrilledPair:
-    return DrilledPair(before, "28.5.2", "2026-12-20T12:00Z", "abc", verdict, reasons, (), 9.2, back)
+def drilled(first: dict[str, Any] | None = None, last: dict[str, Any] | None = None, **changed: Any) -> UpgradeOutcome:
+    """Two steps that went well, but for what a test changes."""
+    well = {"ingress": "", "calls": [Call("promote", "manager1")]}
+    found = {
+        "request": UpgradeRequest(VERSIONS, ROSTER.read("follower1,leader")),
+        "roster": ROSTER,
+        "steps": [step(**well | (first or {})), step(**well | (last or {}))],
+        "way_back": [TriedWayBack(Way.ENGINES, 2, True, "", read=True), BY_BACKUP],
+    }
+    return decided(done(**found | changed))
 
 
-def test_no_outcome_is_lost(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(upgrades, "PAGE", tmp_path / "page.md")
-    upgrades.PAGE.write_text(f"{upgrades.BEGIN}\n{upgrades.END}\n", encoding="utf-8")
-    stored = tmp_path / "upgrades.json"
-    upgrades.keep([pair("go"), pair("no-go", "config/page is lost", back=False)], stored)
-    upgrades.keep([pair("unknown", "the lab broke", back=None), pair("go", before="20.10.24")], stored)
-    assert len(upgrades.kept(stored)) == 4
-    first, second = upgrades.PAGE.read_text(encoding="utf-8").splitlines()[4:6]
-    assert first.startswith("| 20.10.24 | 28.5.2 | ✓ GO 1 of 1 |")
-    assert "✓ GO 1 of 3, ✗ NO-GO 1 of 3, ? UNKNOWN 1 of 3 | 9 s at the most | 1 of 2 |" in second
-    assert "config/page is lost; the lab broke" in second
+def engines(*, read: bool | None) -> list[TriedWayBack]:
+    return [TriedWayBack(Way.ENGINES, 2, False, "refused", read=read), BY_BACKUP]
+
+
+OTHER_WORLDS = {
+    "E4": drilled(way_back=engines(read=False)),
+    "moby#35941": drilled({"ingress": "not joined"}),
+    "moby#36712": drilled(steps=[step(problem="docker does not start")]),
+    "moby#38124": drilled({"calls": [Call("promote", "manager1", "no leader")]}),
+    "swarmsible#11": drilled({"members": "the id of manager1 is listed for manager2"}),
+    "swarmkit#2284": drilled(compared=False, changes=[said("nobody manages the swarm")]),
+    "moby#38014": drilled(changes=[said("service/oom is another one")]),
+    "moby#47331": drilled(last={"serving": "host-bits does not run"}),
+}
+
+
+class TestTroubles:
+    @pytest.mark.parametrize("trouble", TROUBLES, ids=lambda each: each.id)
+    def test_two_worlds_are_told_apart(self, trouble: Any) -> None:
+        for variant in trouble.variants:
+            assert verdicts(drilled(), variant)[trouble.id] is False
+            assert verdicts(OTHER_WORLDS[trouble.id], variant)[trouble.id] is True
+
+    @pytest.mark.parametrize(
+        "found",
+        [
+            drilled({"discovery": "manager1 does not find web"}),
+            drilled(way_back=engines(read=True)),
+            drilled(way_back=engines(read=None)),
+            drilled({"calls": [Call("scale", "manager1", "refused")]}),
+            drilled(last={"ingress": "not joined", "calls": [Call("promote", "manager1", "no leader")]}),
+            drilled(last={"serving": "web does not run"}),
+        ],
+    )
+    def test_another_fault_is_none_of_them(self, found: UpgradeOutcome) -> None:
+        assert not any(seen for variant in Variant for seen in verdicts(found, variant).values())
+
+    def test_what_was_not_tried_has_no_verdict(self) -> None:
+        assert verdicts(OTHER_WORLDS["moby#36712"], Variant.LEADER_FIRST) == {"moby#36712": True}
+        assert verdicts(drilled(silent=["the page"]), Variant.LEADER_FIRST) == {}
+        assert "swarmsible#11" not in verdicts(drilled(), Variant.LEADER_LAST)
+        assert verdicts(replace(drilled(), versions=VERSIONS[::-1]), Variant.LEADER_LAST) == {"E4": False}
+
+
+def pair(found: UpgradeOutcome | str, before: str = "26.1.5") -> DrilledPair:
+    return record.of(PlannedPair(before, "28.5.2", Variant.LEADER_LAST), "abc", found)
+
+
+def test_no_outcome_is_lost(tmp_path: Path) -> None:
+    record.keep([pair(drilled()), pair(OTHER_WORLDS["moby#35941"])], tmp_path / "kept.json")
+    record.keep([pair("the lab broke"), pair(OTHER_WORLDS["E4"], "20.10.24")], tmp_path / "kept.json")
+    records = record.kept(tmp_path / "kept.json")
+    text = page.with_pairs(f"{page.BEGIN}\n{page.END}\n", records)
+    assert "| 20.10.24 | 28.5.2 | ✓ GO 1 of 1 | packages replaced | 0.0 s | 0.4 s | 0 of 1 |" in text
+    assert "| 26.1.5 | 28.5.2 | ✓ GO 1 of 3, ✗ NO-GO 1 of 3, ? UNKNOWN 1 of 3 |" in text
+    assert "| sometimes: 1 of 3 drills, of 2 pairs | 26.1.5 to 28.5.2, leader last |" in text
+    assert all(words in text for words in ("not joined", "the lab broke", "do not go back: refused", "| not tried |"))
+    marks = [each.text for each in ElementTree.fromstring(page.picture(records)).iter() if each.text in {*"✓✗?"}]
+    assert "".join(marks) == "✓" + "✓✗?" + "✓✗?", "one pair, the other, and the legend"
+
+
+def test_only_a_drill_without_a_decision_is_made_again() -> None:
+    one = PlannedPair("26.1.5", "28.5.2", Variant.LEADER_LAST)
+    records = [pair(OTHER_WORLDS["moby#35941"]), pair("the lab broke")]
+    assert [each.verdict for each in records] == [Decision.NO_GO, Decision.UNKNOWN]
+    assert (lacking([one], records), lacking([one, one], records)) == ([], [one])
+
+
+def test_three_trials_are_every_order_of_every_pair(tmp_path: Path) -> None:
+    assert len({*plans.planned(FOUR, 3)}) == 36
+    troubling = [*plans.troubling(FOUR)]
+    assert {each.variant for each in troubling} == {*Variant} - {*plans.ORDERS}
+    for each in troubling:
+        assert read_drill(Path(each.words(tmp_path)[-1].removeprefix("--drill="))).drill.prepare
 
 
 def test_the_page_says_what_is_kept() -> None:
-    assert upgrades.check(), "run: python -m nightly.upgrades --docs"
+    assert page.check(), "run: python -m nightly.upgrades --docs"

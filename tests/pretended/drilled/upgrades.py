@@ -1,0 +1,43 @@
+"""Upgrades after they were drilled, as a test says."""
+
+from typing import Any
+
+from swarmdrill.base.messages import UNSAID, said
+from swarmdrill.certify.upgrades.before.checks import Check, CheckResult
+from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
+from swarmdrill.certify.upgrades.decision import Circumstances, decide, outcome
+from swarmdrill.certify.upgrades.moves import Move, Roster
+from swarmdrill.certify.upgrades.outcome import Requests, TriedWayBack, UpgradeOutcome, UpgradeStep, Way
+from swarmdrill.certify.upgrades.request import UpgradeRequest
+
+VERSIONS, MOVES = ("26.1.5", "28.5.2"), (Move(("leader",)),)
+REQUESTS = Requests(900, 12, {"http://{node}/": 0.4}, 0.002, 0.003, 0.02)
+
+
+def step(**changed: Any) -> UpgradeStep:
+    """A step that went well, but for what a test changes."""
+    said_ = {"seconds": 14.0, "leaderless": None, "problem": "", "unmanaged": 0.0, "requests": REQUESTS}
+    return UpgradeStep(["manager2"], "28.5.2", **{**said_, **changed})
+
+
+def done(**changed: Any) -> DrilledUpgrade:
+    """An upgrade that went well, but for what a test changes."""
+    request = changed.pop("request", UpgradeRequest(VERSIONS, MOVES))
+    found = {
+        "checks": [Check("quorum", CheckResult.PASSING, said("3 managers"))],
+        "steps": [step()],
+        "requests": REQUESTS,
+        "way_back": [
+            TriedWayBack(Way.ENGINES, 1, False, "refused"),
+            TriedWayBack(Way.BACKUP, 1, True, ""),
+        ],
+        "limit": 60.0,
+        "compared": True,
+    }
+    return DrilledUpgrade(request, **{"roster": Roster(1, 0), **found, **changed})
+
+
+def decided(upgrade: DrilledUpgrade, broke: str = "") -> UpgradeOutcome:
+    """What is stored of it."""
+    around = Circumstances({"provider": "docker"}, "swarmdrill upgrade", 200)
+    return outcome(upgrade, decide(upgrade, said(broke) if broke else UNSAID), around)
