@@ -35,7 +35,8 @@ def _unless_through(found: UpgradeOutcome, *, seen: bool) -> bool | None:
 def _other_version_is_refused(found: UpgradeOutcome) -> bool | None:
     """All managers start at the same time on the directories that another version wrote, as after a restore."""
     read = next((each.read for each in found.way_back if each.way is Way.ENGINES), None)
-    return None if read is None or not _is_through(found) else not read
+    # What was lost on the way up cannot be back.
+    return None if read is None or found.changes or not _is_through(found) else not read
 
 
 def _no_ingress(found: UpgradeOutcome) -> bool | None:

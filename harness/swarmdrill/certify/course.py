@@ -1,6 +1,6 @@
 """The course of one drill: what is drilled, who plays which part, what was found so far."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
 from swarmdrill.base.messages import Message, said
@@ -17,6 +17,7 @@ from swarmdrill.certify.stage.steps import StepRunner
 from swarmdrill.certify.watch import serving
 from swarmdrill.certify.watch.canary import DrawnCanaries
 from swarmdrill.certify.watch.pulse import OWN, Pulse
+from swarmdrill.observe.comparison.volatile import Field
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.probes import Probed
@@ -48,6 +49,7 @@ class Course:
         struck: whether the disaster has begun.
         found: the reasons so far.
         doubts: why this drill cannot say whether the procedure is good, so far.
+        aside: the fields of objects that are never compared: where engines differ, whoever leads shows its own.
     """
 
     order: Order
@@ -66,6 +68,7 @@ class Course:
     way_back: WayBack | None = None
     found: list[Reason] = field(default_factory=list)
     doubts: list[Message] = field(default_factory=list)
+    aside: Sequence[Field] = ()
 
     @classmethod
     def of(cls, order: Order, cluster: Cluster, client: Machine) -> "Course":

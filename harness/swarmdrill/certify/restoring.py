@@ -28,6 +28,7 @@ def known(course: Course) -> Before:
         newest,
         course.expected,
         course.canaries,
+        course.aside,
     )
 
 

@@ -34,7 +34,7 @@ def back_up(course: Course, number: int, *, restored: bool) -> bool:
     course.cast = Cast.now(cluster, course.client, course.cast.any_follower)
     paths, to = course.drill.keep if restored else (), cluster.lab.directory / "kept" / str(number)
     earlier = cluster.on_each(partial(kept.listed, paths=paths), course.cast.everybody) if paths else {}
-    before, began = users_state(leading(cluster)), time.time()
+    before, began = users_state(leading(cluster)).without(course.aside), time.time()
     with trace.phase("backup {number}", number=number):
         course.found += flaws.of_steps(course.procedure.backup(course.cast))
         ended = time.time()
@@ -46,7 +46,7 @@ def back_up(course: Course, number: int, *, restored: bool) -> bool:
     if managed:
         if not stopped and not any(each.cause is Cause.CHANGED_THE_SWARM for each in course.found):
             _settle(course, number)
-        course.found += changed_by_backup(before, users_state(leading(cluster)), number)
+        course.found += changed_by_backup(before, users_state(leading(cluster)).without(course.aside), number)
     course.backups.append(TakenBackup(before, began, ended, copies))
     return managed
 

@@ -76,6 +76,8 @@ class TestTroubles:
     def test_what_was_not_tried_has_no_verdict(self) -> None:
         assert verdicts(OTHER_WORLDS["moby#36712"], Variant.LEADER_FIRST) == {"moby#36712": True}
         assert verdicts(drilled(silent=["the page"]), Variant.LEADER_FIRST) == {}
+        lost = drilled(changes=[said("config/page is lost")], way_back=engines(read=False))
+        assert "E4" not in verdicts(lost, Variant.LEADER_LAST)
         assert "swarmsible#11" not in verdicts(drilled(), Variant.LEADER_LAST)
         assert verdicts(replace(drilled(), versions=VERSIONS[::-1]), Variant.LEADER_LAST) == {"E4": False}
 

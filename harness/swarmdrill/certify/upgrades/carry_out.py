@@ -25,6 +25,7 @@ from swarmdrill.certify.upgrades.standing import Standing
 from swarmdrill.certify.upgrades.ways_back import WaysBack, backed_up, blamed
 from swarmdrill.machines.build import packages, releases
 from swarmdrill.members import autolock, upgrade
+from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 
@@ -79,7 +80,7 @@ class DrilledUpgrade:
         """
         self.limit, first = upgrade.longest_leaderless(cluster), self.request.versions[0]
         course = Course.of(order, cluster, client)
-        course.pulse.rate = load.PER_SECOND
+        course.pulse.rate, course.aside = load.PER_SECOND, OF_THE_VERSION
         has = dict.fromkeys((each.name for each in cluster.machines), first)
         administrator = Administrator(course, has, self.request.daemon_json, remarks=self.docker)
         try:

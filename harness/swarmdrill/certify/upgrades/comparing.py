@@ -13,7 +13,6 @@ from swarmdrill.certify.judging.way_back import LOST_SECONDS, active, led_first
 from swarmdrill.certify.stage.cast import members, through
 from swarmdrill.certify.watch.pulse import OWN
 from swarmdrill.certify.watch.serving import all_run, none_idle
-from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.state import ClusterState
 from swarmdrill.workload.objects import names_of
@@ -22,7 +21,7 @@ from swarmdrill.workload.services import Placement, what_runs
 
 def held(course: Course) -> ClusterState:
     """What the managers hold of the user's now, as engines of any version say it. Raises ConditionNotMet."""
-    return objects.users_state(through(course.cast.cluster)).without(OF_THE_VERSION)
+    return objects.users_state(through(course.cast.cluster)).without(course.aside)
 
 
 def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:

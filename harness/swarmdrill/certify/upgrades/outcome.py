@@ -135,8 +135,8 @@ class Way(StrEnum):
 class TriedWayBack:
     """A way back that was tried `after` so many steps, whether it leads there, and what was seen where it does not.
 
-    Of the engines alone `read` says whether they came up with every object that the other version had left them, even
-    if users are not served then; it is None for the other ways, and where that could not be told.
+    Of the engines alone `read` says whether they came up with every object of before the upgrade, even if users are
+    not served then; it is None for the other ways, and where that could not be told.
     """
 
     way: Way

@@ -21,8 +21,8 @@ from swarmdrill.certify.taking import back_up
 from swarmdrill.certify.upgrades.changing import Administrator
 from swarmdrill.certify.upgrades.comparing import changes, held, settle
 from swarmdrill.certify.upgrades.outcome import TriedWayBack, Way
-from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 from swarmdrill.observe.engine_state import processes
+from swarmdrill.observe.state import ClusterState
 
 Problems = Sequence[Message]
 
@@ -37,8 +37,7 @@ def backed_up(course: Course) -> Before:
         raise ConditionNotMet(said("the swarm cannot be managed after the backup: {why:;}", why=blamed(course)))
     if course.doubts:
         raise LabBroken(said("{problems:;}", problems=course.doubts))
-    found = known(course)
-    return replace(found, state=found.state.without(OF_THE_VERSION), aside=OF_THE_VERSION)
+    return known(course)
 
 
 def blamed(course: Course) -> Problems:
@@ -69,7 +68,7 @@ class WaysBack:
         Returns whether the swarm is as it was then.
         """
         self._read = None
-        self._try(Way.ENGINES, after, self._engines)
+        self._try(Way.ENGINES, after, lambda: self._engines(before.state))
         self.tried[-1] = replace(self.tried[-1], read=self._read)
         return self._try(Way.BACKUP, after, lambda: self._restored(before))
 
@@ -107,12 +106,9 @@ class WaysBack:
         changed = [each for each in cluster.machines if has[each.name] != self.first]
         return self.administrator.change(changed, self.first).problem
 
-    def _engines(self) -> Problems:
-        try:
-            before = held(self._course)
-        finally:
-            problem = self._give_first()
-        if problem:
+    def _engines(self, before: ClusterState) -> Problems:
+        """They have to lead to what was `before` the upgrade: an option that the other version hid is there again."""
+        if problem := self._give_first():
             # An engine that runs may be away for any reason; one that has ended has not taken what it was left.
             self._read = None if all(map(processes, self._course.cast.cluster.managers)) else False
             return [problem]

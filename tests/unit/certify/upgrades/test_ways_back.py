@@ -23,9 +23,9 @@ def restored(monkeypatch: pytest.MonkeyPatch, has: str, back: set[str]) -> tuple
     monkeypatch.setattr(ways_back, "restore", lambda *_, **__: SimpleNamespace(marks=back))
     for name in ("leader_of", "require_none"):
         monkeypatch.setattr(ways_back, name, lambda _: "")
-    monkeypatch.setattr(ways_back.WaysBack, "_engines", lambda _: [])
+    monkeypatch.setattr(ways_back.WaysBack, "_engines", lambda *_: [])
     ways = ways_back.WaysBack(administrator, "old", [])
-    ways.from_here(1, SimpleNamespace())  # type: ignore[arg-type]
+    ways.from_here(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
     return ways.tried[-1], [each.name for each in pulse.marks]
 
 
@@ -50,3 +50,30 @@ def test_a_member_too_many_or_under_another_id() -> None:
     before, now = state(a="1", b="2"), state(a="1", b="3", client="4")
     assert [each.split()[0] for each in comparing.new_members(before, now)] == ["b", "client"]
     assert [each.split()[0] for each in comparing.new_members(before, now, ["b"])] == ["client"]
+
+
+@pytest.mark.parametrize(
+    ("problem", "runs", "now", "noticed", "read"),
+    [
+        ("", True, "page", "", True),
+        ("", True, "page", "users are not served", True),
+        ("", True, "another", "config/page is lost", False),
+        ("docker does not start", False, "page", "", False),
+        ("manager1 is not ready", True, "page", "", None),
+    ],
+)
+def test_whether_the_engines_alone_have_read_the_state(
+    problem: str, runs: bool, now: str, noticed: str, read: bool | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def state(name: str) -> ClusterState:
+        return ClusterState((SwarmObject("config", name, name, {}),))
+
+    course = SimpleNamespace(cast=SimpleNamespace(cluster=cluster(machine("manager1"))))
+    answers = {"processes": runs, "held": state(now), "changes": filter(None, [noticed]), "require_none": None}
+    for name, answer in answers.items():
+        monkeypatch.setattr(ways_back, name, lambda *_, answer=answer: answer)
+    monkeypatch.setattr(ways_back.WaysBack, "_give_first", lambda _: problem)
+    monkeypatch.setattr(ways_back.WaysBack, "_restored", lambda *_: [])
+    ways = ways_back.WaysBack(SimpleNamespace(course=course), "old", [])  # type: ignore[arg-type]
+    ways.from_here(1, SimpleNamespace(state=state("page")))  # type: ignore[arg-type]
+    assert [(each.works, each.read) for each in ways.tried] == [(not problem and not noticed, read), (True, None)]
