@@ -33,7 +33,7 @@ ORDERS = {
 }
 _SERVICE = "docker service create --quiet --no-resolve-image --mode=global --stop-grace-period=1s"
 # What the others make on a manager before they begin.
-_PREPARED = {
+PREPARED = {
     Variant.HOST_BITS: [
         "docker network create --driver=overlay --subnet=10.11.0.1/16 host-bits",
         f"{_SERVICE} --name=host-bits --network=host-bits nginx",
@@ -69,7 +69,7 @@ class PlannedPair:
             return [*versions, ORDERS[self.variant]]
         drill = yaml.safe_load(DOCUMENT.read_bytes())
         drill["stack"] = str((DOCUMENT.parent / drill["stack"]).resolve())
-        drill["prepare"] = [{"run": line, "on": "manager1"} for line in _PREPARED[self.variant]]
+        drill["prepare"] = [{"run": line, "on": "manager1"} for line in PREPARED[self.variant]]
         (directory / "drill.yaml").write_text(yaml.safe_dump(drill), encoding="utf-8")
         return [*versions, "--moves=follower1,leader+follower2", f"--drill={directory / 'drill.yaml'}"]
 

@@ -23,6 +23,8 @@ def test_lists(cluster: Cluster) -> None:
     services.run_everywhere(cluster, cluster.managers[0], "web")
     create_config(cluster.client, "page", "x")
     create_secret(cluster.client, "password", "x")
+    for volume in ("--driver=absent --type=mount of-the-swarm", "of-the-machine"):
+        cluster.managers[0].engine.docker("volume", "create", *volume.split()).or_raise()
     kinds = [each for each in vars(lists).values() if isinstance(each, lists.Listed)]
     for engine in (machine.engine for machine in cluster.managers):
         wrong = [other_rows(engine, kind) for kind in kinds] + [other_documents(engine, kind) for kind in WHOLE]
@@ -44,12 +46,13 @@ def other_rows(engine: Engine, kind: lists.Listed) -> Message:
     whole = ["--no-trunc"] if kind in SHORTENED else []
     clients = engine.docker(*command.split(), *ids, *whole, "--format", "{{json .}}").rows()
     ours = engine.listed(kind).rows()
-    pairs = [(row, other) for row in ours for other in clients if row["ID"].startswith(other["ID"])]
+    key = next(iter(kind.columns))
+    pairs = [(row, other) for row in ours for other in clients if row[key].startswith(other[key])]
     same = all(
         str(other[name]).startswith(row[name])
         for row, other in pairs
         for name in row.keys() & other.keys()
-        if name != "ID"
+        if name != key
     )
     return UNSAID if same and len(pairs) == len(ours) == len(clients) > 0 else shown(ours, clients)
 

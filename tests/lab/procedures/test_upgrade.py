@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 import yaml
 
+from nightly.upgrades.plans import PREPARED, Variant
 from product.checkout import PROVIDER, ROOT
 from product.running import Product
 
@@ -101,6 +102,14 @@ def test_a_machine_that_stays_out_of_the_ingress_network(product: Product) -> No
     found = upgraded(product, drill, "--moves=follower1")
     assert (found["verdict"], found["steps"][0]["serving"]) == ("no-go", "")
     assert "no-ingress" in found["causes"]
+
+
+def test_a_cluster_volume_is_lost_on_an_engine_that_knows_none(product: Product) -> None:
+    """The check says so before, and the comparison afterwards."""
+    drill = drill_with(product, prepare=[{"run": PREPARED[Variant.CLUSTER_VOLUME][0], "on": "manager1"}])
+    found = upgraded(product, drill, "--order=together", "--from=28.5.2", "--to=20.10.24")
+    assert "known: Docker 20.10.24 does not know volume/data" in found["reasons"]
+    assert "volume/data is lost" in found["changes"]
 
 
 def test_a_no_go_of_random_moves_is_shrunk(product: Product) -> None:

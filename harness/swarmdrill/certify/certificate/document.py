@@ -36,6 +36,7 @@ DOES_NOT_PROVE = (
         "that your backups are made every night, or can be read when they are needed: `swarmdrill verify` looks at one"
     ),
     said("anything of data in volumes: a swarm's state has none"),
+    said("that cluster volumes (CSI) come back: they are not compared"),
     said("the times of your own machines and network: these are the lab's"),
 )
 

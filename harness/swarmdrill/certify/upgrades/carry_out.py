@@ -12,16 +12,16 @@ from swarmdrill.certify.course import Course, Order
 from swarmdrill.certify.judging import by_docker
 from swarmdrill.certify.judging.judge import Before
 from swarmdrill.certify.judging.killed import killed, require_none
-from swarmdrill.certify.stage.cast import leading
+from swarmdrill.certify.stage.cast import leading, through
 from swarmdrill.certify.upgrades import comparing, load, mixed
 from swarmdrill.certify.upgrades.before.checks import Check, checks
-from swarmdrill.certify.upgrades.before.facts import of_lab
+from swarmdrill.certify.upgrades.before.facts import cluster_volumes, of_lab
 from swarmdrill.certify.upgrades.changing import Administrator
 from swarmdrill.certify.upgrades.interruptions import Interrupter
 from swarmdrill.certify.upgrades.moves import Move, Roster
 from swarmdrill.certify.upgrades.outcome import Call, Interruption, Requests, TriedWayBack, UpgradeStep
 from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
-from swarmdrill.certify.upgrades.standing import Standing
+from swarmdrill.certify.upgrades.membership import Membership
 from swarmdrill.certify.upgrades.ways_back import WaysBack, backed_up, blamed
 from swarmdrill.machines.build import packages, releases
 from swarmdrill.members import autolock, upgrade
@@ -44,7 +44,7 @@ class DrilledUpgrade:
         compared: whether `changes`, which are not as it was before, are all that there are.
         crowded: the services whose tasks are on fewer machines than before.
         silent: what was asked no more, so that nobody knows whether it answered.
-        untried: what `--depth=full` could not do here; `cut_short` why it did not go on.
+        untried: what could not be done here; `cut_short` why `--depth=full` did not go on.
         docker: what engines say of failures of their own, and what was done about them.
         limit: for how many seconds nobody may manage the swarm while one machine is upgraded.
         is_over: whether all was done that could be.
@@ -130,6 +130,9 @@ class DrilledUpgrade:
     def _forward(self, administrator: Administrator, before: Before) -> None:
         """Make the moves, until a machine does not come back; then compare."""
         course = administrator.course
+        volumes = cluster_volumes(through(course.cast.cluster))
+        if volumes:
+            self.untried.append(said("of cluster volumes: more than their names, and whether they come back"))
         began, placed = time.time(), comparing.placements(course)
         try:
             self._moves(administrator)
@@ -142,6 +145,7 @@ class DrilledUpgrade:
         )
         try:
             self.changes += comparing.changes(course, before.state)
+            self.changes += comparing.lost_volumes(course, volumes)
             self.compared = True
             self.crowded = comparing.crowded(placed, comparing.placements(course))
         except ConditionNotMet as problem:
@@ -152,7 +156,7 @@ class DrilledUpgrade:
 
     def _moves(self, administrator: Administrator) -> None:
         cluster, plays = administrator.cluster, dict[str, Machine]()
-        standing = Standing.now(cluster)
+        membership = Membership.now(cluster)
         for move, number in self.roster.walked(self.request.moves):
             if len(set(administrator.has.values())) == 1:
                 leader = leading(cluster)
@@ -161,7 +165,7 @@ class DrilledUpgrade:
             machines = [plays[each] for each in move.who]
             step = self._step(administrator, move, machines, self.request.versions[number])
             if not step.problem:
-                step = replace(step, members=standing.misnamed(), ingress=standing.without_ingress(machines))
+                step = replace(step, members=membership.misnamed(), ingress=membership.without_ingress(machines))
             if step.findings:
                 require_none(cluster)
             self.steps.append(step)

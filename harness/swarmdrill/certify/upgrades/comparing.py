@@ -11,6 +11,7 @@ from swarmdrill.certify.course import RUNNING_SECONDS, Course
 from swarmdrill.certify.judging import objects
 from swarmdrill.certify.judging.way_back import LOST_SECONDS, active, led_first
 from swarmdrill.certify.stage.cast import members, through
+from swarmdrill.certify.upgrades.before.facts import cluster_volumes
 from swarmdrill.certify.watch.pulse import OWN
 from swarmdrill.certify.watch.serving import all_run, none_idle
 from swarmdrill.observe.engine_state import processes
@@ -58,6 +59,12 @@ def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()
     there = names_of(through(cluster).engine, "config")
     if lost := [name for name in marks if name not in there]:
         yield said("{number} changes were acknowledged and are lost", number=len(lost))
+
+
+def lost_volumes(course: Course, before: Collection[str]) -> list[Message]:
+    """The cluster volumes of `before` that are not listed any more. Raises ConditionNotMet."""
+    lost = {*before} - {*cluster_volumes(through(course.cast.cluster))}
+    return [said("{object} is lost", object=f"volume/{name}") for name in sorted(lost)]
 
 
 def new_members(before: ClusterState, now: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:

@@ -20,13 +20,14 @@ Filters = Mapping[str, str | Sequence[str]]
 class Listed:
     """A kind of object: the command of the docker client that lists it, its resource, and each column's content.
 
-    Without columns, objects are listed whole.
+    Without columns, objects are listed whole. `within` is the key that has the list, where the answer is an object.
     """
 
     command: str
     resource: str
     columns: Mapping[str, Callable[[Document], str]]
     belongs: Callable[[Document], bool] = lambda _: True
+    within: str = ""
 
     @property
     def whole(self) -> "Listed":
@@ -44,9 +45,13 @@ class Listed:
         wanted = {name: [each] if isinstance(each, str) else list(each) for name, each in filters.items()}
         return f"{self.resource}?{urlencode({'filters': json.dumps(wanted)})}"
 
-    def shown(self, documents: Sequence[Document]) -> str:
+    def of(self, answer: Any) -> list[Document]:
+        """The objects of this kind in what the engine has answered to `resource`."""
+        return [each for each in (answer[self.within] or () if self.within else answer) if self.belongs(each)]
+
+    def shown(self, answer: Any) -> str:
         """A line of JSON for each object, as `command` would print it."""
-        return "".join(f"{json.dumps(self._row(each))}\n" for each in documents if self.belongs(each))
+        return "".join(f"{json.dumps(self._row(each))}\n" for each in self.of(answer))
 
     def _row(self, document: Document) -> Document:
         return {name: read(document) for name, read in self.columns.items()} or document
@@ -97,6 +102,14 @@ SERVICES = Listed("service ls", "/services", _SPECIFIED)
 CONFIGS = Listed("config ls", "/configs", _SPECIFIED)
 SECRETS = Listed("secret ls", "/secrets", _SPECIFIED)
 NETWORKS = Listed("network ls", "/networks", {"ID": _at("Id"), "Name": _at("Name"), "Scope": _at("Scope")})
+# Those of a CSI plugin, which are in the swarm's state from Docker 23 on. The others are a machine's own.
+CLUSTER_VOLUMES = Listed(
+    "volume ls --cluster",
+    "/volumes",
+    {"Name": _at("Name")},
+    belongs=lambda volume: bool(volume.get("ClusterVolume")),
+    within="Volumes",
+)
 IMAGES = Listed("images", "/images/json", {"ID": _at("Id")})
 CONTAINERS = Listed(
     "ps",

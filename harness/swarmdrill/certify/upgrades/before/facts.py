@@ -12,8 +12,9 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.certify.live import ask_context
 from swarmdrill.certify.stage.cast import leading
-from swarmdrill.swarm.api.lists import NETWORKS, NODES, SERVICES
+from swarmdrill.swarm.api.lists import CLUSTER_VOLUMES, NETWORKS, NODES, SERVICES
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
 
 Documents = Sequence[Mapping[str, Any]]
 
@@ -38,7 +39,7 @@ class SwarmFacts:
 def of_context(docker: str, context: str) -> SwarmFacts:
     """Ask the manager that a context of the docker client leads to, by GET alone. Raises UsageProblem."""
     ask = partial(ask_context, docker, context)
-    volumes = [each["Name"] for each in ask("/volumes").get("Volumes") or () if each.get("ClusterVolume")]
+    volumes = [each["Name"] for each in CLUSTER_VOLUMES.of(ask(CLUSTER_VOLUMES.resource))]
     return SwarmFacts(ask("/nodes"), ask("/services"), ask("/networks"), ask("/info"), f"context {context}", volumes)
 
 
@@ -76,4 +77,9 @@ def of_lab(cluster: Cluster) -> SwarmFacts:
     with trace.private():
         listed = [engine.listed(kind.whole, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)]
     nodes, services, networks = listed
-    return SwarmFacts(nodes, services, networks)
+    return SwarmFacts(nodes, services, networks, volumes=cluster_volumes(leading(cluster)))
+
+
+def cluster_volumes(manager: Machine) -> list[str]:
+    """The names of those that it lists; an engine that does not know the kind lists none."""
+    return [each["Name"] for each in manager.engine.listed(CLUSTER_VOLUMES, why=said("list volumes")).rows()]

@@ -15,7 +15,7 @@ from swarmdrill.workload import network
 
 
 @dataclass(frozen=True)
-class Standing:
+class Membership:
     """As it was before the upgrade: each member's name by its id, the ingress network's id, and who had joined that."""
 
     cluster: Cluster
@@ -24,7 +24,7 @@ class Standing:
     joined: Sequence[Machine]
 
     @classmethod
-    def now(cls, cluster: Cluster) -> "Standing":
+    def now(cls, cluster: Cluster) -> "Membership":
         """Raises ConditionNotMet where nobody lists the members."""
         names, ingress = {each.id: each.hostname for each in members(cluster)}, network.network_id(through(cluster))
         joined = [each for each in cluster.machines if isinstance(network.has_joined(each, ingress), Done)]

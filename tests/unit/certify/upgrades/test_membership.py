@@ -8,7 +8,7 @@ from pretended.clock import PretendedTime
 from pretended.two_worlds.stage import set_up
 from pretended.world.lab import lab
 from pretended.world.lies import Lie
-from swarmdrill.certify.upgrades.standing import Standing
+from swarmdrill.certify.upgrades.membership import Membership
 from swarmdrill.members import upgrade
 
 
@@ -21,10 +21,10 @@ def _stage(pretended_time: PretendedTime) -> Iterator[None]:
 def after_two_steps(time: PretendedTime, *lies: Lie) -> tuple[str, str | None]:
     world, cluster = lab(time, managers=3, workers=0)
     world.lies.update(lies)
-    standing, (*upgraded, _) = Standing.now(cluster), cluster.managers
+    membership, (*upgraded, _) = Membership.now(cluster), cluster.managers
     for machine in upgraded:
         upgrade.upgrade(cluster, machine, "28.5.2")
-    return standing.misnamed(), standing.without_ingress(upgraded)
+    return membership.misnamed(), membership.without_ingress(upgraded)
 
 
 def test_all_is_as_before(pretended_time: PretendedTime) -> None:
@@ -45,6 +45,6 @@ def test_a_member_with_the_name_of_another(pretended_time: PretendedTime) -> Non
 
 def test_a_member_that_is_gone_and_one_that_never_had_ingress(pretended_time: PretendedTime) -> None:
     _, cluster = lab(pretended_time, managers=3, workers=0)
-    standing = Standing(cluster, {"another id": "worker1"}, "", ())
-    assert standing.misnamed() == "worker1 is no member of the swarm"
-    assert standing.without_ingress(cluster.managers) is None
+    membership = Membership(cluster, {"another id": "worker1"}, "", ())
+    assert membership.misnamed() == "worker1 is no member of the swarm"
+    assert membership.without_ingress(cluster.managers) is None
