@@ -12,14 +12,14 @@ import shutil
 import signal
 import sys
 import time
-import xml.etree.ElementTree as ET
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
 from types import FrameType
 
-from fresh import bare, clients, hosts, planted, trial
+from fresh import bare, clients, hosts, junit, planted, trial
 from fresh.clients import Configuration
+from fresh.junit import JUnitCase
 from fresh.machine import REPOSITORY, remove_all
 from fresh.pace import pace
 from fresh.steps import PHASES, PROGRAMS, WHEEL
@@ -140,13 +140,8 @@ def prove() -> int:
 
 def write_proof(unseen: Sequence[planted.Planted], path: Path) -> None:
     """Each planted fault as a test case, which failed where the trial did not see it."""
-    suite = ET.Element("testsuite", name="fresh-proof", tests=str(len(planted.FAULTS)))
-    for fault in planted.FAULTS:
-        case = ET.SubElement(suite, "testcase", classname="fresh.planted", name=fault.name)
-        if fault in unseen:
-            ET.SubElement(case, "failure", message=f"not seen: {fault.words}")
-    path.parent.mkdir(parents=True, exist_ok=True)
-    ET.ElementTree(suite).write(path, encoding="utf-8", xml_declaration=True)
+    words = {each.name: f"not seen: {each.words}" for each in unseen}
+    junit.write(path, [JUnitCase("fresh.planted", each.name, words.get(each.name, "")) for each in planted.FAULTS])
 
 
 def write_junit(results: Sequence[Result], path: Path, late: str = "") -> None:
@@ -154,22 +149,13 @@ def write_junit(results: Sequence[Result], path: Path, late: str = "") -> None:
 
     Where all of it was `late`, that is a case that failed.
     """
-    suite = ET.Element("testsuite", name="fresh", tests=str(len(results) + bool(late)))
-    if late:
-        ET.SubElement(ET.SubElement(suite, "testcase", classname="fresh", name="time"), "failure", message=late)
+    cases = [JUnitCase("fresh", "time", late)] if late else []
     for each in results:
-        case = ET.SubElement(
-            suite,
-            "testcase",
-            classname=f"fresh.{each.step.account.name}",
-            name=each.step.title,
-            time=f"{each.seconds:.1f}",
+        group = f"fresh.{each.step.account.name}"
+        cases.append(
+            JUnitCase(group, each.step.title, each.problem, "failure" if each.tried else "skipped", each.seconds)
         )
-        if each.problem:
-            tag = "failure" if each.tried else "skipped"
-            ET.SubElement(case, tag, message=each.problem.splitlines()[0]).text = each.problem
-    path.parent.mkdir(parents=True, exist_ok=True)
-    ET.ElementTree(suite).write(path, encoding="utf-8", xml_declaration=True)
+    junit.write(path, cases)
 
 
 if __name__ == "__main__":

@@ -14,6 +14,8 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
+from fresh import junit
+from fresh.junit import JUnitCase
 from nightly.record import ROOT
 from nightly.sabotage.record import commit
 from nightly.upgrades import page, plans, record
@@ -24,6 +26,7 @@ from swarmdrill.certify.upgrades.told.page import JSON, SIGNS
 from swarmdrill.machines.build import releases
 
 WORK = ROOT / "reports" / "upgrades"
+JUNIT = ROOT / "reports" / "junit" / "upgrades.xml"
 SECONDS = 1800
 
 
@@ -60,6 +63,12 @@ def lacking(wanted: Sequence[PlannedPair], records: Sequence[DrilledPair]) -> li
     return left
 
 
+def as_case(drilled: DrilledPair) -> JUnitCase:
+    """For `make nightly`: an error where it came to no decision."""
+    undecided = "\n".join(drilled.reasons) if drilled.verdict is Decision.UNKNOWN else ""
+    return JUnitCase(f"{drilled.before} to {drilled.after}", drilled.variant, undecided, "error", drilled.seconds)
+
+
 def main() -> int:
     """Drill them side by side."""
     parser = argparse.ArgumentParser(prog="python -m nightly.upgrades", description=__doc__)
@@ -75,15 +84,16 @@ def main() -> int:
     if strange := {*options.pairs} - {f"{each.before}:{each.after}" for each in wanted}:
         parser.error(f"there is no pair {min(strange)}: the versions are {', '.join(versions)}")
     wanted = [each for each in wanted if not options.pairs or f"{each.before}:{each.after}" in options.pairs]
-    verdicts = []
+    cases = []
     with ThreadPoolExecutor(options.side_by_side) as pool:
         drills = [pool.submit(drill, each) for each in (lacking(wanted, record.kept()) if options.lacking else wanted)]
         for each in as_completed(drills):
-            verdicts.append(each.result().verdict)
+            cases.append(as_case(each.result()))
             if options.docs:  # at once: a run of hours may be cut off
                 page.write(record.keep([each.result()]))
-    print(f"{len(verdicts)} drills in {(time.monotonic() - began) / 60:.1f} min")
-    return 1 if Decision.UNKNOWN in verdicts else 0
+    junit.write(JUNIT, cases)
+    print(f"{len(cases)} drills in {(time.monotonic() - began) / 60:.1f} min")
+    return 1 if any(each.problem for each in cases) else 0
 
 
 if __name__ == "__main__":

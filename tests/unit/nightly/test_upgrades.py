@@ -7,8 +7,11 @@ from xml.etree import ElementTree
 
 import pytest
 
+from fresh import junit
+from nightly import night
+from nightly.record import Counts
 from nightly.upgrades import page, plans, record
-from nightly.upgrades.__main__ import lacking
+from nightly.upgrades.__main__ import as_case, lacking
 from nightly.upgrades.plans import PlannedPair, Variant
 from nightly.upgrades.record import DrilledPair
 from nightly.upgrades.troubles import TROUBLES, verdicts
@@ -104,6 +107,12 @@ def test_only_a_drill_without_a_decision_is_made_again() -> None:
     records = [pair(OTHER_WORLDS["moby#35941"]), pair("the lab broke")]
     assert [each.verdict for each in records] == [Decision.NO_GO, Decision.UNKNOWN]
     assert (lacking([one], records), lacking([one, one], records)) == ([], [one])
+
+
+def test_a_night_is_red_for_a_drill_without_a_decision_and_not_for_a_no_go(tmp_path: Path) -> None:
+    records = [pair(drilled()), pair(OTHER_WORLDS["moby#35941"]), pair("the lab broke")]
+    junit.write(tmp_path / "upgrades.xml", [*map(as_case, records)])
+    assert night.counts(tmp_path / "upgrades.xml") == Counts(2, 1, 0)
 
 
 def test_three_trials_are_every_order_of_every_pair(tmp_path: Path) -> None:

@@ -1,0 +1,29 @@
+"""JUnit files of what is no run of pytest: `.ci/count` and `make nightly` count their cases as they count tests."""
+
+import xml.etree.ElementTree as ET
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+
+@dataclass(frozen=True)
+class JUnitCase:
+    """It has passed where there is no `problem`; else it counts as `kind`."""
+
+    group: str
+    name: str
+    problem: str = ""
+    kind: Literal["failure", "error", "skipped"] = "failure"
+    seconds: float = 0.0
+
+
+def write(path: Path, cases: Sequence[JUnitCase]) -> None:
+    """Write a suite that is called as the file."""
+    suite = ET.Element("testsuite", name=path.stem, tests=str(len(cases)))
+    for each in cases:
+        case = ET.SubElement(suite, "testcase", classname=each.group, name=each.name, time=f"{each.seconds:.1f}")
+        if each.problem:
+            ET.SubElement(case, each.kind, message=each.problem.splitlines()[0]).text = each.problem
+    path.parent.mkdir(parents=True, exist_ok=True)
+    ET.ElementTree(suite).write(path, encoding="utf-8", xml_declaration=True)
