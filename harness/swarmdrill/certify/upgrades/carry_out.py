@@ -18,10 +18,10 @@ from swarmdrill.certify.upgrades.before.checks import Check, checks
 from swarmdrill.certify.upgrades.before.facts import cluster_volumes, of_lab
 from swarmdrill.certify.upgrades.changing import Administrator
 from swarmdrill.certify.upgrades.interruptions import Interrupter
+from swarmdrill.certify.upgrades.membership import Membership
 from swarmdrill.certify.upgrades.moves import Move, Roster
 from swarmdrill.certify.upgrades.outcome import Call, Interruption, Requests, TriedWayBack, UpgradeStep
 from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
-from swarmdrill.certify.upgrades.membership import Membership
 from swarmdrill.certify.upgrades.ways_back import WaysBack, backed_up, blamed
 from swarmdrill.machines.build import packages, releases
 from swarmdrill.members import autolock, upgrade
