@@ -21,6 +21,7 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import quoted
 from swarmdrill.certify.upgrades.load import PER_SECOND
 from swarmdrill.machines import registry
+from swarmdrill.machines.build import packages
 from swarmdrill.machines.build.releases import releases
 
 ASKER = places.PACKAGE / "certify" / "on_machines" / "ask-pages"
@@ -30,13 +31,15 @@ ANSWERS = 500
 
 
 class _Delaying(BaseHTTPRequestHandler):
+    """Says in its answer for how long it has really kept the request: a sleep ends late, by milliseconds at times."""
+
+    def setup(self) -> None:
+        self.taken = time.monotonic()
+        super().setup()
+
     def do_GET(self) -> None:
         time.sleep(DELAY)
-        self.send_response(200)
-        self.end_headers()
-
-    def log_message(self, *_: object) -> None:
-        """Nothing."""
+        self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: 8\r\n\r\n%8.6f" % (time.monotonic() - self.taken))
 
 
 def measure(rounds: int) -> Mapping[str, list[float]]:
@@ -49,6 +52,7 @@ def _in_turn(scratch: Path, rounds: int) -> Iterator[Seconds]:
     subject = Subject()
     for release in releases().values():
         registry.asked_for(subject.settings).prepare(release)
+        packages.of(release)  # kept from the first time on, as the image is
     listed = subprocess.check_output([sys.executable, "-m", "swarmdrill", "engines"], cwd=ROOT, text=True)
     yield {"images": sum(map(int, re.findall(r"(\d+) MB", listed)))}
     for number in range(rounds):
@@ -61,17 +65,18 @@ def _load() -> Seconds:
     """Ask a server on loopback that delays by a known time: the share of a core, and by how much the times are off."""
     with ThreadingHTTPServer(("127.0.0.1", 0), _Delaying) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        asked = {"interval": 1 / PER_SECOND, "pages": [[f"http://127.0.0.1:{server.server_port}/", None, None]]}
+        # No answer is the empty one that is asked for, so each is quoted.
+        asked = {"interval": 1 / PER_SECOND, "pages": [[f"http://127.0.0.1:{server.server_port}/", None, ""]]}
         before, began = getrusage(RUSAGE_CHILDREN), time.monotonic()
         try:
             answers = _answers(json.dumps(asked))
         finally:
             server.shutdown()
     after = getrusage(RUSAGE_CHILDREN)
-    if bad := [each for each in answers if each[4:] != ["good"]]:
+    if bad := [each for each in answers if each[4:6] != ["another", "answer:"]]:
         raise LabBroken(quoted(f"{len(bad)} answers were no good: {' '.join(bad[0])}"))
     used = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-    errors = [abs(float(late) + float(took) - DELAY) for _, _, late, took, _ in answers]
+    errors = [abs(float(late) + float(took) - float(kept)) for _, _, late, took, *_, kept in answers]
     return {"load": used / (time.monotonic() - began), "load, error": quantiles(errors, n=100)[-1]}
 
 

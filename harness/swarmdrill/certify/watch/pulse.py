@@ -18,8 +18,9 @@ from itertools import count
 from operator import attrgetter
 from pathlib import Path
 
+from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken
-from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.certify.request.drill_file import Probe
 from swarmdrill.certify.stage.background import start_watcher, written
@@ -123,11 +124,19 @@ class Pulse:
         self.mark_file.write_text("a mark of the drill\n", encoding="utf-8")
         self.ask_pages()
         commands = [probe for probe in self.probes if probe.exec]
-        loops: list[Callable[[], None]] = [self._manage, *([lambda: self._execute(commands)] if commands else [])]
-        for loop in loops:
-            thread = threading.Thread(target=copy_context().run, args=(loop,), daemon=True)
-            self._threads.append(thread)
-            thread.start()
+        self._meanwhile(said("all the while: ask whether the swarm can be managed"), self._manage)
+        if commands:
+            self._meanwhile(said("all the while: run the probes in containers"), lambda: self._execute(commands))
+
+    def _meanwhile(self, title: Message, loop: Callable[[], None]) -> None:
+        """As a step of its own: else its hundreds of questions would stand between the steps of the drill."""
+
+        def as_step() -> None:
+            with trace.step_of(title):
+                loop()
+
+        self._threads.append(threading.Thread(target=copy_context().run, args=(as_step,), daemon=True))
+        self._threads[-1].start()
 
     def end(self) -> None:
         """Ask no more."""
