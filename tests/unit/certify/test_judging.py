@@ -23,6 +23,7 @@ from swarmdrill.certify.judging.reasons import Cause, Reason
 from swarmdrill.certify.outcome import Costs
 from swarmdrill.certify.request.drill_file import Probe, Targets
 from swarmdrill.certify.stage import steps
+from swarmdrill.certify.watch import in_containers
 from swarmdrill.certify.watch.pulse import Pulse, Sample
 from swarmdrill.observe.state import ClusterState, SwarmObject
 from swarmdrill.swarm.cluster import Cluster
@@ -103,7 +104,7 @@ def test_networks_that_docker_cannot_make_excuse_no_member_after_a_backup(
 
 @pytest.mark.parametrize(("has_run", "asked"), [(True, 3), (False, 10)])
 def test_a_command_runs_every_two_seconds_and_its_container_is_looked_for_more_often(
-    has_run: bool, asked: int, pretended_time: PretendedTime
+    has_run: bool, asked: int, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def five_seconds(pause: float) -> bool:
         time.sleep(pause)
@@ -111,7 +112,8 @@ def test_a_command_runs_every_two_seconds_and_its_container_is_looked_for_more_o
 
     began, probe = time.monotonic(), Probe(exec="true", service="web")
     pulse: Any = Pulse(cluster(), machine("client"), [probe], lambda _: (), Path())
-    pulse._over, pulse._run = SimpleNamespace(wait=five_seconds), lambda _: ("no good", has_run)
+    pulse._over = SimpleNamespace(wait=five_seconds)
+    monkeypatch.setattr(in_containers, "run", lambda *_: ("no good", has_run))
     pulse.cluster = SimpleNamespace(clock=Clock())
     pulse._execute([probe])
     assert len(pulse.commands[probe.name]) == asked

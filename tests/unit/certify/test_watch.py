@@ -1,6 +1,7 @@
 """When something did not answer, and what that adds up to."""
 
 import re
+import threading
 import time
 from pathlib import Path
 
@@ -13,6 +14,7 @@ from swarmdrill.certify.measuring import missed
 from swarmdrill.certify.outcome import Costs, Outage
 from swarmdrill.certify.request.drill_file import Probe, Targets
 from swarmdrill.certify.verification.plan import crowded, expected, nearest
+from swarmdrill.certify.watch import pulse as pulse_module
 from swarmdrill.certify.watch.pulse import Pulse, Sample, outages
 from swarmdrill.certify.watch.serving import together
 from swarmdrill.machines.ssh import Completed
@@ -108,12 +110,36 @@ def test_nothing_is_changed_while_somebody_wants_it_so(monkeypatch: pytest.Monke
     monkeypatch.setattr(pulse, "_mark", made.append)
 
     def ask_once() -> None:
-        is_over = iter((False, True))
+        is_over = iter((False, True) * 2)
         monkeypatch.setattr(pulse._over, "wait", lambda _: next(is_over))
         pulse._manage()
+        pulse._make_marks()
 
     with pulse.without_marks():
         ask_once()
     assert (made, len(pulse.management)) == ([], 1)
     ask_once()
     assert made == ["manager1"]
+
+
+def test_a_change_that_hangs_hides_no_outage(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    pulse = Pulse(cluster(), machine("client"), [], lambda _: (), tmp_path / "mark")
+    hangs, noticed = threading.Event(), threading.Event()
+
+    def manager() -> tuple[object, str, float]:
+        if not hangs.is_set():
+            return "manager1", "", time.time()
+        noticed.set()
+        return None, "no leader", time.time()
+
+    def mark(_: object) -> None:
+        hangs.set()
+        noticed.wait(60)
+
+    monkeypatch.setattr(pulse_module, "MANAGEMENT_SECONDS", 0.01)
+    monkeypatch.setattr(pulse, "_manager", manager)
+    monkeypatch.setattr(pulse, "_mark", mark)
+    pulse.begin()
+    assert (noticed.wait(30), pulse.is_asking) == (True, True)
+    pulse.end()
+    assert (pulse.management[-1].problem, pulse.is_asking) == ("no leader", False)

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 
 from swarmdrill.base import trace
@@ -117,7 +118,7 @@ class DrilledUpgrade:
             begin(course)
             if course.drill.lab.autolock:
                 administrator.key = autolock.key(leading(cluster))
-            self.checks = (*self.checks, *checks(of_lab(cluster), self.request.versions[-1]))
+            self.checks = (*self.checks, *checks(of_lab(cluster), *self.request.versions[1:]))
             before = backed_up(course)
         except ConditionNotMet as problem:
             require_none(cluster)
@@ -130,12 +131,17 @@ class DrilledUpgrade:
     def _forward(self, administrator: Administrator, before: Before) -> None:
         """Make the moves, until a machine does not come back; then compare."""
         course = administrator.course
-        volumes = cluster_volumes(through(course.cast.cluster))
+        try:
+            volumes, membership = cluster_volumes(through(course.cast.cluster)), Membership.now(course.cast.cluster)
+        except ConditionNotMet as problem:
+            raise LabBroken(said("before anything was upgraded: {why}", why=first_line_of(problem))) from None
+        if outside := [each for each in course.cast.cluster.machines if each not in membership.joined]:
+            self.untried.append(said("the ingress network on {machines:,}: not joined before", machines=outside))
         if volumes:
             self.untried.append(said("of cluster volumes: more than their names, and whether they come back"))
         began, placed = time.time(), comparing.placements(course)
         try:
-            self._moves(administrator)
+            self._moves(administrator, membership)
         except ConditionNotMet as problem:
             self.changes.append(said("nobody manages the swarm: {why}", why=first_line_of(problem)))
         ended = time.time()
@@ -154,9 +160,8 @@ class DrilledUpgrade:
             self.changes.clear()
             require_none(course.cast.cluster)
 
-    def _moves(self, administrator: Administrator) -> None:
+    def _moves(self, administrator: Administrator, membership: Membership) -> None:
         cluster, plays = administrator.cluster, dict[str, Machine]()
-        membership = Membership.now(cluster)
         for move, number in self.roster.walked(self.request.moves):
             if len(set(administrator.has.values())) == 1:
                 leader = leading(cluster)
@@ -164,7 +169,10 @@ class DrilledUpgrade:
                 plays = dict(zip(self.roster.parts, (leader, *others), strict=True))
             machines = [plays[each] for each in move.who]
             step = self._step(administrator, move, machines, self.request.versions[number])
-            if not step.problem:
+            if step.problem:
+                with suppress(ConditionNotMet):  # that nobody lists them is said by the step
+                    step = replace(step, members=membership.misnamed())
+            else:
                 step = replace(step, members=membership.misnamed(), ingress=membership.without_ingress(machines))
             if step.findings:
                 require_none(cluster)

@@ -35,7 +35,7 @@ APT = (
 )
 # With it packages start no service (invoke-rc.d(8)).
 _POLICY = "/usr/sbin/policy-rc.d"
-_SHORT = re.compile("No space left|enough free space|Cannot allocate memory|signal \\(Killed\\)")
+_SHORT = re.compile("No space left|enough free space|Cannot allocate memory|signal \\(Killed\\)|Could not get lock")
 # After an unlock an engine can be ready and yet have no gossip, and reject every task on an overlay network until it is
 # restarted (moby#34864, docs/findings.md). One that has it opens the port within two seconds.
 _GOSSIPS = "ss -Hltn sport = :7946"
@@ -133,7 +133,7 @@ class Administrator:
     def install(self, machine: Machine, name: str) -> None:
         """Replace the packages on a machine that runs. Raises ConditionNotMet with apt's words.
 
-        Raises LabBroken where the machine is short of room or memory.
+        Raises LabBroken where the machine is short of room or memory, or another program has apt's lock.
         """
         line = f"{APT} {PACKAGES}/{name}/*.deb"
         if as_numbers(name) < as_numbers(self.has[machine.name]):
@@ -204,7 +204,10 @@ class Administrator:
     def _exchange(self, machines: Sequence[Machine], name: str) -> None:
         """Other machines with the same state, files and configuration."""
         course = self.course
-        self.provide(name)
+        try:
+            self.provide(name)
+        except UsageProblem as problem:  # only the way up was asked for before, and this is no fault of the swarm's
+            raise LabBroken(problem.message) from None
         copies = kept.carry_off(machines, KEPT, self.cluster.lab.directory / "beside", {})
         self.has |= {each.name: name for each in machines}
         try:

@@ -8,6 +8,7 @@ import swarmdrill
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.certify.upgrades.before.checks import CheckResult
 from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
+from swarmdrill.certify.upgrades.load import EXACT_SECONDS, PER_SECOND
 from swarmdrill.certify.upgrades.moves import written
 from swarmdrill.certify.upgrades.outcome import FORMAT, Decision, StoredCheck, UpgradeOutcome, Way
 from swarmdrill.certify.upgrades.request import Depth
@@ -51,6 +52,10 @@ class Circumstances:
 def decide(done: DrilledUpgrade, broke: Message = UNSAID) -> Decided:
     """`broke` is why the lab ended the drill, empty where it did not."""
     unknown, against = [broke] if broke else list(_unknown(done)), list(_against(done))
+    if done.requests.late > LATE_SECONDS:
+        # On a host that is too busy, waits run out and managers lose each other, whatever their versions are.
+        unknown += [text for cause, text in against if cause != "check"]
+        against = [(cause, text) for cause, text in against if cause == "check"]
     # What was seen stays true when the lab breaks later.
     verdict = Decision.NO_GO if against else Decision.UNKNOWN if unknown else Decision.GO
     return Decided(verdict, [*(text for _, text in against), *unknown], sorted({cause for cause, _ in against}))
@@ -135,12 +140,25 @@ def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Message]]:
 
 def _over_limits(done: DrilledUpgrade) -> Iterator[Message]:
     request, seen = done.request, done.requests
-    if request.max_outage is not None and seen.longest > request.max_outage:
+    if request.max_outage is not None and seen.longest - _blind(done) > request.max_outage:
         yield said(
             "nobody answered for {seconds:.1f} s, {most:g} s are allowed", seconds=seen.longest, most=request.max_outage
         )
     if request.max_failed is not None and seen.failed > request.max_failed:
         yield said("{number} requests failed, {most} are allowed", number=seen.failed, most=request.max_failed)
+
+
+def _blind(done: DrilledUpgrade) -> float:
+    """For how many seconds the sender was held up, where that is more than outages are exact by anyway."""
+    return done.requests.latest if done.requests.latest > EXACT_SECONDS else 0.0
+
+
+def _is_near_a_limit(done: DrilledUpgrade) -> bool:
+    """Whether it decides what happened while the sender was held up."""
+    request, seen, blind = done.request, done.requests, _blind(done)
+    outage = request.max_outage is not None and abs(seen.longest - request.max_outage) <= blind
+    failed = request.max_failed is not None and 0 <= request.max_failed - seen.failed <= blind * PER_SECOND
+    return bool(blind) and (outage or failed)
 
 
 def _is_believed(done: DrilledUpgrade) -> bool:
@@ -164,3 +182,8 @@ def _unknown(done: DrilledUpgrade) -> Iterator[Message]:
         yield said("--depth=full did not come to its end: {why}", why=done.cut_short)
     if done.requests.late > LATE_SECONDS:
         yield said("requests were late by {seconds:.2f} s: this host is too busy", seconds=done.requests.late)
+    elif _is_near_a_limit(done):
+        yield said(
+            "no request was sent for {seconds:.1f} s: nobody knows whether your limit was kept", seconds=_blind(done)
+        )
+    yield from (said("{check}: {found}", check=each.id, found=each.found) for each in done.checks if each.is_unanswered)

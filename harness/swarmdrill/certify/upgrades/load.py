@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from hdrh.histogram import HdrHistogram  # type: ignore[import-untyped]
 
+from swarmdrill.base.messages import said
 from swarmdrill.certify.upgrades.outcome import Requests
 from swarmdrill.certify.watch.pulse import ON, Pulse, Sample, Samples, outages
 from swarmdrill.certify.watch.serving import together
@@ -13,6 +14,8 @@ from swarmdrill.certify.watch.serving import together
 PER_SECOND = 30.0
 # Without an answer for so long, nobody asks any more.
 SILENCE_SECONDS = 5.0
+# How exact an outage is. An answer that is slower, with no other one meanwhile, is an outage too.
+EXACT_SECONDS = 0.2
 _MICROSECONDS, _HOUR, _DIGITS = 1_000_000, 3600, 3
 
 
@@ -35,13 +38,14 @@ def requests(
     return Requests(
         len(within),
         len(failed),
-        {name: longest(_by_anybody(samples, name), since, until) for name in probes},
+        {name: _outage(samples, name, since, until) for name in probes},
         _seconds(late, 99),
         _seconds(took, 50),
         _seconds(took, 99),
         sum(machine not in upgraded for _, _, machine in failed),
         dict(Counter(probe for probe, _, _ in failed)),
         took.encode().decode(),
+        max(each.late for _, each in within),
     )
 
 
@@ -83,10 +87,14 @@ def _pages(pulse: Pulse) -> Samples:
     return {name: samples[name] for name in pulse.asked}
 
 
-def _by_anybody(samples: Samples, probe: str) -> Sequence[Sample]:
-    """The answers to one probe: good is each moment at which some machine answers."""
+def _outage(samples: Samples, probe: str, since: float, until: float) -> float:
+    """The longest time in which no machine answered that probe: each refused, or kept its requests waiting."""
     own = {name: answers for name, answers in samples.items() if name == probe or name.startswith(f"{probe}{ON}")}
-    return together(own, {probe: 1})
+    good = (each for answers in own.values() for each in answers if each.good and since <= each.at < until)
+    waited, last = 0.0, since
+    for came, sent in sorted((each.at + each.late + each.took, each.at + each.late) for each in good):
+        waited, last = max(waited, came - max(sent, last)), came
+    return max(longest(together(own, {probe: 1}), since, until), round(waited, 2) if waited > EXACT_SECONDS else 0.0)
 
 
 def longest(samples: Sequence[Sample], since: float, until: float) -> float:
@@ -98,4 +106,5 @@ def longest(samples: Sequence[Sample], since: float, until: float) -> float:
 def silent(pulse: Pulse, until: float) -> Sequence[str]:
     """What was no longer asked for by that moment."""
     last = {name: answers[-1].at if answers else 0.0 for name, answers in _pages(pulse).items()}
-    return sorted(name for name, at in last.items() if until - at > SILENCE_SECONDS)
+    pages = sorted(name for name, at in last.items() if until - at > SILENCE_SECONDS)
+    return pages if pulse.is_asking else [*pages, str(said("the managers"))]

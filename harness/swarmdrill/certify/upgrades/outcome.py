@@ -49,6 +49,7 @@ class Requests:
         median, slow: seconds from when it was due until a good answer came: of half of them, and of 99 in 100.
         failures: how many failed, by what was asked for.
         histogram: all those times in microseconds, as HdrHistogram encodes them (V2, compressed, base64).
+        latest: by how many seconds the latest one was late: for so long nobody looked.
     """
 
     sent: int = 0
@@ -60,6 +61,7 @@ class Requests:
     elsewhere: int = 0
     failures: dict[str, int] = Field(default_factory=dict)
     histogram: str = ""
+    latest: float = 0.0
 
     @property
     def longest(self) -> float:

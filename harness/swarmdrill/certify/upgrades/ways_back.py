@@ -110,7 +110,8 @@ class WaysBack:
         """They have to lead to what was `before` the upgrade: an option that the other version hid is there again."""
         if problem := self._give_first():
             # An engine that runs may be away for any reason; one that has ended has not taken what it was left.
-            self._read = None if all(map(processes, self._course.cast.cluster.managers)) else False
+            is_installed = {*self.administrator.has.values()} == {self.first}
+            self._read = False if is_installed and not all(map(processes, self._course.cast.cluster.managers)) else None
             return [problem]
         problems = list(changes(self._course, before))
         self._read = not problems or not any(compare(before, held(self._course), same_ids=True))

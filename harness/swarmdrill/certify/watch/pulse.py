@@ -24,11 +24,11 @@ from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.certify.request.drill_file import Probe
 from swarmdrill.certify.stage.background import start_watcher, written
+from swarmdrill.certify.watch import in_containers
 from swarmdrill.swarm.api.lists import NODES
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import EngineError, short
-from swarmdrill.workload.services import containers
+from swarmdrill.swarm.replies import EngineError
 
 # Whatever the harness makes on the user's swarm has a name that begins so, and is left out of every comparison.
 OWN = "swarmdrill-"
@@ -116,6 +116,8 @@ class Pulse:
     _pages: list[str] = field(default_factory=list)
     _answers: dict[str, list[Sample]] = field(default_factory=dict)
     _asked_since: float = 0.0
+    # The manager that has just named a leader.
+    _through: Machine | None = None
     _numbers: Iterator[int] = field(default_factory=lambda: count(1))
     _earlier: Samples = field(default_factory=dict)
 
@@ -125,6 +127,7 @@ class Pulse:
         self.ask_pages()
         commands = [probe for probe in self.probes if probe.exec]
         self._meanwhile(said("all the while: ask whether the swarm can be managed"), self._manage)
+        self._meanwhile(said("all the while: make changes whose times are known"), self._make_marks)
         if commands:
             self._meanwhile(said("all the while: run the probes in containers"), lambda: self._execute(commands))
 
@@ -166,6 +169,11 @@ class Pulse:
             asked = [[address, probe.contains, probe.equals] for _, probe, address in pages]
             self._asked_since = time.time()
             start_watcher(self.client, "ask-pages", json.dumps({"interval": interval, "pages": asked}))
+
+    @property
+    def is_asking(self) -> bool:
+        """Whether none of its threads has ended."""
+        return all(thread.is_alive() for thread in self._threads)
 
     @property
     def asked(self) -> Sequence[str]:
@@ -220,17 +228,22 @@ class Pulse:
         return {name: [*answers] for name, answers in {**self._answers, **self.commands}.items()}
 
     def _manage(self) -> None:
-        """Ask whether anybody leads, and make a mark from time to time."""
-        marked = 0.0
+        """Ask whether anybody leads."""
         while not self._over.wait(MANAGEMENT_SECONDS):
-            through, problem, asked = self._manager()
+            self._through, problem, asked = self._manager()
             # An engine that starts takes questions and answers when its swarm is there: the time between is an outage.
             if not problem and time.time() - asked > LATE_SECONDS:
                 self.management.append(Sample(asked, "no answer yet"))
                 asked = time.time()
             self.management.append(Sample(asked, problem))
-            if through and asked - marked > MARK_SECONDS and self._marking.acquire(blocking=False):
-                marked = asked
+
+    def _make_marks(self) -> None:
+        """In a thread of their own: a change hangs when the leader goes, and that is when somebody has to ask."""
+        marked = 0.0
+        while not self._over.wait(MANAGEMENT_SECONDS):
+            through = self._through
+            if through and time.time() - marked > MARK_SECONDS and self._marking.acquire(blocking=False):
+                marked = time.time()
                 try:
                     with suppress(LabBroken, EngineError):
                         self._mark(through)
@@ -272,25 +285,6 @@ class Pulse:
             for probe in (each for each in probes if due[each] <= time.monotonic()):
                 asked, has_run = time.time(), True
                 with suppress(LabBroken):
-                    problem, has_run = self._run(probe)
+                    problem, has_run = in_containers.run(self.cluster, probe, self.services(str(probe.service)))
                     self.commands.setdefault(self.names[probe], []).append(Sample(asked, problem))
                 due[probe] = time.monotonic() + (clock.seconds(EXEC_SECONDS) if has_run else 0)
-
-    def _run(self, probe: Probe) -> tuple[str, bool]:
-        """Why the command's answer is no good, empty where it is; and whether it was run in any container."""
-        wanted, why = self.services(str(probe.service)), said("run a probe in {service}", service=str(probe.service))
-        problem, has_run = f"no container of {probe.service} runs", False
-        for machine in self.cluster.machines:
-            try:
-                own = [each for each in containers(machine) if each.service in wanted]
-                for each in own:
-                    words = ("exec", each.container, "sh", "-c", str(probe.exec))
-                    # What people look at in a container is often a secret.
-                    reply = machine.engine.docker(*words, why=why, recorded=False)
-                    if reply.done and probe.is_good(reply.stdout):
-                        return "", True
-                    answers = "answers something else" if reply.done else f"says {short(reply.stderr)}"
-                    problem, has_run = f"{each.container[:12]} on {machine.name} {answers}", True
-            except EngineError as error:
-                problem = f"{machine.name} says {short(error.stderr)}"
-        return problem, has_run

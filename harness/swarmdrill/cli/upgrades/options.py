@@ -102,20 +102,21 @@ def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roste
     )
 
 
-def own_checks(arguments: argparse.Namespace, settings: Settings, wanted: str) -> list[Check]:
-    """The checks of what is the user's own: his swarm, his backups, and his configuration and clients on `wanted`."""
+def own_checks(arguments: argparse.Namespace, settings: Settings, wanted: Sequence[str]) -> list[Check]:
+    """The checks of the user's own: his swarm, his backups, and his configuration and clients on each `wanted`."""
     found: list[Check] = []
     if wrong := [each for each in arguments.api_client if not _CLIENT.fullmatch(each)]:
         raise UsageProblem(said("--api-client {word}: say its name and its API, as traefik=1.24", word=wrong[0]))
     if arguments.check_context:
-        found += checks(facts.of_context(client.path(), arguments.check_context), wanted)
+        found += checks(facts.of_context(client.path(), arguments.check_context), *wanted)
     if arguments.backup:
-        found += checks(_of_backups(arguments.backup, unlock.read(arguments)), wanted)
+        found += checks(_of_backups(arguments.backup, unlock.read(arguments)), *wanted)
     if (configuration := _daemon_json(arguments)) or arguments.api_client:
         if not wanted:
             raise UsageProblem(said("say --to=VERSION: that is who is asked of your configuration and your clients"))
         containers = Containers(registry.asked_for(settings).host)
-        found += of_engine.checks(releases.release(wanted), containers, configuration, arguments.api_client)
+        for name in wanted:
+            found += of_engine.checks(releases.release(name), containers, configuration, arguments.api_client)
     return found
 
 

@@ -57,7 +57,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     print(*plan.lines(done.request, roster), sep="\n", flush=True)
     if arguments.plan:
         return ExitStatus.GOOD
-    done.checks = [*options.own_checks(arguments, shape, names[-1]), *([] if arguments.backup else [no_backup()])]
+    done.checks = [*options.own_checks(arguments, shape, names[1:]), *([] if arguments.backup else [no_backup()])]
     key = files.signing_key(arguments.key, shape.state_dir)
     return _drill(AskedUpgrade(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
 
@@ -95,11 +95,9 @@ def _check(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     of_a_drill = ("via", "stack", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
     if arguments.depth != Depth.QUICK or any(vars(arguments)[each] for each in of_a_drill) or arguments.max_failed == 0:
         raise UsageProblem(said("say --from=VERSION: without it nothing is drilled"))
-    wanted = engine_choice.named(arguments.after, arguments.base, settings) if arguments.after else ""
+    wanted = [engine_choice.named(arguments.after, arguments.base, settings)] if arguments.after else []
     found = options.own_checks(arguments, settings, wanted)
     print(*(page.checked(StoredCheck.stored(each)) for each in found), sep="\n")
     if any(check.result is CheckResult.ERROR for check in found):
         return ExitStatus.FAILED
-    # These are asked for by name. What no manager and no backup tells is unknown of every swarm.
-    unanswered = any(each.result is CheckResult.UNKNOWN and each.id in ("daemon-json", "clients") for each in found)
-    return ExitStatus.LAB_BROKE if unanswered else ExitStatus.GOOD
+    return ExitStatus.LAB_BROKE if any(each.is_unanswered for each in found) else ExitStatus.GOOD

@@ -71,6 +71,7 @@ class TestChecks:
                 "warning",
                 "Docker , 26.1.5",
             ),
+            ({"nodes": [*GOOD["nodes"], {**node("d"), "Status": {"State": "down"}}]}, "availability", "warning", "d"),
             ({"networks": [network("10.11.0.1/16")]}, "subnets", "error", "front (10.11.0.1/16)"),
             ({"services": [service({"Replicated": {"Replicas": 1}})]}, "replicas", "warning", "web"),
             ({"services": [service({"Global": {}}, "node.hostname==a")]}, "constraints", "warning", "web"),
@@ -83,8 +84,8 @@ class TestChecks:
         assert found in str(wrong[0].found)
 
 
-def results(facts: SwarmFacts, wanted: str = "") -> dict[str, str]:
-    return {each.id: each.result.value for each in checks(facts, wanted)}
+def results(facts: SwarmFacts, *wanted: str) -> dict[str, str]:
+    return {each.id: each.result.value for each in checks(facts, *wanted)}
 
 
 @pytest.mark.parametrize(
@@ -99,6 +100,26 @@ def test_what_the_version_to_come_does_not_know(container: object, last_without:
     spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
     facts = SwarmFacts(**{**GOOD, "services": [{"Spec": spec}]})
     assert [results(facts, each)["known"] for each in (last_without, first_with)] == ["error", "passing"]
+
+
+def test_every_version_on_the_way_has_to_know_it() -> None:
+    facts = SwarmFacts(**GOOD, volumes=["data"])
+    assert [results(facts, *way)["known"] for way in (["26.1.5"], ["20.10.24", "26.1.5"])] == ["passing", "error"]
+
+
+def test_host_bits_matter_in_a_network_of_the_swarm_and_to_a_strict_engine() -> None:
+    odd = SwarmFacts(**{**GOOD, "networks": [network("10.11.0.1/16")]})
+    assert [results(odd, each)["subnets"] for each in ("20.10.24", "25.0.0")] == ["warning", "error"]
+    assert results(replace(odd, networks=[{**odd.networks[0], "Scope": "local"}]), "25.0.0")["subnets"] == "passing"
+
+
+@pytest.mark.parametrize(("labelled", "result"), [(1, "warning"), (2, "passing")])
+def test_a_label_that_one_machine_has_binds_to_it(labelled: int, result: str) -> None:
+    nodes = [node(name) for name in MANAGERS]
+    for each in nodes[:labelled]:
+        each["Spec"]["Labels"] = {"db": "true"}
+    facts = SwarmFacts(nodes, [service({"Global": {}}, "node.labels.db == true")], [])
+    assert results(facts)["constraints"] == result
 
 
 def test_what_is_not_set_is_known_to_every_version() -> None:

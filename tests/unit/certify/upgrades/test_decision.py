@@ -28,6 +28,8 @@ from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
 from swarmdrill.certify.upgrades.told import page
 from swarmdrill.cli import main
 
+HELD_UP = Requests(900, 0, {"page": 1.0}, latest=1.9)
+
 
 def write(found: UpgradeOutcome, directory: Path) -> None:
     key = directory.with_name(f"{directory.name}.key")
@@ -89,12 +91,22 @@ class TestDecision:
                 "this host is too busy",
             ),
             ({"requests": Requests(900, 0, {}, late=0.4)}, "this host is too busy"),
+            ({"requests": Requests(900, 0, {}, late=9), "steps": [step(problem="not ready")]}, "28.5.2: not ready"),
+            ({"requests": HELD_UP, "request": UpgradeRequest(VERSIONS, MOVES, max_outage=0.5)}, "sent for 1.9 s"),
+            ({"requests": HELD_UP, "request": UpgradeRequest(VERSIONS, MOVES, max_outage=2.0)}, "sent for 1.9 s"),
+            ({"requests": HELD_UP, "request": UpgradeRequest(VERSIONS, MOVES, max_failed=0)}, "sent for 1.9 s"),
+            ({"checks": [Check("clients", CheckResult.UNKNOWN, said("not asked"))]}, "clients: not asked"),
         ],
     )
     def test_what_nobody_knows(self, changed: dict[str, Any], reason: str) -> None:
         found = decided(done(**changed))
         assert found.verdict is Decision.UNKNOWN
         assert reason in "\n".join(found.reasons)
+
+    def test_a_sender_that_was_held_up_matters_only_near_a_limit(self) -> None:
+        far = UpgradeRequest(VERSIONS, MOVES, max_outage=3.0, max_failed=60)
+        assert decided(done(requests=HELD_UP, request=far)).verdict is Decision.GO
+        assert decided(done(requests=replace(HELD_UP, outages={"page": 5.0}), request=far)).verdict is Decision.NO_GO
 
     def test_a_lab_that_breaks_hides_nothing_that_was_seen(self) -> None:
         assert decided(done(), "ssh: no route").verdict is Decision.UNKNOWN

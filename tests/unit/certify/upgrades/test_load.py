@@ -23,7 +23,7 @@ def pulse(**answers: str) -> Any:
         ]
         for name, text in answers.items()
     }
-    return SimpleNamespace(asked=[*samples], samples=lambda: samples, names={probe: probe.name})
+    return SimpleNamespace(asked=[*samples], samples=lambda: samples, names={probe: probe.name}, is_asking=True)
 
 
 class TestRequests:
@@ -57,3 +57,23 @@ class TestRequests:
 
     def test_a_generator_that_stopped_is_noticed(self) -> None:
         assert load.silent(pulse(one="....", two="." * 80), 8) == ["http://{node}/ on one"]
+
+    def test_so_is_that_nobody_asks_the_managers(self) -> None:
+        asked = pulse(one="." * 80)
+        asked.is_asking = False
+        assert load.silent(asked, 8) == ["the managers"]
+
+    @pytest.mark.parametrize(("waiting", "outage"), [(("one", "two"), 1.9), (("one",), 0.0)])
+    def test_answers_that_all_keep_waiting_are_an_outage(self, waiting: tuple[str, ...], outage: float) -> None:
+        asked = pulse(one="." * 40, two="." * 40)
+        for name in waiting:
+            asked.samples()[f"{PAGE} on {name}"][10:29] = [
+                Sample(at / 10, "", took=2.9 - at / 10) for at in range(10, 29)
+            ]
+        assert load.requests(asked, {PAGE: 2}, 0, 4).longest == outage
+
+    def test_a_sender_that_was_held_up_once_is_no_outage_and_is_told(self) -> None:
+        asked = pulse(one="." * 40)
+        asked.samples()[f"{PAGE} on one"][10:29] = [Sample(at / 10, "", late=2.9 - at / 10) for at in range(10, 29)]
+        found = load.requests(asked, {PAGE: 1}, 0, 4)
+        assert (found.longest, found.latest) == (0.0, 1.9)

@@ -59,6 +59,7 @@ def test_a_member_too_many_or_under_another_id() -> None:
         ("", True, "page", "users are not served", True),
         ("", True, "another", "config/page is lost", False),
         ("docker does not start", False, "page", "", False),
+        ("apt fails", False, "page", "", None),
         ("manager1 is not ready", True, "page", "", None),
     ],
 )
@@ -74,6 +75,7 @@ def test_whether_the_engines_alone_have_read_the_state(
         monkeypatch.setattr(ways_back, name, lambda *_, answer=answer: answer)
     monkeypatch.setattr(ways_back.WaysBack, "_give_first", lambda _: problem)
     monkeypatch.setattr(ways_back.WaysBack, "_restored", lambda *_: [])
-    ways = ways_back.WaysBack(SimpleNamespace(course=course), "old", [])  # type: ignore[arg-type]
+    has = {"manager1": "" if "apt" in problem else "old"}
+    ways = ways_back.WaysBack(SimpleNamespace(course=course, has=has), "old", [])  # type: ignore[arg-type]
     ways.from_here(1, SimpleNamespace(state=state("page")))  # type: ignore[arg-type]
     assert [(each.works, each.read) for each in ways.tried] == [(not problem and not noticed, read), (True, None)]

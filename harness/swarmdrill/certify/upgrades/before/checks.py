@@ -1,7 +1,7 @@
 """What can be known to go wrong before anything is upgraded. Each check only looks."""
 
 import ipaddress
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from enum import StrEnum
@@ -13,18 +13,21 @@ from swarmdrill.base.messages import UNSAID, Message, in_turn, said
 from swarmdrill.certify.upgrades.before.facts import SwarmFacts
 from swarmdrill.host.tools import as_numbers
 
-_BOUND = ("node.id", "node.hostname")
+_BOUND, _LABEL = ("node.id", "node.hostname"), "node.labels."
 # SwarmKit renews a certificate when half to four fifths of its life are over; one that lasts 90 days has 18 left then.
 SOON = timedelta(days=14)
 FRESH = timedelta(days=1)
 # What services can have, by the first version of Docker that knows it (the Engine API's version history), as paths.
 _SINCE = {
     "20.10": ("Mode.ReplicatedJob", "Mode.GlobalJob"),
-    "25": ("Healthcheck.StartInterval", "Privileges.Seccomp", "Privileges.AppArmor", "Privileges.NoNewPrivileges"),
+    "25": (
+        *("Healthcheck.StartInterval", "Privileges.Seccomp", "Privileges.AppArmor", "Privileges.NoNewPrivileges"),
+        *("BindOptions.ReadOnlyNonRecursive", "BindOptions.ReadOnlyForceRecursive"),
+    ),
     "26": ("VolumeOptions.Subpath",),
     "27": ("ContainerSpec.OomScoreAdj",),
 }
-_CLUSTER_VOLUMES = "23"
+_CLUSTER_VOLUMES, _STRICT_SUBNETS = "23", "25"
 
 
 class CheckResult(StrEnum):
@@ -46,10 +49,15 @@ class Check:
     advice: Message = UNSAID
     of: str = ""
 
+    @property
+    def is_unanswered(self) -> bool:
+        """Whether it was asked for by name, and is unknown. What no manager tells is unknown of every swarm."""
+        return self.result is CheckResult.UNKNOWN and self.id in ("daemon-json", "clients")
 
-def checks(facts: SwarmFacts, wanted: str = "") -> Iterator[Check]:
-    """Every check, in the order in which a person would look; `wanted` is the version to come, if that is known."""
-    found = [_quorum(facts), _alike(facts), _available(facts), _subnets(facts), _single(facts)]
+
+def checks(facts: SwarmFacts, *wanted: str) -> Iterator[Check]:
+    """Every check, in the order in which a person would look; `wanted` are the versions to come, if they are known."""
+    found = [_quorum(facts), _alike(facts), _available(facts), _subnets(facts, wanted), _single(facts)]
     if facts.backups:
         found += [_backups(facts), _certificates_of(facts)]
         unread = said("a backup is not read for that: --check-context")
@@ -59,7 +67,7 @@ def checks(facts: SwarmFacts, wanted: str = "") -> Iterator[Check]:
     if facts.asked is not None:
         found += [_live_restore(facts.asked), _certificates()]
     if wanted:
-        found.append(_known(facts, wanted))
+        found.append(_known(facts, min(wanted, key=as_numbers)))
     return (replace(each, of=facts.of) for each in found)
 
 
@@ -151,11 +159,15 @@ def _alike(facts: SwarmFacts) -> Check:
 
 
 def _available(facts: SwarmFacts) -> Check:
-    away = [_name(node) for node in facts.nodes if node["Spec"]["Availability"] != "active"]
+    away = [_name(node) for node in facts.nodes if not _takes_tasks(node)]
     if not away:
         return Check("availability", CheckResult.PASSING, said("every machine takes tasks"))
     advice = said("the others carry its tasks, and are upgraded too")
     return Check("availability", CheckResult.WARNING, said("takes no tasks: {names:,}", names=away), advice)
+
+
+def _takes_tasks(node: Mapping[str, Any]) -> bool:
+    return node["Spec"]["Availability"] == "active" and (node.get("Status") or {}).get("State") != "down"
 
 
 def _certificates() -> Check:
@@ -172,16 +184,18 @@ def _live_restore(asked: Mapping[str, Any]) -> Check:
     return Check("live-restore", CheckResult.PASSING, said("not set on {name}, which was asked", name=name))
 
 
-def _subnets(facts: SwarmFacts) -> Check:
+def _subnets(facts: SwarmFacts, wanted: Sequence[str]) -> Check:
     odd = []
-    for network in facts.networks:
+    # An engine's own bridge is listed with its address.
+    for network in (each for each in facts.networks if each.get("Scope") != "local"):
         for pool in (network.get("IPAM") or {}).get("Config") or ():
             subnet = str(pool.get("Subnet") or "")
             if subnet and str(ipaddress.ip_interface(subnet).ip) != str(ipaddress.ip_interface(subnet).network[0]):
                 odd.append(said("{name} ({subnet})", name=network["Name"], subnet=subnet))
     if odd:
         advice = said("make them anew from the network's own address: later engines refuse such a subnet (moby#47331)")
-        return Check("subnets", CheckResult.ERROR, in_turn(odd), advice)
+        is_lenient = wanted and max(map(as_numbers, wanted)) < as_numbers(_STRICT_SUBNETS)
+        return Check("subnets", CheckResult.WARNING if is_lenient else CheckResult.ERROR, in_turn(odd), advice)
     return Check("subnets", CheckResult.PASSING, said("every subnet begins with its own address"))
 
 
@@ -198,7 +212,7 @@ def _single(facts: SwarmFacts) -> Check:
 
 
 def _bound(facts: SwarmFacts) -> Check:
-    bound = [each["Spec"]["Name"] for each in facts.services if any(map(_binds, _constraints(each)))]
+    bound = [each["Spec"]["Name"] for each in facts.services if any(_binds(one, facts) for one in _constraints(each))]
     if not bound:
         return Check("constraints", CheckResult.PASSING, said("every task can move"))
     advice = said("their tasks wait until their machine is back")
@@ -209,8 +223,12 @@ def _constraints(service: Mapping[str, Any]) -> list[str]:
     return list((service["Spec"]["TaskTemplate"].get("Placement") or {}).get("Constraints") or ())
 
 
-def _binds(constraint: str) -> bool:
-    return "==" in constraint and constraint.partition("==")[0].strip() in _BOUND
+def _binds(constraint: str, facts: SwarmFacts) -> bool:
+    """Whether it names a machine, or a label that only one has."""
+    what, equals, value = map(str.strip, constraint.partition("=="))
+    label = what.removeprefix(_LABEL) if what.startswith(_LABEL) else None
+    labelled = [node for node in facts.nodes if (node["Spec"].get("Labels") or {}).get(label) == value]
+    return bool(equals) and (what in _BOUND or len(labelled) == 1)
 
 
 def _updating(facts: SwarmFacts) -> Check:

@@ -53,6 +53,7 @@ def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
     nodes = [
         {
             "Spec": {"Role": each.details["role"], "Availability": each.details["availability"]},
+            "Status": {"State": each.details["state"]},
             "Description": {"Hostname": each.name, "Engine": {"EngineVersion": each.details["engine"]}},
             # Who is reachable is stored nowhere; a manager that the others had not heard of for long is down.
             "ManagerStatus": {"Reachability": "unreachable" if each.details["state"] == "down" else "reachable"},
