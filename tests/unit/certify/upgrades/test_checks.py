@@ -72,7 +72,7 @@ class TestChecks:
                 "Docker , 26.1.5",
             ),
             ({"nodes": [*GOOD["nodes"], {**node("d"), "Status": {"State": "down"}}]}, "availability", "warning", "d"),
-            ({"networks": [network("10.11.0.1/16")]}, "subnets", "error", "front (10.11.0.1/16)"),
+            ({"networks": [network("10.11.0.1/16")]}, "subnets", "warning", "front (10.11.0.1/16)"),
             ({"services": [service({"Replicated": {"Replicas": 1}})]}, "replicas", "warning", "web"),
             ({"services": [service({"Global": {}}, "node.hostname==a")]}, "constraints", "warning", "web"),
             ({"services": [service({"Global": {}}, state="updating")]}, "updates", "warning", "web"),
@@ -109,7 +109,11 @@ def test_every_version_on_the_way_has_to_know_it() -> None:
 
 def test_host_bits_matter_in_a_network_of_the_swarm_and_to_a_strict_engine() -> None:
     odd = SwarmFacts(**{**GOOD, "networks": [network("10.11.0.1/16")]})
-    assert [results(odd, each)["subnets"] for each in ("20.10.24", "25.0.0")] == ["warning", "error"]
+    assert [results(odd, each)["subnets"] for each in ("20.10.24", "25.0.3+a1", "25.0.4")] == [
+        "warning",
+        "error",
+        "warning",
+    ]
     assert results(replace(odd, networks=[{**odd.networks[0], "Scope": "local"}]), "25.0.0")["subnets"] == "passing"
 
 

@@ -27,7 +27,9 @@ _SINCE = {
     "26": ("VolumeOptions.Subpath",),
     "27": ("ContainerSpec.OomScoreAdj",),
 }
-_CLUSTER_VOLUMES, _STRICT_SUBNETS = "23", "25"
+_CLUSTER_VOLUMES = "23"
+# These refuse a subnet with host bits in a network that is there already (moby#47331; mended by moby#47482).
+_STRICT_SUBNETS = ("25.0.0", "25.0.1", "25.0.2", "25.0.3")
 
 
 class CheckResult(StrEnum):
@@ -193,9 +195,11 @@ def _subnets(facts: SwarmFacts, wanted: Sequence[str]) -> Check:
             if subnet and str(ipaddress.ip_interface(subnet).ip) != str(ipaddress.ip_interface(subnet).network[0]):
                 odd.append(said("{name} ({subnet})", name=network["Name"], subnet=subnet))
     if odd:
-        advice = said("make them anew from the network's own address: later engines refuse such a subnet (moby#47331)")
-        is_lenient = wanted and max(map(as_numbers, wanted)) < as_numbers(_STRICT_SUBNETS)
-        return Check("subnets", CheckResult.WARNING if is_lenient else CheckResult.ERROR, in_turn(odd), advice)
+        advice = said(
+            "use the network's own address: from Docker 25 on none is made so, and 25.0.0 to 25.0.3 run no task on one"
+        )
+        is_refused = any(each.partition("+")[0] in _STRICT_SUBNETS for each in wanted)
+        return Check("subnets", CheckResult.ERROR if is_refused else CheckResult.WARNING, in_turn(odd), advice)
     return Check("subnets", CheckResult.PASSING, said("every subnet begins with its own address"))
 
 
