@@ -150,8 +150,9 @@ class DrilledUpgrade:
             load.silent(course.pulse, ended),
         )
         try:
-            self.changes += comparing.changes(course, before.state)
-            self.changes += comparing.lost_volumes(course, volumes)
+            with trace.step("compare the swarm with before the upgrade"):
+                self.changes += comparing.changes(course, before.state)
+                self.changes += comparing.lost_volumes(course, volumes)
             self.compared = True
             self.crowded = comparing.crowded(placed, comparing.placements(course))
         except ConditionNotMet as problem:

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from functools import partial
 
+from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, first_line_of, quoted, said
 from swarmdrill.base.waiting import Done
@@ -77,7 +78,8 @@ def new_members(before: ClusterState, now: ClusterState, replaced: Collection[st
 
 def placements(course: Course) -> Mapping[str, Placement]:
     """Where the machines themselves run the tasks of each of the user's services; nothing where one cannot tell."""
-    found = what_runs(course.cast.cluster, through(course.cast.cluster))
+    with trace.step("see where the tasks run"):
+        found = what_runs(course.cast.cluster, through(course.cast.cluster))
     if not isinstance(found, Done):
         return {}
     services = sorted({each.service for each in found.value.containers if not each.service.startswith(OWN)})
