@@ -43,6 +43,7 @@ class DrilledUpgrade:
         refused: why nothing was upgraded: the request was bad.
         broke: why the lab could not go on.
         compared: whether `changes`, which are not as it was before, are all that there are.
+        differs: whether objects are among those, and not only waits that ran out.
         crowded: the services whose tasks are on fewer machines than before.
         silent: what was asked no more, so that nobody knows whether it answered.
         untried: what could not be done here; `cut_short` why `--depth=full` did not go on.
@@ -61,6 +62,7 @@ class DrilledUpgrade:
     silent: Sequence[str] = ()
     compared: bool = False
     changes: list[Message] = field(default_factory=list)
+    differs: bool = False
     crowded: Sequence[str] = ()
     way_back: list[TriedWayBack] = field(default_factory=list)
     interruptions: list[Interruption] = field(default_factory=list)
@@ -152,7 +154,8 @@ class DrilledUpgrade:
         try:
             with trace.step("compare the swarm with before the upgrade"):
                 self.changes += comparing.changes(course, before.state)
-                self.changes += comparing.lost_volumes(course, volumes)
+                self.changes += (lost := comparing.lost_volumes(course, volumes))
+                self.differs = bool(lost or (self.changes and comparing.differs(course, before.state)))
             self.compared = True
             self.crowded = comparing.crowded(placed, comparing.placements(course))
         except ConditionNotMet as problem:

@@ -26,6 +26,11 @@ def held(course: Course) -> ClusterState:
     return objects.users_state(through(course.cast.cluster)).without(course.aside)
 
 
+def differs(course: Course, before: ClusterState) -> bool:
+    """Whether any object is not as `before`. Raises ConditionNotMet."""
+    return any(objects.compare(before, held(course), same_ids=True))
+
+
 def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:
     """What is not as `before`, once users are served or that has taken too long. Raises ConditionNotMet.
 

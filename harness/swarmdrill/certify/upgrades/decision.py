@@ -53,9 +53,10 @@ def decide(done: DrilledUpgrade, broke: Message = UNSAID) -> Decided:
     """`broke` is why the lab ended the drill, empty where it did not."""
     unknown, against = [broke] if broke else list(_unknown(done)), list(_against(done))
     if done.requests.late > LATE_SECONDS:
-        # On a host that is too busy, waits run out and managers lose each other, whatever their versions are.
-        unknown += [text for cause, text in against if cause != "check"]
-        against = [(cause, text) for cause, text in against if cause == "check"]
+        # On a host that is too busy waits run out, whatever the versions are. What was read stays true.
+        read = {"check", "members-changed", *(["changed"] if done.differs else [])}
+        unknown += [text for cause, text in against if cause not in read]
+        against = [(cause, text) for cause, text in against if cause in read]
     # What was seen stays true when the lab breaks later.
     verdict = Decision.NO_GO if against else Decision.UNKNOWN if unknown else Decision.GO
     return Decided(verdict, [*(text for _, text in against), *unknown], sorted({cause for cause, _ in against}))

@@ -108,6 +108,11 @@ class TestDecision:
         assert decided(done(requests=HELD_UP, request=far)).verdict is Decision.GO
         assert decided(done(requests=replace(HELD_UP, outages={"page": 5.0}), request=far)).verdict is Decision.NO_GO
 
+    @pytest.mark.parametrize(("differs", "verdict"), [(True, Decision.NO_GO), (False, Decision.UNKNOWN)])
+    def test_a_busy_host_explains_a_wait_and_no_loss(self, differs: bool, verdict: Decision) -> None:
+        found = decided(done(requests=Requests(900, late=9), changes=[said("a is lost")], differs=differs))
+        assert (found.verdict, "a is lost" in found.reasons) == (verdict, True)
+
     def test_a_lab_that_breaks_hides_nothing_that_was_seen(self) -> None:
         assert decided(done(), "ssh: no route").verdict is Decision.UNKNOWN
         assert decided(done(changes=[said("config/page is lost")]), "ssh: no route").verdict is Decision.NO_GO
