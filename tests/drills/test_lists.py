@@ -25,9 +25,10 @@ def test_lists(cluster: Cluster) -> None:
     create_secret(cluster.client, "password", "x")
     for volume in ("--driver=absent --type=mount of-the-swarm", "of-the-machine"):
         cluster.managers[0].engine.docker("volume", "create", *volume.split()).or_raise()
-    kinds = [each for each in vars(lists).values() if isinstance(each, lists.Listed)]
+    kinds = [each for each in vars(lists).values() if isinstance(each, lists.Listed) and "ID" in each.columns]
     for engine in (machine.engine for machine in cluster.managers):
         wrong = [other_rows(engine, kind) for kind in kinds] + [other_documents(engine, kind) for kind in WHOLE]
+        wrong.append(other_volumes(engine))
         expect(
             (),
             said("the API of {engine} lists what the client does", engine=engine),
@@ -46,15 +47,21 @@ def other_rows(engine: Engine, kind: lists.Listed) -> Message:
     whole = ["--no-trunc"] if kind in SHORTENED else []
     clients = engine.docker(*command.split(), *ids, *whole, "--format", "{{json .}}").rows()
     ours = engine.listed(kind).rows()
-    key = next(iter(kind.columns))
-    pairs = [(row, other) for row in ours for other in clients if row[key].startswith(other[key])]
+    pairs = [(row, other) for row in ours for other in clients if row["ID"].startswith(other["ID"])]
     same = all(
         str(other[name]).startswith(row[name])
         for row, other in pairs
         for name in row.keys() & other.keys()
-        if name != key
+        if name != "ID"
     )
     return UNSAID if same and len(pairs) == len(ours) == len(clients) > 0 else shown(ours, clients)
+
+
+def other_volumes(engine: Engine) -> Message:
+    """The same of cluster volumes, of which the client prints a table whatever format it is asked for."""
+    table = engine.docker(*lists.CLUSTER_VOLUMES.command.split()).or_raise().splitlines()
+    ours, clients = [*engine.listed(lists.CLUSTER_VOLUMES).rows()], [{"Name": line.split()[0]} for line in table[1:]]
+    return UNSAID if ours == clients == [{"Name": "of-the-swarm"}] else shown(ours, clients)
 
 
 def other_documents(engine: Engine, kind: lists.Listed) -> Message:

@@ -103,6 +103,7 @@ CONFIGS = Listed("config ls", "/configs", _SPECIFIED)
 SECRETS = Listed("secret ls", "/secrets", _SPECIFIED)
 NETWORKS = Listed("network ls", "/networks", {"ID": _at("Id"), "Name": _at("Name"), "Scope": _at("Scope")})
 # Those of a CSI plugin, which are in the swarm's state from Docker 23 on. The others are a machine's own.
+# The client takes no --format for them.
 CLUSTER_VOLUMES = Listed(
     "volume ls --cluster",
     "/volumes",
