@@ -25,7 +25,8 @@ def test_lists(cluster: Cluster) -> None:
     create_secret(cluster.client, "password", "x")
     for volume in ("--driver=absent --type=mount of-the-swarm", "of-the-machine"):
         cluster.managers[0].engine.docker("volume", "create", *volume.split()).or_raise()
-    kinds = [each for each in vars(lists).values() if isinstance(each, lists.Listed) and "ID" in each.columns]
+    listed = [each for each in vars(lists).values() if isinstance(each, lists.Listed)]
+    kinds = [each for each in listed if each is not lists.CLUSTER_VOLUMES]
     for engine in (machine.engine for machine in cluster.managers):
         wrong = [other_rows(engine, kind) for kind in kinds] + [other_documents(engine, kind) for kind in WHOLE]
         wrong.append(other_volumes(engine))

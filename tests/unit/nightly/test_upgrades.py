@@ -18,6 +18,7 @@ from nightly.upgrades.troubles import TROUBLES, verdicts
 from pretended.drilled.upgrades import VERSIONS, decided, done, step
 from swarmdrill.base.messages import said
 from swarmdrill.certify.request.drill_file import read_drill
+from swarmdrill.certify.upgrades.comparing import Harm
 from swarmdrill.certify.upgrades.moves import Roster
 from swarmdrill.certify.upgrades.outcome import Call, Decision, TriedWayBack, UpgradeOutcome, Way
 from swarmdrill.certify.upgrades.request import UpgradeRequest
@@ -49,8 +50,8 @@ OTHER_WORLDS = {
     "moby#36712": drilled(steps=[step(problem="docker does not start")]),
     "moby#38124": drilled({"calls": [Call("promote", "manager1", "no leader")]}),
     "swarmsible#11": drilled({"members": "the id of manager1 is listed for manager2"}),
-    "swarmkit#2284": drilled(compared=False, changes=[said("nobody manages the swarm")]),
-    "moby#38014": drilled(changes=[said("service/oom is another one")]),
+    "swarmkit#2284": drilled(compared=False, changes=[Harm(said("nobody manages the swarm"))]),
+    "moby#38014": drilled(changes=[Harm(said("service/oom is another one"))]),
     "moby#47331": drilled(last={"serving": "host-bits does not run"}),
 }
 
@@ -79,7 +80,7 @@ class TestTroubles:
     def test_what_was_not_tried_has_no_verdict(self) -> None:
         assert verdicts(OTHER_WORLDS["moby#36712"], Variant.LEADER_FIRST) == {"moby#36712": True}
         assert verdicts(drilled(silent=["the page"]), Variant.LEADER_FIRST) == {}
-        lost = drilled(changes=[said("config/page is lost")], way_back=engines(read=False))
+        lost = drilled(changes=[Harm(said("config/page is lost"))], way_back=engines(read=False))
         assert "E4" not in verdicts(lost, Variant.LEADER_LAST)
         assert "swarmsible#11" not in verdicts(drilled(), Variant.LEADER_LAST)
         assert verdicts(replace(drilled(), versions=VERSIONS[::-1]), Variant.LEADER_LAST) == {"E4": False}

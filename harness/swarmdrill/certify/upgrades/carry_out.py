@@ -13,11 +13,12 @@ from swarmdrill.certify.course import Course, Order
 from swarmdrill.certify.judging import by_docker
 from swarmdrill.certify.judging.judge import Before
 from swarmdrill.certify.judging.killed import killed, require_none
-from swarmdrill.certify.stage.cast import leading, through
+from swarmdrill.certify.stage.cast import leading
 from swarmdrill.certify.upgrades import comparing, load, mixed
 from swarmdrill.certify.upgrades.before.checks import Check, checks
-from swarmdrill.certify.upgrades.before.facts import cluster_volumes, of_lab
+from swarmdrill.certify.upgrades.before.facts import of_lab
 from swarmdrill.certify.upgrades.changing import Administrator
+from swarmdrill.certify.upgrades.comparing import Harm
 from swarmdrill.certify.upgrades.interruptions import Interrupter
 from swarmdrill.certify.upgrades.membership import Membership
 from swarmdrill.certify.upgrades.moves import Move, Roster
@@ -43,12 +44,12 @@ class DrilledUpgrade:
         refused: why nothing was upgraded: the request was bad.
         broke: why the lab could not go on.
         compared: whether `changes`, which are not as it was before, are all that there are.
-        differs: whether objects are among those, and not only waits that ran out.
         crowded: the services whose tasks are on fewer machines than before.
         silent: what was asked no more, so that nobody knows whether it answered.
         untried: what could not be done here; `cut_short` why `--depth=full` did not go on.
         docker: what engines say of failures of their own, and what was done about them.
         limit: for how many seconds nobody may manage the swarm while one machine is upgraded.
+        pace: how many times slower these machines are than ordinary ones.
         is_over: whether all was done that could be.
     """
 
@@ -61,8 +62,7 @@ class DrilledUpgrade:
     requests: Requests = field(default_factory=Requests)
     silent: Sequence[str] = ()
     compared: bool = False
-    changes: list[Message] = field(default_factory=list)
-    differs: bool = False
+    changes: list[Harm] = field(default_factory=list)
     crowded: Sequence[str] = ()
     way_back: list[TriedWayBack] = field(default_factory=list)
     interruptions: list[Interruption] = field(default_factory=list)
@@ -70,7 +70,9 @@ class DrilledUpgrade:
     cut_short: Message = UNSAID
     docker: list[Message] = field(default_factory=list)
     limit: float = 0.0
+    pace: float = 1.0
     is_over: bool = False
+    _volumes: Sequence[str] = ()
     # The engine of each machine after each step.
     _had: list[Mapping[str, str]] = field(default_factory=list)
 
@@ -83,7 +85,8 @@ class DrilledUpgrade:
         """
         self.limit, first = upgrade.longest_leaderless(cluster), self.request.versions[0]
         course = Course.of(order, cluster, client)
-        course.pulse.rate, course.aside = load.PER_SECOND, OF_THE_VERSION
+        self.pace = cluster.lab.plan().pace
+        course.pulse.rate, course.aside = load.PER_SECOND / self.pace, OF_THE_VERSION
         has = dict.fromkeys((each.name for each in cluster.machines), first)
         administrator = Administrator(course, has, self.request.daemon_json, remarks=self.docker)
         try:
@@ -120,7 +123,8 @@ class DrilledUpgrade:
             begin(course)
             if course.drill.lab.autolock:
                 administrator.key = autolock.key(leading(cluster))
-            self.checks = (*self.checks, *checks(of_lab(cluster), *self.request.versions[1:]))
+            facts = of_lab(cluster)
+            self.checks, self._volumes = (*self.checks, *checks(facts, *self.request.versions[1:])), facts.volumes
             before = backed_up(course)
         except ConditionNotMet as problem:
             require_none(cluster)
@@ -134,18 +138,18 @@ class DrilledUpgrade:
         """Make the moves, until a machine does not come back; then compare."""
         course = administrator.course
         try:
-            volumes, membership = cluster_volumes(through(course.cast.cluster)), Membership.now(course.cast.cluster)
+            membership = Membership.now(course.cast.cluster)
         except ConditionNotMet as problem:
             raise LabBroken(said("before anything was upgraded: {why}", why=first_line_of(problem))) from None
         if outside := [each for each in course.cast.cluster.machines if each not in membership.joined]:
             self.untried.append(said("the ingress network on {machines:,}: not joined before", machines=outside))
-        if volumes:
+        if self._volumes:
             self.untried.append(said("of cluster volumes: more than their names, and whether they come back"))
         began, placed = time.time(), comparing.placements(course)
         try:
             self._moves(administrator, membership)
         except ConditionNotMet as problem:
-            self.changes.append(said("nobody manages the swarm: {why}", why=first_line_of(problem)))
+            self.changes.append(Harm(said("nobody manages the swarm: {why}", why=first_line_of(problem)), waited=True))
         ended = time.time()
         self.requests, self.silent = (
             load.requests(course.pulse, course.expected, began, ended),
@@ -154,12 +158,12 @@ class DrilledUpgrade:
         try:
             with trace.step("compare the swarm with before the upgrade"):
                 self.changes += comparing.changes(course, before.state)
-                self.changes += (lost := comparing.lost_volumes(course, volumes))
-                self.differs = bool(lost or (self.changes and comparing.differs(course, before.state)))
+                self.changes += comparing.lost_volumes(course, self._volumes)
             self.compared = True
             self.crowded = comparing.crowded(placed, comparing.placements(course))
         except ConditionNotMet as problem:
-            self.changes.append(said("what the swarm holds cannot be read: {why}", why=first_line_of(problem)))
+            text = said("what the swarm holds cannot be read: {why}", why=first_line_of(problem))
+            self.changes.append(Harm(text, waited=True))
         if self.changes and killed(course.cast.cluster):
             self.changes.clear()
             require_none(course.cast.cluster)

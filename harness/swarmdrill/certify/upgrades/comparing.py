@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass
 from functools import partial
 
 from swarmdrill.base import trace
@@ -21,17 +22,23 @@ from swarmdrill.workload.objects import names_of
 from swarmdrill.workload.services import Placement, what_runs
 
 
+@dataclass(frozen=True)
+class Harm:
+    """Something that is not as before. It was read from the swarm, or is a wait that ran out: then it is `waited`.
+
+    A host that is too busy makes waits run out, and changes nothing of what is read.
+    """
+
+    text: Message
+    waited: bool = False
+
+
 def held(course: Course) -> ClusterState:
     """What the managers hold of the user's now, as engines of any version say it. Raises ConditionNotMet."""
     return objects.users_state(through(course.cast.cluster)).without(course.aside)
 
 
-def differs(course: Course, before: ClusterState) -> bool:
-    """Whether any object is not as `before`. Raises ConditionNotMet."""
-    return any(objects.compare(before, held(course), same_ids=True))
-
-
-def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:
+def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()) -> Iterator[Harm]:
     """What is not as `before`, once users are served or that has taken too long. Raises ConditionNotMet.
 
     The machines that were `replaced` are members under new ids.
@@ -43,34 +50,37 @@ def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()
             RUNNING_SECONDS if all(cluster.on_each(processes, cluster.machines).values()) else LOST_SECONDS
         )
     except ConditionNotMet as problem:
-        yield said("users are not served: {why}", why=first_line_of(problem))
+        yield Harm(said("users are not served: {why}", why=first_line_of(problem)), waited=True)
     now = held(course)
-    yield from (
-        each.text for each in (*objects.compare(before, now, same_ids=True), *objects.changed_nodes(before, now, {}))
-    )
-    yield from new_members(before, now, replaced)
-    away = [each.text for each in objects.lost_nodes(before, members(cluster), cluster.machines, {})]
-    yield from away
-    if not away:  # else an engine is down, and nobody can tell what runs
-        try:
-            led = led_first(cluster)
-            cluster.wait(said("every service runs"), partial(none_idle, led), seconds=RUNNING_SECONDS)
-        except ConditionNotMet as problem:
-            yield said("not every service runs: {why}", why=first_line_of(problem))
-        if split := undiscovered(course):
-            yield said("tasks do not find each other: {why}", why=split)
-        elif course.canaries:
-            yield from (text for _, text in course.canaries.wrong(active(cluster), course.service))
+    for each in (*objects.compare(before, now, same_ids=True), *objects.changed_nodes(before, now, {})):
+        yield Harm(each.text)
+    yield from map(Harm, new_members(before, now, replaced))
+    yield from (Harm(text, waited=True) for text in _not_running(course, before))
     marks = [each.name for each in course.pulse.marks]
     there = names_of(through(cluster).engine, "config")
     if lost := [name for name in marks if name not in there]:
-        yield said("{number} changes were acknowledged and are lost", number=len(lost))
+        yield Harm(said("{number} changes were acknowledged and are lost", number=len(lost)))
 
 
-def lost_volumes(course: Course, before: Collection[str]) -> list[Message]:
+def _not_running(course: Course, before: ClusterState) -> Iterator[Message]:
+    cluster = course.cast.cluster
+    if away := [each.text for each in objects.lost_nodes(before, members(cluster), cluster.machines, {})]:
+        yield from away
+        return  # an engine is down, and nobody can tell what runs
+    try:
+        cluster.wait(said("every service runs"), partial(none_idle, led_first(cluster)), seconds=RUNNING_SECONDS)
+    except ConditionNotMet as problem:
+        yield said("not every service runs: {why}", why=first_line_of(problem))
+    if split := undiscovered(course):
+        yield said("tasks do not find each other: {why}", why=split)
+    elif course.canaries:
+        yield from (text for _, text in course.canaries.wrong(active(cluster), course.service))
+
+
+def lost_volumes(course: Course, before: Collection[str]) -> list[Harm]:
     """The cluster volumes of `before` that are not listed any more. Raises ConditionNotMet."""
     lost = {*before} - {*cluster_volumes(through(course.cast.cluster))}
-    return [said("{object} is lost", object=f"volume/{name}") for name in sorted(lost)]
+    return [Harm(said("{object} is lost", object=f"volume/{name}")) for name in sorted(lost)]
 
 
 def new_members(before: ClusterState, now: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:

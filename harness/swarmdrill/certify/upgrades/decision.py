@@ -8,12 +8,13 @@ import swarmdrill
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.certify.upgrades.before.checks import CheckResult
 from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
+from swarmdrill.certify.upgrades.comparing import Harm
 from swarmdrill.certify.upgrades.load import EXACT_SECONDS, PER_SECOND
 from swarmdrill.certify.upgrades.moves import written
 from swarmdrill.certify.upgrades.outcome import FORMAT, Decision, StoredCheck, UpgradeOutcome, Way
 from swarmdrill.certify.upgrades.request import Depth
 
-# By how much a request may be late before the times that it tells are not believed.
+# By how much a request may be late before the times that it tells are not believed; on ordinary machines.
 LATE_SECONDS = 0.1
 NEVER_COVERED = (
     said("outages of services that no http probe asks for"),
@@ -52,14 +53,13 @@ class Circumstances:
 def decide(done: DrilledUpgrade, broke: Message = UNSAID) -> Decided:
     """`broke` is why the lab ended the drill, empty where it did not."""
     unknown, against = [broke] if broke else list(_unknown(done)), list(_against(done))
-    if done.requests.late > LATE_SECONDS:
-        # On a host that is too busy waits run out, whatever the versions are. What was read stays true.
-        read = {"check", "members-changed", *(["changed"] if done.differs else [])}
-        unknown += [text for cause, text in against if cause not in read]
-        against = [(cause, text) for cause, text in against if cause in read]
+    if _is_busy(done):
+        # There waits run out, whatever the versions are. What was read stays true.
+        unknown += [harm.text for _, harm in against if harm.waited]
+        against = [(cause, harm) for cause, harm in against if not harm.waited]
     # What was seen stays true when the lab breaks later.
     verdict = Decision.NO_GO if against else Decision.UNKNOWN if unknown else Decision.GO
-    return Decided(verdict, [*(text for _, text in against), *unknown], sorted({cause for cause, _ in against}))
+    return Decided(verdict, [*(harm.text for _, harm in against), *unknown], sorted({cause for cause, _ in against}))
 
 
 def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> UpgradeOutcome:
@@ -87,7 +87,7 @@ def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> Up
         elections=sum(step.leaderless is not None for step in done.steps),
         requests=done.requests,
         compared=done.compared,
-        changes=_texts(done.changes),
+        changes=[str(each.text) for each in done.changes],
         crowded=list(done.crowded),
         way_back=done.way_back,
         interruptions=done.interruptions,
@@ -114,29 +114,31 @@ def _not_covered(done: DrilledUpgrade) -> Iterator[Message]:
         yield NO_CONFIGURATION
 
 
-def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Message]]:
+def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Harm]]:
     """Why not to upgrade, each with its id."""
     for check in done.checks:
         if check.result is CheckResult.ERROR:
-            yield "check", said("{check}: {found}", check=check.id, found=check.found)
+            yield "check", Harm(said("{check}: {found}", check=check.id, found=check.found))
     for step in done.steps:
         who = said("{machines:,} to {version}", machines=step.machines, version=step.version)
-        yield from ((cause, said("{who}: {problem}", who=who, problem=text)) for cause, text in step.findings.items())
+        for cause, words in step.findings.items():
+            yield cause, Harm(said("{who}: {problem}", who=who, problem=words), waited=cause != "members-changed")
         # Where half of the managers or more are upgraded at the same time, nobody manages the swarm meanwhile.
         managers = sum(name.startswith("manager") for name in step.machines)
         if step.unmanaged > done.limit and (managers < 2 or 2 * managers < done.roster.managers):
             text = said("{who}: nobody managed the swarm for {seconds:.0f} s", who=who, seconds=step.unmanaged)
-            yield "quorum-lost", text
+            yield "quorum-lost", Harm(text, waited=True)
     yield from (("changed", each) for each in done.changes)
     for way in done.way_back:
         if way.way is Way.BACKUP and not way.works:
             text = said("after step {n} there is no way back by the backup: {why}", n=way.after, why=way.found)
-            yield "no-way-back", text
+            yield "no-way-back", Harm(text, waited=True)
     for each in done.interruptions:
         if each.problem:
-            yield "not-repaired", said("{case}, and it is not repaired: {why}", case=each.name, why=each.problem)
+            text = said("{case}, and it is not repaired: {why}", case=each.name, why=each.problem)
+            yield "not-repaired", Harm(text, waited=True)
     if _is_believed(done):
-        yield from (("over-limit", each) for each in _over_limits(done))
+        yield from (("over-limit", Harm(each)) for each in _over_limits(done))
 
 
 def _over_limits(done: DrilledUpgrade) -> Iterator[Message]:
@@ -156,15 +158,20 @@ def _blind(done: DrilledUpgrade) -> float:
 
 def _is_near_a_limit(done: DrilledUpgrade) -> bool:
     """Whether it decides what happened while the sender was held up."""
-    request, seen, blind = done.request, done.requests, _blind(done)
+    request, seen, blind, rate = done.request, done.requests, _blind(done), PER_SECOND / done.pace
     outage = request.max_outage is not None and abs(seen.longest - request.max_outage) <= blind
-    failed = request.max_failed is not None and 0 <= request.max_failed - seen.failed <= blind * PER_SECOND
+    failed = request.max_failed is not None and 0 <= request.max_failed - seen.failed <= blind * rate
     return bool(blind) and (outage or failed)
 
 
 def _is_believed(done: DrilledUpgrade) -> bool:
     """Whether requests were sent to the end, and in time: else nobody knows how many would have failed."""
-    return not done.silent and done.requests.late <= LATE_SECONDS
+    return not done.silent and not _is_busy(done)
+
+
+def _is_busy(done: DrilledUpgrade) -> bool:
+    """Whether the host had too much to do. Emulated machines may be later, as every wait for them is longer."""
+    return done.requests.late > LATE_SECONDS * done.pace
 
 
 def _unknown(done: DrilledUpgrade) -> Iterator[Message]:
@@ -181,7 +188,7 @@ def _unknown(done: DrilledUpgrade) -> Iterator[Message]:
         yield said("the backup of before was not restored")
     if done.cut_short:
         yield said("--depth=full did not come to its end: {why}", why=done.cut_short)
-    if done.requests.late > LATE_SECONDS:
+    if _is_busy(done):
         yield said("requests were late by {seconds:.2f} s: this host is too busy", seconds=done.requests.late)
     elif _is_near_a_limit(done):
         yield said(

@@ -85,7 +85,7 @@ class Interrupter:
                 left = said("{left}; {others}", left=case.happens(), others=self._of_others())
                 case.repair()
                 self.administrator.wait_back([self.machine])
-                problems = list(changes(course, before, replaced=[self.machine.name] if case.replaces else []))
+                problems = [each.text for each in changes(course, before, [self.machine.name] if case.replaces else [])]
             except ConditionNotMet as problem:
                 problems = [first_line_of(problem)]
             if problems:

@@ -10,7 +10,8 @@ from swarmdrill.certify.upgrades.outcome import Requests
 from swarmdrill.certify.watch.pulse import ON, Pulse, Sample, Samples, outages
 from swarmdrill.certify.watch.serving import together
 
-# Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor.
+# Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor; fewer on
+# emulated machines, by their pace.
 PER_SECOND = 30.0
 # Without an answer for so long, nobody asks any more.
 SILENCE_SECONDS = 5.0

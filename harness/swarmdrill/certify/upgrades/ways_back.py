@@ -11,7 +11,6 @@ from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.judging.judge import Before
 from swarmdrill.certify.judging.killed import require_none
-from swarmdrill.certify.judging.objects import compare
 from swarmdrill.certify.judging.reasons import Severity
 from swarmdrill.certify.request.drill_file import Disaster
 from swarmdrill.certify.restoring import known, restore
@@ -19,7 +18,7 @@ from swarmdrill.certify.stage.cast import Cast, leader_of
 from swarmdrill.certify.stage.disasters import Scene, strike
 from swarmdrill.certify.taking import back_up
 from swarmdrill.certify.upgrades.changing import Administrator
-from swarmdrill.certify.upgrades.comparing import changes, held, settle
+from swarmdrill.certify.upgrades.comparing import changes, settle
 from swarmdrill.certify.upgrades.outcome import TriedWayBack, Way
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.state import ClusterState
@@ -113,9 +112,9 @@ class WaysBack:
             is_installed = {*self.administrator.has.values()} == {self.first}
             self._read = False if is_installed and not all(map(processes, self._course.cast.cluster.managers)) else None
             return [problem]
-        problems = list(changes(self._course, before))
-        self._read = not problems or not any(compare(before, held(self._course), same_ids=True))
-        return problems
+        found = list(changes(self._course, before))
+        self._read = all(each.waited for each in found)
+        return [each.text for each in found]
 
     def _restored(self, before: Before) -> Problems:
         course = self._course

@@ -12,6 +12,7 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.messages import said
 from swarmdrill.certify.certificate import signature
 from swarmdrill.certify.upgrades.before.checks import Check, CheckResult
+from swarmdrill.certify.upgrades.comparing import Harm
 from swarmdrill.certify.upgrades.decision import ONLY_FULL
 from swarmdrill.certify.upgrades.moves import Roster
 from swarmdrill.certify.upgrades.outcome import (
@@ -54,7 +55,7 @@ class TestDecision:
             ({"steps": [step(members="manager1 is no member")]}, "manager2 to 28.5.2: manager1 is no member"),
             ({"steps": [step(ingress="not joined")]}, "manager2 to 28.5.2: not joined"),
             ({"interruptions": [Interruption("it dies", "m", "", "", "no leader", 1)]}, "not repaired: no leader"),
-            ({"changes": [said("config/page is lost")]}, "config/page is lost"),
+            ({"changes": [Harm(said("config/page is lost"))]}, "config/page is lost"),
             (
                 {"way_back": [TriedWayBack(Way.BACKUP, 1, False, "no leader")]},
                 "no way back by the backup: no leader",
@@ -108,14 +109,20 @@ class TestDecision:
         assert decided(done(requests=HELD_UP, request=far)).verdict is Decision.GO
         assert decided(done(requests=replace(HELD_UP, outages={"page": 5.0}), request=far)).verdict is Decision.NO_GO
 
-    @pytest.mark.parametrize(("differs", "verdict"), [(True, Decision.NO_GO), (False, Decision.UNKNOWN)])
-    def test_a_busy_host_explains_a_wait_and_no_loss(self, differs: bool, verdict: Decision) -> None:
-        found = decided(done(requests=Requests(900, late=9), changes=[said("a is lost")], differs=differs))
-        assert (found.verdict, "a is lost" in found.reasons) == (verdict, True)
+    def test_a_busy_host_explains_a_wait_and_no_loss(self) -> None:
+        late, waited, lost = Requests(900, late=9), Harm(said("b does not run"), waited=True), Harm(said("a is lost"))
+        only_waited, both = (decided(done(requests=late, changes=each)) for each in ([waited], [waited, lost]))
+        assert (only_waited.verdict, "b does not run" in only_waited.reasons) == (Decision.UNKNOWN, True)
+        assert (both.verdict, both.reasons[0]) == (Decision.NO_GO, "a is lost")
+        assert decided(done(requests=late, steps=[step(members="m is no member")])).causes == ["members-changed"]
+
+    @pytest.mark.parametrize(("late", "verdict"), [(0.3, Decision.GO), (0.5, Decision.UNKNOWN)])
+    def test_emulated_machines_may_be_later_by_their_pace(self, late: float, verdict: Decision) -> None:
+        assert decided(done(requests=Requests(900, late=late), pace=4)).verdict is verdict
 
     def test_a_lab_that_breaks_hides_nothing_that_was_seen(self) -> None:
         assert decided(done(), "ssh: no route").verdict is Decision.UNKNOWN
-        assert decided(done(changes=[said("config/page is lost")]), "ssh: no route").verdict is Decision.NO_GO
+        assert decided(done(changes=[Harm(said("config/page is lost"))]), "ssh: no route").verdict is Decision.NO_GO
 
 
 @pytest.mark.parametrize(
@@ -150,7 +157,7 @@ def test_the_point_of_no_return(works: dict[int, tuple[bool, bool]], words: str)
 
 @pytest.mark.parametrize("changed", [None, page.JSON, page.HTML, page.MARKDOWN])
 def test_it_is_signed(changed: str | None, tmp_path: Path) -> None:
-    write(decided(done(changes=[said("config/page is lost")])), tmp_path)
+    write(decided(done(changes=[Harm(said("config/page is lost"))])), tmp_path)
     if changed:
         (tmp_path / changed).write_text("GO", encoding="utf-8")
     status = main.main(["verify-certificate", str(tmp_path / page.ENVELOPE), f"--key={tmp_path}.key.pub"])
@@ -180,7 +187,7 @@ def test_a_page_claims_nothing_that_was_not_done(tmp_path: Path) -> None:
 def test_the_decision_is_written_for_people_and_programs(tmp_path: Path) -> None:
     refused = Call("scale", "manager1", "rpc error: <unknown>")
     found = decided(
-        done(steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5)], changes=[said("a <b> is lost")])
+        done(steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5)], changes=[Harm(said("a <b> is lost"))])
     )
     write(found, tmp_path)
     assert STORED.validate_json((tmp_path / page.JSON).read_bytes()) == found

@@ -7,7 +7,9 @@ from typing import Any
 import pytest
 
 from pretended.cluster import cluster, machine
+from swarmdrill.base.messages import said
 from swarmdrill.certify.upgrades import comparing, ways_back
+from swarmdrill.certify.upgrades.comparing import Harm
 from swarmdrill.certify.upgrades.outcome import TriedWayBack
 from swarmdrill.certify.watch.pulse import KnownChange, Pulse
 from swarmdrill.observe.state import ClusterState, SwarmObject
@@ -53,29 +55,26 @@ def test_a_member_too_many_or_under_another_id() -> None:
 
 
 @pytest.mark.parametrize(
-    ("problem", "runs", "now", "noticed", "read"),
+    ("problem", "runs", "noticed", "read"),
     [
-        ("", True, "page", "", True),
-        ("", True, "page", "users are not served", True),
-        ("", True, "another", "config/page is lost", False),
-        ("docker does not start", False, "page", "", False),
-        ("apt fails", False, "page", "", None),
-        ("manager1 is not ready", True, "page", "", None),
+        ("", True, [], True),
+        ("", True, [Harm(said("users are not served"), waited=True)], True),
+        ("", True, [Harm(said("config/page is lost"))], False),
+        ("docker does not start", False, [], False),
+        ("apt fails", False, [], None),
+        ("manager1 is not ready", True, [], None),
     ],
 )
 def test_whether_the_engines_alone_have_read_the_state(
-    problem: str, runs: bool, now: str, noticed: str, read: bool | None, monkeypatch: pytest.MonkeyPatch
+    problem: str, runs: bool, noticed: list[Harm], read: bool | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def state(name: str) -> ClusterState:
-        return ClusterState((SwarmObject("config", name, name, {}),))
-
     course = SimpleNamespace(cast=SimpleNamespace(cluster=cluster(machine("manager1"))))
-    answers = {"processes": runs, "held": state(now), "changes": filter(None, [noticed]), "require_none": None}
+    answers = {"processes": runs, "changes": noticed, "require_none": None}
     for name, answer in answers.items():
         monkeypatch.setattr(ways_back, name, lambda *_, answer=answer: answer)
     monkeypatch.setattr(ways_back.WaysBack, "_give_first", lambda _: problem)
     monkeypatch.setattr(ways_back.WaysBack, "_restored", lambda *_: [])
     has = {"manager1": "" if "apt" in problem else "old"}
     ways = ways_back.WaysBack(SimpleNamespace(course=course, has=has), "old", [])  # type: ignore[arg-type]
-    ways.from_here(1, SimpleNamespace(state=state("page")))  # type: ignore[arg-type]
+    ways.from_here(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
     assert [(each.works, each.read) for each in ways.tried] == [(not problem and not noticed, read), (True, None)]

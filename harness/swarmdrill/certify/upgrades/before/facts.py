@@ -74,11 +74,11 @@ def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
 
 def of_lab(cluster: Cluster) -> SwarmFacts:
     """The same of a lab, on which the user's stack runs."""
-    engine, why = leading(cluster).engine, said("read what is checked before an upgrade")
+    leader, why = leading(cluster), said("read what is checked before an upgrade")
     with trace.private():
-        listed = [engine.listed(kind.whole, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)]
+        listed = [leader.engine.listed(kind.whole, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)]
     nodes, services, networks = listed
-    return SwarmFacts(nodes, services, networks, volumes=cluster_volumes(leading(cluster)))
+    return SwarmFacts(nodes, services, networks, volumes=cluster_volumes(leader))
 
 
 def cluster_volumes(manager: Machine) -> list[str]:

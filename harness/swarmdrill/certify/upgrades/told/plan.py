@@ -6,6 +6,13 @@ from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.upgrades.moves import LEADER, Move, Roster, written
 from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
 
+_INTERRUPTIONS = (
+    said("daemon.json is refused"),
+    said("packages are half installed"),
+    said("the power is cut, where machines are virtual ones"),
+    said("the machine dies, with its disk"),
+)
+
 
 def lines(request: UpgradeRequest, roster: Roster) -> Iterator[str]:
     """What will be done, and the elections to expect."""
@@ -25,7 +32,7 @@ def lines(request: UpgradeRequest, roster: Roster) -> Iterator[str]:
         (said("the ways back, from every step") if is_full else said("the ways back, from the last step"), back),
     ]
     if is_full:
-        parts.append((said("interrupted: a refused daemon.json, half installed packages, a machine that dies"), ()))
+        parts.append((said("an upgrade that is interrupted"), _INTERRUPTIONS))
     swarm = said("{managers} managers, {workers} workers", managers=roster.managers, workers=roster.workers)
     yield f"Docker {' to '.join(request.versions)}: {swarm}, {request.order}, seed {request.seed}"
     for number, (text, below) in enumerate(parts, 1):
