@@ -13,6 +13,12 @@ from swarmdrill.swarm.engine import Engine
 from swarmdrill.swarm.formation import form
 from swarmdrill.swarm.snapshots import keep_golden_state
 
+# A container is made so (node-init). Virtual machines all boot from one disk.
+_NO_ENGINE = (
+    "set -e; units='swarmdrill-workload.service docker.socket docker.service containerd.service'; "
+    "cd /etc/systemd/system; [ ! -L docker.service ] || exit 0; systemctl stop $units; "
+    "for unit in $units; do ln -sf /dev/null $unit; done; systemctl daemon-reload"
+)
 _COUNTS = {
     1: said("one manager"),
     3: said("three managers"),
@@ -38,6 +44,8 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
     ):
         vagrant.up(lab, clock)
         cluster = Cluster.of(lab, clock)
+        if cluster.outside:
+            cluster.outside.run(_NO_ENGINE, why=said("the client has no engine that runs"))
         try:
             form(cluster)
             require_version(cluster.client, settings.engine)
