@@ -15,7 +15,7 @@ DOCKER_FAILED = said("Docker itself failed, so this run cannot say whether the p
 # What no engine brings about by being killed or late, and no machine by going away.
 _BY_NO_LAB = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
 # What is found by waiting in vain.
-_BY_WAITING = {
+BY_WAITING = {
     *(Cause.NO_LEADER, Cause.NODES_LOST, Cause.MANAGERS_DISAGREE, Cause.DISCOVERY_SPLIT, Cause.NOT_SERVING),
     *(Cause.STEP_TIMED_OUT, Cause.CHANGED_THE_SWARM),
 }
@@ -30,7 +30,7 @@ def doubts(
         yield DOCKER_FAILED
     if blamed and not blamed & _BY_NO_LAB:
         yield from _of_machines(course, reached)
-        if blamed & _BY_WAITING and (names := overloaded(course.cast.cluster)):
+        if blamed & BY_WAITING and (names := overloaded(course.cast.cluster)):
             yield said("{machines:,} are overloaded, by this host or by the procedure", machines=names)
     if blamed == {Cause.TARGET_MISSED} and not _is_certain(course, measured):
         yield said("this host was too busy to ask in time, so nobody knows whether a target was missed")

@@ -34,6 +34,8 @@ def named(word: str, base: str | None, settings: Settings) -> str:
 
 
 def _adopted(engine: str | Path, base: str, settings: Settings) -> str:
+    if isinstance(engine, str):
+        adopted.require_for_this_host(releases.release(engine))
     if not base:
         return adopted.adopt(engine) if isinstance(engine, Path) else releases.release(engine).name
     provider = registry.asked_for(settings)

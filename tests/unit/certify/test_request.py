@@ -122,7 +122,7 @@ class TestCompose:
         ("ports", "expected"),
         [
             ('["8080:80"]', PublishedPort("web", 8080, 8080, True)),
-            ('["127.0.0.1:8080-8082:80-82/udp"]', PublishedPort("web", 8080, 8082, True)),
+            ('["127.0.0.1:8080-8082:80-82/udp"]', PublishedPort("web", 8080, 8082, True, udp=True)),
             ("[{target: 80, published: 8080, mode: host}]", PublishedPort("web", 8080, 8080, False)),
             ('["${PORT}:80"]', PublishedPort("web", 9000, 9000, True)),
             ('["${OTHER:-7000}:80"]', PublishedPort("web", 7000, 7000, True)),

@@ -26,6 +26,7 @@ class PublishedPort:
     first: int
     last: int
     mesh: bool
+    udp: bool = False
 
 
 class ComposeFile:
@@ -55,10 +56,11 @@ class ComposeFile:
             first, _, last = published.partition("-")
             if not first.isdigit():
                 return None
-            return PublishedPort(service, int(first), int(last or first), port.get("mode", "ingress") != "host")
+            mesh, udp = port.get("mode", "ingress") != "host", port.get("protocol") == "udp"
+            return PublishedPort(service, int(first), int(last or first), mesh, udp)
         if not (match := _SHORT_PORT.fullmatch(self.filled(port))):
             return None
-        return PublishedPort(service, int(match[1]), int(match[2] or match[1]), mesh=True)
+        return PublishedPort(service, int(match[1]), int(match[2] or match[1]), mesh=True, udp=match[4] == "udp")
 
     def filled(self, value: object) -> str:
         """A text of the file with its variables in it."""

@@ -19,12 +19,13 @@ from swarmdrill.certify.upgrades.before.checks import Check, checks
 from swarmdrill.certify.upgrades.before.facts import of_lab
 from swarmdrill.certify.upgrades.changing import Administrator
 from swarmdrill.certify.upgrades.comparing import Harm
+from swarmdrill.certify.upgrades.fairness import Fairness, blamed
 from swarmdrill.certify.upgrades.interruptions import Interrupter
 from swarmdrill.certify.upgrades.membership import Membership
 from swarmdrill.certify.upgrades.moves import Move, Roster
 from swarmdrill.certify.upgrades.outcome import Call, Interruption, Requests, TriedWayBack, UpgradeStep
 from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
-from swarmdrill.certify.upgrades.ways_back import WaysBack, backed_up, blamed
+from swarmdrill.certify.upgrades.ways_back import WaysBack, backed_up
 from swarmdrill.machines.build import packages, releases
 from swarmdrill.members import autolock, upgrade
 from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
@@ -48,7 +49,7 @@ class DrilledUpgrade:
         silent: what was asked no more, so that nobody knows whether it answered.
         untried: what could not be done here; `cut_short` why `--depth=full` did not go on.
         docker: what engines say of failures of their own, and what was done about them.
-        limit: for how many seconds nobody may manage the swarm while one machine is upgraded.
+        limit: for how many seconds an election may leave the swarm without management.
         pace: how many times slower these machines are than ordinary ones.
         is_over: whether all was done that could be.
     """
@@ -83,16 +84,16 @@ class DrilledUpgrade:
             UsageProblem: the stack does not run before anything is upgraded; `refused` has it too.
             LabBroken: the lab cannot go on.
         """
-        self.limit, first = upgrade.longest_leaderless(cluster), self.request.versions[0]
+        self.limit, self.pace = upgrade.longest_leaderless(cluster), cluster.lab.plan().pace
+        first = self.request.versions[0]
         course = Course.of(order, cluster, client)
-        self.pace = cluster.lab.plan().pace
         course.pulse.rate, course.aside = load.PER_SECOND / self.pace, OF_THE_VERSION
         has = dict.fromkeys((each.name for each in cluster.machines), first)
         administrator = Administrator(course, has, self.request.daemon_json, remarks=self.docker)
         try:
             before = self._prepare(administrator)
             self._forward(administrator, before)
-            ways = WaysBack(administrator, first, self.way_back)
+            ways = WaysBack(administrator, Fairness(course, self.pace, self.requests.late), first, self.way_back)
             if ways.from_here(len(self.steps), before) and self.request.depth is Depth.FULL:
                 self._in_full(administrator, ways)
             self.docker += [each.line for each in by_docker.in_logs(by_docker.engine_logs(cluster))]
@@ -129,7 +130,7 @@ class DrilledUpgrade:
         except ConditionNotMet as problem:
             require_none(cluster)
             raise UsageProblem(said("before anything was upgraded: {why}", why=first_line_of(problem))) from None
-        if problems := blamed(course):
+        if problems := [each.text for each in blamed(course)]:
             require_none(cluster)
             raise UsageProblem(said("before anything was upgraded, the backup failed: {why:;}", why=problems))
         return before
@@ -151,10 +152,9 @@ class DrilledUpgrade:
         except ConditionNotMet as problem:
             self.changes.append(Harm(said("nobody manages the swarm: {why}", why=first_line_of(problem)), waited=True))
         ended = time.time()
-        self.requests, self.silent = (
-            load.requests(course.pulse, course.expected, began, ended),
-            load.silent(course.pulse, ended),
-        )
+        elsewhere = sum(step.requests.elsewhere for step in self.steps)
+        self.requests = replace(load.requests(course.pulse, course.expected, began, ended), elsewhere=elsewhere)
+        self.silent = load.silent(course.pulse, ended)
         try:
             with trace.step("compare the swarm with before the upgrade"):
                 self.changes += comparing.changes(course, before.state)
@@ -165,7 +165,7 @@ class DrilledUpgrade:
             text = said("what the swarm holds cannot be read: {why}", why=first_line_of(problem))
             self.changes.append(Harm(text, waited=True))
         if self.changes and killed(course.cast.cluster):
-            self.changes.clear()
+            self.compared, self.changes = False, []
             require_none(course.cast.cluster)
 
     def _moves(self, administrator: Administrator, membership: Membership) -> None:
@@ -229,7 +229,7 @@ class DrilledUpgrade:
         try:
             if not all(ways.from_step(number, has) for number, has in steps if number < len(self.steps)):
                 return
-            self._interrupt(administrator)
+            self._interrupt(administrator, ways.fairness)
             # Last: after one that does not come back there is no swarm to go on with.
             is_well = not any(each.problem for each in self.interruptions)
             for number, has in steps:
@@ -237,11 +237,12 @@ class DrilledUpgrade:
         except ConditionNotMet as problem:
             self.cut_short = first_line_of(problem)
 
-    def _interrupt(self, administrator: Administrator) -> None:
+    def _interrupt(self, administrator: Administrator, fairness: Fairness) -> None:
         if len(administrator.cluster.managers) < LEAST_TO_INTERRUPT:
             self.untried.append(said("an upgrade that is interrupted: that needs three managers"))
             return
-        interrupter = Interrupter(administrator, administrator.cluster.followers()[0], self.request.versions[1])
+        follower = administrator.cluster.followers()[0]
+        interrupter = Interrupter(administrator, fairness, follower, self.request.versions[1])
         self.untried += interrupter.untried()
         self.interruptions.extend(interrupter.tried())
 

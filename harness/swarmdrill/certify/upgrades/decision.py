@@ -9,13 +9,14 @@ from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.certify.upgrades.before.checks import CheckResult
 from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
 from swarmdrill.certify.upgrades.comparing import Harm
-from swarmdrill.certify.upgrades.load import EXACT_SECONDS, PER_SECOND
+from swarmdrill.certify.upgrades.load import EXACT_SECONDS, PER_SECOND, is_too_late
 from swarmdrill.certify.upgrades.moves import written
 from swarmdrill.certify.upgrades.outcome import FORMAT, Decision, StoredCheck, UpgradeOutcome, Way
 from swarmdrill.certify.upgrades.request import Depth
+from swarmdrill.members.upgrade import LEADERLESS_SECONDS
 
-# By how much a request may be late before the times that it tells are not believed; on ordinary machines.
-LATE_SECONDS = 0.1
+# A leader that hears no majority for so long gives up its office: SwarmKit's ten ticks. Less is a slow answer.
+QUORUM_SECONDS = 10
 NEVER_COVERED = (
     said("outages of services that no http probe asks for"),
     said("what your services do with their data when they are moved"),
@@ -108,7 +109,7 @@ def _not_covered(done: DrilledUpgrade) -> Iterator[Message]:
     elif not any(each.way is Way.LATER_BACKUP and each.after == len(done.steps) for each in done.way_back):
         yield said("the ways back and the interruptions that are not listed: the drill ended before them")
     yield from done.untried
-    if not any(step.calls for step in done.steps):
+    if not any(step.is_mixed for step in done.steps):
         yield said("what administrators do while versions are mixed")
     if not done.request.daemon_json:
         yield NO_CONFIGURATION
@@ -125,18 +126,20 @@ def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Harm]]:
             yield cause, Harm(said("{who}: {problem}", who=who, problem=words), waited=cause != "members-changed")
         # Where half of the managers or more are upgraded at the same time, nobody manages the swarm meanwhile.
         managers = sum(name.startswith("manager") for name in step.machines)
-        if step.unmanaged > done.limit and (managers < 2 or 2 * managers < done.roster.managers):
+        limit = done.limit * (QUORUM_SECONDS / LEADERLESS_SECONDS if step.leaderless is None else 1)
+        if step.unmanaged > limit and 2 * managers < done.roster.managers:
             text = said("{who}: nobody managed the swarm for {seconds:.0f} s", who=who, seconds=step.unmanaged)
             yield "quorum-lost", Harm(text, waited=True)
     yield from (("changed", each) for each in done.changes)
+    # Where a busy host can be why one of these did not work, the drill has ended with that (`fairness`).
     for way in done.way_back:
         if way.way is Way.BACKUP and not way.works:
             text = said("after step {n} there is no way back by the backup: {why}", n=way.after, why=way.found)
-            yield "no-way-back", Harm(text, waited=True)
+            yield "no-way-back", Harm(text)
     for each in done.interruptions:
         if each.problem:
             text = said("{case}, and it is not repaired: {why}", case=each.name, why=each.problem)
-            yield "not-repaired", Harm(text, waited=True)
+            yield "not-repaired", Harm(text)
     if _is_believed(done):
         yield from (("over-limit", Harm(each)) for each in _over_limits(done))
 
@@ -170,8 +173,7 @@ def _is_believed(done: DrilledUpgrade) -> bool:
 
 
 def _is_busy(done: DrilledUpgrade) -> bool:
-    """Whether the host had too much to do. Emulated machines may be later, as every wait for them is longer."""
-    return done.requests.late > LATE_SECONDS * done.pace
+    return is_too_late(done.requests.late, done.pace)
 
 
 def _unknown(done: DrilledUpgrade) -> Iterator[Message]:

@@ -9,10 +9,10 @@ from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, first_line_of, said
-from swarmdrill.certify.judging.killed import require_none
 from swarmdrill.certify.stage.cast import leader_of
 from swarmdrill.certify.upgrades.changing import APT, INSTALL_SECONDS, PACKAGES, Administrator
-from swarmdrill.certify.upgrades.comparing import changes, held
+from swarmdrill.certify.upgrades.comparing import Harm, changes, held
+from swarmdrill.certify.upgrades.fairness import Fairness
 from swarmdrill.certify.upgrades.outcome import Interruption
 from swarmdrill.faults import engines, power
 from swarmdrill.members import conditions, membership
@@ -40,6 +40,7 @@ class Interrupter:
     """Interrupts the upgrade of a follower, the `machine`, from the engine that all have to the `new` one."""
 
     administrator: Administrator
+    fairness: Fairness
     machine: Machine
     new: str
     _labels: Mapping[str, str] = field(default_factory=dict)
@@ -85,12 +86,10 @@ class Interrupter:
                 left = said("{left}; {others}", left=case.happens(), others=self._of_others())
                 case.repair()
                 self.administrator.wait_back([self.machine])
-                problems = [each.text for each in changes(course, before, [self.machine.name] if case.replaces else [])]
+                problems = list(changes(course, before, replaced=[self.machine.name] if case.replaces else []))
             except ConditionNotMet as problem:
-                problems = [first_line_of(problem)]
-            if problems:
-                require_none(self.administrator.cluster)
-        words = str(said("{problems:;}", problems=problems)) if problems else ""
+                problems = [Harm(first_line_of(problem), waited=True)]
+            words = self.fairness.words(problems, began)
         seconds = round(time.time() - began, 1)
         return Interruption(str(case.name), self.machine.name, str(left), str(case.advice), words, seconds)
 

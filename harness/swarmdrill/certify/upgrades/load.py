@@ -17,6 +17,8 @@ PER_SECOND = 30.0
 SILENCE_SECONDS = 5.0
 # How exact an outage is. An answer that is slower, with no other one meanwhile, is an outage too.
 EXACT_SECONDS = 0.2
+# By how much a request may be late before the times that it tells are not believed.
+LATE_SECONDS = 0.1
 _MICROSECONDS, _HOUR, _DIGITS = 1_000_000, 3600, 3
 
 
@@ -48,6 +50,11 @@ def requests(
         took.encode().decode(),
         max(each.late for _, each in within),
     )
+
+
+def is_too_late(late: float, pace: float) -> bool:
+    """Whether the host had too much to do. Emulated machines may be later, as every wait for them is longer."""
+    return late > LATE_SECONDS * pace
 
 
 def _of_users(samples: Samples, expected: Mapping[str, int]) -> Iterator[tuple[str, Sample]]:

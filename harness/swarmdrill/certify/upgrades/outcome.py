@@ -113,6 +113,11 @@ class UpgradeStep:
     ingress: Text | None = None
 
     @property
+    def is_mixed(self) -> bool:
+        """Whether managers of two versions were asked after it."""
+        return len({call.through for call in self.calls}) > 1
+
+    @property
     def findings(self) -> dict[str, str]:
         """What is wrong after it, by the id of each cause."""
         found = {
@@ -220,13 +225,13 @@ class UpgradeOutcome:
 
     @property
     def tried(self) -> int:
-        """How many calls administrators made while versions were mixed."""
+        """How many calls administrators made after the steps."""
         return sum(len(step.calls) for step in self.steps)
 
     @property
     def mixed(self) -> bool:
         """Whether managers of two versions were asked in one step: not where all were upgraded at the same time."""
-        return any(len({call.through for call in step.calls}) > 1 for step in self.steps)
+        return any(step.is_mixed for step in self.steps)
 
     @property
     def refused(self) -> Sequence[Call]:

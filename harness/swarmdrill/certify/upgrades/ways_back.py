@@ -10,20 +10,19 @@ from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.course import Course
 from swarmdrill.certify.judging.judge import Before
-from swarmdrill.certify.judging.killed import require_none
-from swarmdrill.certify.judging.reasons import Severity
 from swarmdrill.certify.request.drill_file import Disaster
 from swarmdrill.certify.restoring import known, restore
 from swarmdrill.certify.stage.cast import Cast, leader_of
 from swarmdrill.certify.stage.disasters import Scene, strike
 from swarmdrill.certify.taking import back_up
 from swarmdrill.certify.upgrades.changing import Administrator
-from swarmdrill.certify.upgrades.comparing import changes, settle
+from swarmdrill.certify.upgrades.comparing import Harm, changes, settle
+from swarmdrill.certify.upgrades.fairness import Fairness, blamed, require_sound_docker
 from swarmdrill.certify.upgrades.outcome import TriedWayBack, Way
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.state import ClusterState
 
-Problems = Sequence[Message]
+Problems = Sequence[Harm]
 
 
 def backed_up(course: Course) -> Before:
@@ -33,15 +32,11 @@ def backed_up(course: Course) -> Before:
     """
     course.found = []
     if not back_up(course, len(course.backups) + 1, restored=True):
-        raise ConditionNotMet(said("the swarm cannot be managed after the backup: {why:;}", why=blamed(course)))
+        why = [each.text for each in blamed(course)]
+        raise ConditionNotMet(said("the swarm cannot be managed after the backup: {why:;}", why=why))
     if course.doubts:
         raise LabBroken(said("{problems:;}", problems=course.doubts))
     return known(course)
-
-
-def blamed(course: Course) -> Problems:
-    """What the last backup or restore did wrong."""
-    return [each.text for each in course.found if each.severity is not Severity.WARNING]
 
 
 @dataclass
@@ -52,6 +47,7 @@ class WaysBack:
     """
 
     administrator: Administrator
+    fairness: Fairness
     first: str
     tried: list[TriedWayBack]
     # What the engines alone have just come to, as `TriedWayBack.read` has it.
@@ -111,16 +107,17 @@ class WaysBack:
             # An engine that runs may be away for any reason; one that has ended has not taken what it was left.
             is_installed = {*self.administrator.has.values()} == {self.first}
             self._read = False if is_installed and not all(map(processes, self._course.cast.cluster.managers)) else None
-            return [problem]
+            return [Harm(problem, waited=True)]
         found = list(changes(self._course, before))
         self._read = all(each.waited for each in found)
-        return [each.text for each in found]
+        return found
 
     def _restored(self, before: Before) -> Problems:
         course = self._course
         cluster = course.cast.cluster
         if others := [name for name, engine in self.administrator.has.items() if engine != self.first]:
-            return [said("{machines:,} did not get Docker {version} again", machines=others, version=self.first)]
+            text = said("{machines:,} did not get Docker {version} again", machines=others, version=self.first)
+            return [Harm(text, waited=True)]
         taken = course.backups[-1]
         later = {each.name for each in course.pulse.marks if taken.ended < each.asked}
         course.found = []
@@ -136,7 +133,8 @@ class WaysBack:
         )
         # The user's objects are the same after an upgrade as before it: they tell nothing of a restore.
         if course.same_ids and (left := later & judge.marks):
-            return [*blamed(course), said("it restored nothing: {n} later changes are there", n=len(left))]
+            return [*blamed(course), Harm(said("it restored nothing: {n} later changes are there", n=len(left)))]
+        require_sound_docker(course)
         return blamed(course)
 
     def _try(self, way: Way, after: int, deed: Callable[[], Problems]) -> bool:
@@ -145,9 +143,7 @@ class WaysBack:
             try:
                 problems = deed()
             except (ConditionNotMet, UsageProblem) as problem:
-                problems = [first_line_of(problem)]
-            if problems:
-                require_none(self._course.cast.cluster)
-        found = str(said("{problems:;}", problems=problems)) if problems else ""
+                problems = [Harm(first_line_of(problem), waited=isinstance(problem, ConditionNotMet))]
+            found = self.fairness.words(problems, began)
         self.tried.append(TriedWayBack(way, after, not problems, found, round(time.time() - began, 1)))
         return not problems

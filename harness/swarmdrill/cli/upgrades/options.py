@@ -44,7 +44,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--from", dest="before", metavar="ENGINE", help="the Docker that is there: a version, or the path of its files")
     add("--to", dest="after", metavar="ENGINE", help="the one that is wanted")
     add("--via", metavar="ENGINE", action="append", default=[], help="one between; may be repeated")
-    add_file("--stack", help="your compose file; each published port has a page")
+    add_file("--stack", help="your compose file")
+    add("--http-port", metavar="PORT", type=int, action="append", help="one that has a page (default: every TCP port)")
     add_file("--drill", help="your drill.yaml: its stack, probes, backup and restore")
     add_file("--daemon-json", help="your configuration of the engines")
     add("--publish-as-host", action="store_true", help="publish every port in host mode, where machines have no mesh")
@@ -71,7 +72,9 @@ def engines(arguments: argparse.Namespace, settings: Settings) -> tuple[str, ...
     if None in words or arguments.engine or arguments.engine_from:
         there = releases.known()
         raise UsageProblem(said("say --from=VERSION and --to=VERSION; there are {versions:,}", versions=there))
-    names = tuple(engine_choice.named(word, arguments.base, settings) for word in words)
+    # Files are copied when they get their name: not for a request that is refused anyway.
+    differ = len(set(words)) == len(words)
+    names = tuple(engine_choice.named(word, arguments.base, settings) for word in words) if differ else words
     if len(set(names)) < len(names):
         raise UsageProblem(said("{versions:,}: an upgrade leads to another version", versions=names))
     return names
@@ -102,11 +105,17 @@ def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roste
     )
 
 
+def require_own(arguments: argparse.Namespace) -> None:
+    """Raise UsageProblem where the user's clients are miswritten, or his backups are not there."""
+    if wrong := [each for each in arguments.api_client if not _CLIENT.fullmatch(each)]:
+        raise UsageProblem(said("--api-client {word}: say its name and its API, as traefik=1.24", word=wrong[0]))
+    if missing := [each for each in arguments.backup if not each.exists()]:
+        raise UsageProblem(said("--backup {path}: there is no such file or directory", path=missing[0]))
+
+
 def own_checks(arguments: argparse.Namespace, settings: Settings, wanted: Sequence[str]) -> list[Check]:
     """The checks of the user's own: his swarm, his backups, and his configuration and clients on each `wanted`."""
     found: list[Check] = []
-    if wrong := [each for each in arguments.api_client if not _CLIENT.fullmatch(each)]:
-        raise UsageProblem(said("--api-client {word}: say its name and its API, as traefik=1.24", word=wrong[0]))
     if arguments.check_context:
         found += checks(facts.of_context(client.path(), arguments.check_context), *wanted)
     if arguments.backup:
@@ -146,13 +155,15 @@ def drill(arguments: argparse.Namespace, settings: Settings) -> ReadDrill:
     """The user's drill, a drill made from the user's compose file, or the default drill. Raises UsageProblem."""
     if arguments.drill and arguments.stack:
         raise UsageProblem(said("say --drill or --stack, not both: a drill names its stack"))
+    if arguments.http_port and not arguments.stack:
+        raise UsageProblem(said("--http-port is a port of --stack: a drill names its probes"))
     if not arguments.stack:
         return read_drill(Path(arguments.drill) if arguments.drill else WORKLOAD / "drill.yaml")
-    ports = [port.first for port in read_compose(Path(arguments.stack), {}).ports()]
+    ports = [port.first for port in read_compose(Path(arguments.stack), {}).ports() if not port.udp]
     made = {
         **yaml.safe_load((WORKLOAD / "document.yaml").read_text(encoding="utf-8")),
         "stack": str(Path(arguments.stack).resolve()),
-        "probes": [{"http": f"http://{{node}}:{port}/"} for port in ports],
+        "probes": [{"http": f"http://{{node}}:{port}/"} for port in arguments.http_port or ports],
     }
     if arguments.plan:
         with TemporaryDirectory() as place:

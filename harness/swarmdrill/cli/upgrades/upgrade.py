@@ -41,6 +41,7 @@ add_arguments = options.add_arguments
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Drill the upgrade, write the page, and say the decision."""
     looks = (arguments.check_context, arguments.backup, arguments.daemon_json, arguments.api_client)
+    options.require_own(arguments)
     if arguments.before is None and any(looks):
         return _check(arguments, settings)
     previous = "" if arguments.plan else page.remove(settings.reports_dir)
@@ -50,11 +51,11 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     roster = Roster(shape.managers, shape.workers, len(names) - 1)
     done = DrilledUpgrade(options.request(arguments, names, roster), roster)
     stacks = stacks_of(drill, shape, as_host=arguments.publish_as_host)
-    if not any(probe.http for probe in drill.drill.probes):
+    if not (pages := [probe.http for probe in drill.drill.probes if probe.http]):
         raise drill.file.problem((), said("an upgrade needs a page to ask for: a probe with http"))
     if arguments.trials and not arguments.plan:
         return trials.run(sys.argv[1:], roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
-    print(*plan.lines(done.request, roster), sep="\n", flush=True)
+    print(*plan.lines(done.request, roster, pages), sep="\n", flush=True)
     if arguments.plan:
         return ExitStatus.GOOD
     done.checks = [*options.own_checks(arguments, shape, names[1:]), *([] if arguments.backup else [no_backup()])]
@@ -67,14 +68,15 @@ def _drill(asked: AskedUpgrade, shape: Settings, key: Path, previous: str) -> Ex
     digests = {each.name: each.sha256 for each in drilled_files(asked.drill, asked.stacks, {})}
     told = pytest_arguments(["-n0", NOTHING_DRAWN, "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
     status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))
-    if done.refused:
+    # A check that is an error decides by itself, and may well say why nothing could be upgraded.
+    if done.refused and not any(check.result is CheckResult.ERROR for check in done.checks):
         raise UsageProblem(done.refused)
-    if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
+    if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not done.refused:
         return status
     # The scenario ends as the decision does, unless something went wrong beside it.
     is_whole = done.is_over and status == STATUSES[decide(done).verdict]
     broke = UNSAID if is_whole else said("the lab broke: {reports} says why", reports=shape.reports_dir)
-    broke = said("the lab broke: {problem}", problem=done.broke) if done.broke else broke
+    broke = said("the lab broke: {problem}", problem=done.broke) if done.broke else done.refused or broke
     engines = {name: releases.release(name).source for name in done.request.versions}
     repeat = shlex.join(["swarmdrill", *sys.argv[1:]])
     around = Circumstances(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
@@ -92,7 +94,7 @@ def _lab(shape: Settings) -> Mapping[str, str]:
 
 def _check(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print what can be known without a lab."""
-    of_a_drill = ("via", "stack", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
+    of_a_drill = ("via", "stack", "http_port", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
     if arguments.depth != Depth.QUICK or any(vars(arguments)[each] for each in of_a_drill) or arguments.max_failed == 0:
         raise UsageProblem(said("say --from=VERSION: without it nothing is drilled"))
     wanted = [engine_choice.named(arguments.after, arguments.base, settings)] if arguments.after else []

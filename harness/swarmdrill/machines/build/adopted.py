@@ -62,6 +62,12 @@ def adopt(named: str | Path, base: str = "", base_id: str = "") -> str:
     return name
 
 
+def require_for_this_host(release: releases.EngineRelease) -> None:
+    """Raise UsageProblem where the files that a catalogue names for it are of another architecture."""
+    if release.files:
+        _require_files(release.files, release.files)
+
+
 def _of_release(name: str, files: Path) -> tuple[str, Mapping[str, object]]:
     """The version and the entry of one that has a name; what it has as `files` is copied."""
     known = releases.release(name)
@@ -75,6 +81,7 @@ def _of_release(name: str, files: Path) -> tuple[str, Mapping[str, object]]:
 def _of_files(path: Path, files: Path) -> tuple[str, Mapping[str, object]]:
     """The version and the entry of a directory or an archive, whose content is copied to `files`."""
     _copy(path, files)
+    _require_files(path, files)
     debs = sorted(files.glob("*.deb"))
     version = _of_packages(path, debs) if debs else _of_programs(path, files)
     usual = releases.releases().get(version)
@@ -103,11 +110,6 @@ def _copy(path: Path, to: Path) -> None:
 
 def _of_packages(path: Path, debs: list[Path]) -> str:
     """The version of the engine among packages, by their names."""
-    for each in debs:
-        with each.open("rb") as package:
-            if package.read(len(_AR)) != _AR or "ubuntu" in each.name:
-                raise UsageProblem(said("{file} is no package for Debian", file=path / each.name))
-        _require_architecture(path / each.name, each.stem.rpartition("_")[2])
     versions = [found[1] for each in debs if (found := _ENGINE_PACKAGE.fullmatch(each.name))]
     if len(versions) != 1:
         text = said("{path} has {number} packages of an engine (docker-ce, docker.io)", path=path, number=len(versions))
@@ -117,12 +119,6 @@ def _of_packages(path: Path, debs: list[Path]) -> str:
 
 def _of_programs(path: Path, files: Path) -> str:
     """The version of the engine among programs: by its own word, or by their name where it does not run here."""
-    if missing := [name for name in _NEEDED if not (files / name).is_file()]:
-        raise UsageProblem(said("{path} has no .deb files, and no {programs:,}", path=path, programs=missing))
-    with (files / "dockerd").open("rb") as program:
-        head = program.read(20)
-    number = int.from_bytes(head[18:], "big" if head[5:6] == b"\2" else "little")
-    _require_architecture(path / "dockerd", _OF_PROGRAMS.get(number, "?") if head.startswith(b"\x7fELF") else "?")
     told = ""
     with suppress(OSError):
         ended = programs.run([files / "dockerd", "--version"], timeout=programs.CALL_SECONDS)
@@ -130,6 +126,24 @@ def _of_programs(path: Path, files: Path) -> str:
     if not (version := _VERSION.search(told) or _VERSION.search(path.name)):
         raise UsageProblem(said("dockerd of {path} does not run here: call that docker-VERSION", path=path))
     return version[0]
+
+
+def _require_files(path: Path, files: Path) -> None:
+    """They are packages or programs for this host; the user knows them as `path`."""
+    debs = sorted(files.glob("*.deb"))
+    for each in debs:
+        with each.open("rb") as package:
+            if package.read(len(_AR)) != _AR or "ubuntu" in each.name:
+                raise UsageProblem(said("{file} is no package for Debian", file=path / each.name))
+        _require_architecture(path / each.name, each.stem.rpartition("_")[2])
+    if debs:
+        return
+    if missing := [name for name in _NEEDED if not (files / name).is_file()]:
+        raise UsageProblem(said("{path} has no .deb files, and no {programs:,}", path=path, programs=missing))
+    with (files / "dockerd").open("rb") as program:
+        head = program.read(20)
+    number = int.from_bytes(head[18:], "big" if head[5:6] == b"\2" else "little")
+    _require_architecture(path / "dockerd", _OF_PROGRAMS.get(number, "?") if head.startswith(b"\x7fELF") else "?")
 
 
 def _require_architecture(file: Path, found: str) -> None:

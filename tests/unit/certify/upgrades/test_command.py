@@ -1,5 +1,7 @@
 """`swarmdrill upgrade` where nothing boots: bad requests, and what becomes of many trials."""
 
+import json
+import re
 from collections.abc import Sequence
 from pathlib import Path
 from types import SimpleNamespace
@@ -8,11 +10,15 @@ from typing import Any
 import pytest
 
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.messages import said
 from swarmdrill.base.places import STATE_VARIABLE
+from swarmdrill.certify.upgrades.before.checks import Check, CheckResult
 from swarmdrill.certify.upgrades.moves import MemberOrder, Roster, written
 from swarmdrill.certify.upgrades.outcome import Decision
 from swarmdrill.cli import main
-from swarmdrill.cli.upgrades import trials
+from swarmdrill.cli.upgrades import options, trials
+
+UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
 
 
 @pytest.mark.parametrize(
@@ -35,6 +41,10 @@ from swarmdrill.cli.upgrades import trials
         ("--to=28.5.2 --api-client=traefik", "say its name and its API"),
         ("--to=28.5.2 --api-client=1.24 --max-failed=0", "without it nothing is drilled"),
         ("--api-client=traefik=1.24", "say --to=VERSION"),
+        ("--from={here} --to={here}", "an upgrade leads to another version"),
+        ("--from=26.1.5 --to=28.5.2 --plan --api-client=traefik", "say its name and its API"),
+        ("--from=26.1.5 --to=28.5.2 --plan --backup={here}/none", "none: there is no such file"),
+        ("--from=26.1.5 --to=28.5.2 --plan --http-port=80", "--http-port is a port of --stack"),
         ("--from=26.1.5 --to=28.5.2 --max-failed=-1", "--max-failed -1: 0 or more"),
     ],
 )
@@ -47,6 +57,49 @@ def test_a_bad_request_is_one_line(
         == ExitStatus.BAD_REQUEST
     )
     assert problem in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("words", "asked"), [((), ["8080", "5432"]), (("--http-port=8080",), ["8080"])])
+def test_the_ports_of_a_stack_that_are_asked_for_pages(
+    words: Sequence[str], asked: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    ports = [{"target": 1, "published": port, "mode": "host"} for port in (8080, 5432, 53)]
+    ports[-1]["protocol"] = "udp"
+    (tmp_path / "stack.yaml").write_text(json.dumps({"services": {"all": {"image": "nginx", "ports": ports}}}))
+    assert main.main([*UPGRADE, "--plan", f"--stack={tmp_path / 'stack.yaml'}", *words]) == ExitStatus.GOOD
+    assert re.findall(r"\{node\}:(\d+)", capsys.readouterr().out) == asked
+
+
+def test_files_of_a_catalogue_for_another_architecture(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "docker-ce_28.1.1_s390x.deb").write_bytes(b"!<arch>\n")
+    (tmp_path / "engines.toml").write_text('[engine."28.1.1"]\nsuite = "trixie"\nfiles = "."\n')
+    (tmp_path / "pytest.ini").write_text("[pytest]\n")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("platform.machine", lambda: "x86_64")
+    assert main.main([*UPGRADE, "--plan", "--to=28.1.1"]) == ExitStatus.BAD_REQUEST
+    assert "is for s390x" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("result", "status"), [(CheckResult.ERROR, 1), (CheckResult.WARNING, 2)])
+def test_a_check_that_is_an_error_decides_where_nothing_could_be_upgraded(
+    result: CheckResult,
+    status: int,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    def refuse(_: object, plugins: Sequence[Any]) -> int:
+        plugins[-1]._asked.done.refused = said("docker does not start")
+        return pytest.ExitCode.USAGE_ERROR
+
+    monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
+    monkeypatch.setattr(options, "own_checks", lambda *_: [Check("live-restore", result, said("it is on"))])
+    monkeypatch.setattr(pytest, "main", refuse)
+    assert main.main([*UPGRADE, f"--reports-dir={tmp_path}"]) == status
+    printed = "".join(capsys.readouterr())
+    assert ("docker does not start" in printed, "live-restore: it is on" in printed) == (True, status == 1)
 
 
 @pytest.mark.parametrize(

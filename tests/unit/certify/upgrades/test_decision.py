@@ -49,7 +49,6 @@ class TestDecision:
         [
             ({"checks": [Check("subnets", CheckResult.ERROR, said("front"))]}, "subnets: front"),
             ({"steps": [step(problem="no leader")]}, "manager2 to 28.5.2: no leader"),
-            ({"steps": [step(unmanaged=75.0)]}, "manager2 to 28.5.2: nobody managed the swarm for 75 s"),
             ({"steps": [step(discovery="worker1 does not find web.1")]}, "does not find web.1"),
             ({"steps": [step(serving="web does not run")]}, "manager2 to 28.5.2: web does not run"),
             ({"steps": [step(members="manager1 is no member")]}, "manager2 to 28.5.2: manager1 is no member"),
@@ -132,6 +131,36 @@ class TestDecision:
 def test_only_a_majority_that_is_upgraded_excuses_the_quorum(machines: str, causes: list[str]) -> None:
     steps = [replace(step(unmanaged=600.0), machines=machines.split())]
     assert decided(done(steps=steps, roster=Roster(5, 2))).causes == causes
+
+
+@pytest.mark.parametrize(
+    ("managers", "leaderless", "unmanaged", "causes"),
+    [
+        (3, None, 9.0, []),
+        (3, None, 11.0, ["quorum-lost"]),
+        (3, 58.0, 59.0, []),
+        (3, 60.0, 61.0, ["quorum-lost"]),
+        (1, None, 61.0, []),
+    ],
+)
+def test_only_an_election_excuses_a_minute(
+    managers: int, leaderless: float | None, unmanaged: float, causes: list[str]
+) -> None:
+    steps = [step(leaderless=leaderless, unmanaged=unmanaged)]
+    assert decided(done(steps=steps, roster=Roster(managers, 0))).causes == causes
+
+
+def test_a_restore_that_failed_in_its_own_time_is_not_excused_by_the_moves() -> None:
+    ways = [TriedWayBack(Way.BACKUP, 1, False, "secret/token is lost")]
+    assert decided(done(requests=Requests(900, late=0.11), way_back=ways)).causes == ["no-way-back"]
+
+
+@pytest.mark.parametrize(("through", "is_covered"), [("manager1", False), ("manager2", True)])
+def test_calls_by_one_version_are_not_mixed(through: str, is_covered: bool, tmp_path: Path) -> None:
+    found = decided(done(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", through)])]))
+    write(found, tmp_path)
+    assert ("what administrators do while versions are mixed" not in found.not_covered) == is_covered
+    assert ("2 calls by managers of either version" in (tmp_path / page.MARKDOWN).read_text()) == is_covered
 
 
 def test_what_nobody_tried_is_not_covered() -> None:

@@ -70,7 +70,7 @@ def test_failing_moves_are_shrunk_and_none_is_drilled_twice(needed: list[str], s
 def test_the_plan_names_versions_and_elections() -> None:
     roster = Roster(3, 1, passes=2)
     request = UpgradeRequest(("20.10.24", "26.1.5", "28.5.2"), roster.moves(MemberOrder.LEADER_FIRST))
-    text = "\n".join(plan.lines(request, roster))
+    text = "\n".join(plan.lines(request, roster, ["http://{node}/"]))
     assert "leader to 26.1.5: one election;" in text
     assert "follower1 to 26.1.5: an election if it leads by then;" in text
     assert "worker1 to 26.1.5: no election;" in text

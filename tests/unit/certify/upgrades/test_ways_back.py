@@ -14,6 +14,8 @@ from swarmdrill.certify.upgrades.outcome import TriedWayBack
 from swarmdrill.certify.watch.pulse import KnownChange, Pulse
 from swarmdrill.observe.state import ClusterState, SwarmObject
 
+FAIR: Any = SimpleNamespace(words=lambda found, _: "; ".join(each.text for each in found))
+
 
 def restored(monkeypatch: pytest.MonkeyPatch, has: str, back: set[str]) -> tuple[TriedWayBack, list[str]]:
     """What comes of a restore of the backup of second 10 to 20 that brings these marks back, and the marks then."""
@@ -23,10 +25,10 @@ def restored(monkeypatch: pytest.MonkeyPatch, has: str, back: set[str]) -> tuple
     course.cast = SimpleNamespace(cluster=None)
     administrator: Any = SimpleNamespace(course=course, has={"manager1": has})
     monkeypatch.setattr(ways_back, "restore", lambda *_, **__: SimpleNamespace(marks=back))
-    for name in ("leader_of", "require_none"):
+    for name in ("leader_of", "require_sound_docker"):
         monkeypatch.setattr(ways_back, name, lambda _: "")
     monkeypatch.setattr(ways_back.WaysBack, "_engines", lambda *_: [])
-    ways = ways_back.WaysBack(administrator, "old", [])
+    ways = ways_back.WaysBack(administrator, FAIR, "old", [])
     ways.from_here(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
     return ways.tried[-1], [each.name for each in pulse.marks]
 
@@ -69,12 +71,12 @@ def test_whether_the_engines_alone_have_read_the_state(
     problem: str, runs: bool, noticed: list[Harm], read: bool | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     course = SimpleNamespace(cast=SimpleNamespace(cluster=cluster(machine("manager1"))))
-    answers = {"processes": runs, "changes": noticed, "require_none": None}
+    answers = {"processes": runs, "changes": noticed}
     for name, answer in answers.items():
         monkeypatch.setattr(ways_back, name, lambda *_, answer=answer: answer)
     monkeypatch.setattr(ways_back.WaysBack, "_give_first", lambda _: problem)
     monkeypatch.setattr(ways_back.WaysBack, "_restored", lambda *_: [])
     has = {"manager1": "" if "apt" in problem else "old"}
-    ways = ways_back.WaysBack(SimpleNamespace(course=course, has=has), "old", [])  # type: ignore[arg-type]
+    ways = ways_back.WaysBack(SimpleNamespace(course=course, has=has), FAIR, "old", [])  # type: ignore[arg-type]
     ways.from_here(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
     assert [(each.works, each.read) for each in ways.tried] == [(not problem and not noticed, read), (True, None)]

@@ -92,6 +92,13 @@ def _steps(found: UpgradeOutcome) -> Iterator[str]:
         yield f"{mark} step {number}, {who(step)}: {costs(step)}"
 
 
+def _calls(found: UpgradeOutcome) -> Iterator[str]:
+    if found.tried:
+        by = "managers of either version" if found.mixed else "a manager that had the new version: there was no other"
+        yield f"{found.tried} calls by {by}; {len(found.refused)} refused"
+    yield from _refused(found)
+
+
 def _refused(found: UpgradeOutcome) -> Iterator[str]:
     for number, step in enumerate(found.steps, 1):
         yield from (f"✗ after step {number}: {c.name}, by {c.through}: {c.problem}" for c in step.calls if c.problem)
@@ -139,7 +146,7 @@ def _markdown(found: UpgradeOutcome) -> Iterator[str]:
     parts = {
         "Before": map(checked, found.checks),
         "What it costs": _steps(found),
-        "While versions are mixed": [f"{found.tried} calls, {len(found.refused)} refused", *_refused(found)],
+        "While versions are mixed": _calls(found),
         "After it": _afterwards(found),
         "The way back": [*_ways(found), *filter(None, [no_return(found)])],
         "Interrupted": _interruptions(found),

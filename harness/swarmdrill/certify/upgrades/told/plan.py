@@ -14,8 +14,8 @@ _INTERRUPTIONS = (
 )
 
 
-def lines(request: UpgradeRequest, roster: Roster) -> Iterator[str]:
-    """What will be done, and the elections to expect."""
+def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iterator[str]:
+    """What will be done, the `pages` that will be asked for, and the elections to expect."""
     first, is_full = request.versions[0], request.depth is Depth.FULL
     back = [
         said("the engines back to {version}, with what they hold", version=first),
@@ -23,6 +23,7 @@ def lines(request: UpgradeRequest, roster: Roster) -> Iterator[str]:
         *([said("a backup of afterwards, restored on {version}", version=first)] if is_full else []),
     ]
     parts: list[tuple[Message, Sequence[Message]]] = [
+        (said("the stack has to serve {pages:,}", pages=pages), ()),
         (said("checks, and a backup"), ()),
         (
             said("the moves, under requests from outside; after each: discovery, every probe"),

@@ -1,0 +1,38 @@
+"""What keeps an administrator from changing an engine is the lab's fault, or the upgrade's."""
+
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.certify.upgrades.changing import Administrator
+
+NO_COURSE: Any = None
+
+
+@pytest.mark.parametrize(
+    ("words", "kind"),
+    [
+        ("E: Could not get lock /var/lib/dpkg/lock-frontend", LabBroken),
+        ("E: You don't have enough free space in /var/cache/apt/archives/", LabBroken),
+        ("E: Sub-process /usr/bin/dpkg returned an error code (1)", ConditionNotMet),
+    ],
+)
+def test_an_installation_that_fails(words: str, kind: type[Exception]) -> None:
+    failed = SimpleNamespace(exit_status=100, stdout="", stderr=words)
+    machine: Any = SimpleNamespace(name="manager1", run=lambda *_, **__: failed)
+    administrator = Administrator(NO_COURSE, {"manager1": "26.1.5"})
+    with pytest.raises(kind, match=words[:20]) as raised:
+        administrator.install(machine, "28.5.2")
+    assert (raised.type, administrator.has) == (kind, {"manager1": ""})
+
+
+def test_a_machine_that_cannot_be_exchanged_on_the_way_back(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(*_: object) -> None:
+        raise UsageProblem(said("it does not install"))
+
+    monkeypatch.setattr(Administrator, "provide", refuse)
+    with pytest.raises(LabBroken, match="it does not install"):
+        Administrator(NO_COURSE, {})._exchange([], "26.1.5")
