@@ -87,7 +87,7 @@ class DrilledUpgrade:
         self.limit, self.pace = upgrade.longest_leaderless(cluster), cluster.lab.plan().pace
         first = self.request.versions[0]
         course = Course.of(order, cluster, client)
-        course.pulse.rate, course.aside = load.PER_SECOND / self.pace, OF_THE_VERSION
+        course.pulse.rate, course.pulse.rarer, course.aside = load.PER_SECOND, load.rarer(self.pace), OF_THE_VERSION
         has = dict.fromkeys((each.name for each in cluster.machines), first)
         administrator = Administrator(course, has, self.request.daemon_json, remarks=self.docker)
         try:

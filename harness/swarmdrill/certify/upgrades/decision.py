@@ -9,7 +9,7 @@ from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.certify.upgrades.before.checks import CheckResult
 from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
 from swarmdrill.certify.upgrades.comparing import Harm
-from swarmdrill.certify.upgrades.load import EXACT_SECONDS, PER_SECOND, is_too_late
+from swarmdrill.certify.upgrades.load import EXACT_SECONDS, PER_SECOND, is_too_late, rarer
 from swarmdrill.certify.upgrades.moves import written
 from swarmdrill.certify.upgrades.outcome import FORMAT, Decision, StoredCheck, UpgradeOutcome, Way
 from swarmdrill.certify.upgrades.request import Depth
@@ -161,7 +161,7 @@ def _blind(done: DrilledUpgrade) -> float:
 
 def _is_near_a_limit(done: DrilledUpgrade) -> bool:
     """Whether it decides what happened while the sender was held up."""
-    request, seen, blind, rate = done.request, done.requests, _blind(done), PER_SECOND / done.pace
+    request, seen, blind, rate = done.request, done.requests, _blind(done), PER_SECOND / rarer(done.pace)
     outage = request.max_outage is not None and abs(seen.longest - request.max_outage) <= blind
     failed = request.max_failed is not None and 0 <= request.max_failed - seen.failed <= blind * rate
     return bool(blind) and (outage or failed)

@@ -10,9 +10,10 @@ from swarmdrill.certify.upgrades.outcome import Requests
 from swarmdrill.certify.watch.pulse import ON, Pulse, Sample, Samples, outages
 from swarmdrill.certify.watch.serving import together
 
-# Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor; fewer on
-# emulated machines, by their pace.
+# Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor.
 PER_SECOND = 30.0
+# Three emulated managers on two cores lost their members while they were asked 12 times a second.
+_RARER_WHEN_EMULATED = 8.0
 # Without an answer for so long, nobody asks any more.
 SILENCE_SECONDS = 5.0
 # How exact an outage is. An answer that is slower, with no other one meanwhile, is an outage too.
@@ -50,6 +51,11 @@ def requests(
         took.encode().decode(),
         max(each.late for _, each in within),
     )
+
+
+def rarer(pace: float) -> float:
+    """How many times less often machines of that pace are asked than ordinary ones."""
+    return _RARER_WHEN_EMULATED if pace > 1 else 1.0
 
 
 def is_too_late(late: float, pace: float) -> bool:
@@ -114,5 +120,5 @@ def longest(samples: Sequence[Sample], since: float, until: float) -> float:
 def silent(pulse: Pulse, until: float) -> Sequence[str]:
     """What was no longer asked for by that moment."""
     last = {name: answers[-1].at if answers else 0.0 for name, answers in _pages(pulse).items()}
-    pages = sorted(name for name, at in last.items() if until - at > SILENCE_SECONDS)
+    pages = sorted(name for name, at in last.items() if until - at > SILENCE_SECONDS * pulse.rarer)
     return pages if pulse.is_asking else [*pages, str(said("the managers"))]

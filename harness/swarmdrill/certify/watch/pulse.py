@@ -98,7 +98,7 @@ class Pulse:
     """The threads that ask, from `begin` to `end`; `cluster` is exchanged with its machines.
 
     `services` gives the full names of a service that a probe names; `mark_file` is what marks are made of; `rate` is
-    how many pages are asked for in a second.
+    how many pages are asked for in a second. All is asked and done `rarer` by that factor, and may take as much longer.
     """
 
     cluster: Cluster
@@ -107,6 +107,7 @@ class Pulse:
     services: Callable[[str], Sequence[str]]
     mark_file: Path
     rate: float = PAGES_PER_SECOND
+    rarer: float = 1.0
     management: list[Sample] = field(default_factory=list)
     commands: dict[str, list[Sample]] = field(default_factory=dict)
     marks: list[KnownChange] = field(default_factory=list)
@@ -165,7 +166,7 @@ class Pulse:
         self._pages = [name for name, _, _ in pages]
         self._answers = {name: [] for name in self._pages}
         if pages:
-            interval = min(len(pages) / self.rate, LONGEST_INTERVAL)
+            interval = min(len(pages) / self.rate, LONGEST_INTERVAL) * self.rarer
             asked = [[address, probe.contains, probe.equals] for _, probe, address in pages]
             self._asked_since = time.time()
             start_watcher(self.client, "ask-pages", json.dumps({"interval": interval, "pages": asked}))
@@ -229,10 +230,10 @@ class Pulse:
 
     def _manage(self) -> None:
         """Ask whether anybody leads."""
-        while not self._over.wait(MANAGEMENT_SECONDS):
+        while not self._over.wait(MANAGEMENT_SECONDS * self.rarer):
             self._through, problem, asked = self._manager()
             # An engine that starts takes questions and answers when its swarm is there: the time between is an outage.
-            if not problem and time.time() - asked > LATE_SECONDS:
+            if not problem and time.time() - asked > LATE_SECONDS * self.rarer:
                 self.management.append(Sample(asked, "no answer yet"))
                 asked = time.time()
             self.management.append(Sample(asked, problem))
@@ -240,9 +241,10 @@ class Pulse:
     def _make_marks(self) -> None:
         """In a thread of their own: a change hangs when the leader goes, and that is when somebody has to ask."""
         marked = 0.0
-        while not self._over.wait(MANAGEMENT_SECONDS):
+        while not self._over.wait(MANAGEMENT_SECONDS * self.rarer):
             through = self._through
-            if through and time.time() - marked > MARK_SECONDS and self._marking.acquire(blocking=False):
+            is_due = time.time() - marked > MARK_SECONDS * self.rarer
+            if through and is_due and self._marking.acquire(blocking=False):
                 marked = time.time()
                 try:
                     with suppress(LabBroken, EngineError):
@@ -280,11 +282,11 @@ class Pulse:
         A service without a container is looked for more often: that runs no command, and tells when it is back. The
         pauses are scaled: emulated machines have little time left beside these questions.
         """
-        due, clock = dict.fromkeys(probes, 0.0), self.cluster.clock
-        while not self._over.wait(clock.seconds(LOOK_SECONDS)):
+        due, scale = dict.fromkeys(probes, 0.0), max(self.cluster.clock.seconds(1), self.rarer)
+        while not self._over.wait(LOOK_SECONDS * scale):
             for probe in (each for each in probes if due[each] <= time.monotonic()):
                 asked, has_run = time.time(), True
                 with suppress(LabBroken):
                     problem, has_run = in_containers.run(self.cluster, probe, self.services(str(probe.service)))
                     self.commands.setdefault(self.names[probe], []).append(Sample(asked, problem))
-                due[probe] = time.monotonic() + (clock.seconds(EXEC_SECONDS) if has_run else 0)
+                due[probe] = time.monotonic() + (EXEC_SECONDS * scale if has_run else 0)
