@@ -23,7 +23,9 @@ def pulse(**answers: str) -> Any:
         ]
         for name, text in answers.items()
     }
-    return SimpleNamespace(asked=[*samples], samples=lambda: samples, names={probe: probe.name}, is_asking=True)
+    return SimpleNamespace(
+        rarer=1, asked=[*samples], samples=lambda: samples, names={probe: probe.name}, is_asking=True
+    )
 
 
 class TestRequests:
