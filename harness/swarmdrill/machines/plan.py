@@ -8,6 +8,9 @@ from pydantic.dataclasses import dataclass
 
 from swarmdrill.base.stored import CLOSED
 
+# The last byte of the first manager's address, of the first worker's, and of the client's, which is the highest.
+FIRST_MANAGER, FIRST_WORKER, CLIENT = 11, 21, 30
+
 
 @dataclass(frozen=True, config=CLOSED)
 class Node:

@@ -13,7 +13,7 @@ from swarmdrill.machines.build import releases
 from swarmdrill.machines.build.releases import EngineRelease
 from swarmdrill.machines.capabilities import ENGINE_CHANGE
 from swarmdrill.machines.lab import Lab
-from swarmdrill.machines.plan import Node, Plan
+from swarmdrill.machines.plan import CLIENT, FIRST_MANAGER, FIRST_WORKER, Node, Plan
 from swarmdrill.machines.provider import Provider
 from swarmdrill.machines.vagrant import HERE
 
@@ -46,9 +46,9 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         pace=provider.pace(),
         machine=provider.machine_options(lab.id, lab.directory, made_from),
         nodes=(
-            *(Node(f"manager{i}", "manager", f"{prefix}.{10 + i}") for i in range(1, settings.managers + 1)),
-            *(Node(f"worker{i}", "worker", f"{prefix}.{20 + i}") for i in range(1, settings.workers + 1)),
-            *(Node("client", "client", f"{prefix}.30", made_from=each) for each in client),
+            *(Node(f"manager{i}", "manager", f"{prefix}.{FIRST_MANAGER + i - 1}") for i in range(1, settings.managers + 1)),
+            *(Node(f"worker{i}", "worker", f"{prefix}.{FIRST_WORKER + i - 1}") for i in range(1, settings.workers + 1)),
+            *(Node("client", "client", f"{prefix}.{CLIENT}", made_from=each) for each in client),
         ),
         docker_host=provider.host.engine,
         definition=_definition(provider.definition),

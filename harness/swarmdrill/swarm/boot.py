@@ -44,8 +44,10 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
     ):
         vagrant.up(lab, clock)
         cluster = Cluster.of(lab, clock)
-        if cluster.outside:
-            cluster.outside.run(_NO_ENGINE, why=said("the client has no engine that runs"))
+        if client := cluster.outside:
+            # A member without its address joins no swarm; of the client nobody would notice.
+            client.run(f"ip -oneline -4 address | grep -F ' {client.address}/'", why=said("it has its address"))
+            client.run(_NO_ENGINE, why=said("the client has no engine that runs"))
         try:
             form(cluster)
             require_version(cluster.client, settings.engine)

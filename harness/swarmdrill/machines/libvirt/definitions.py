@@ -4,11 +4,13 @@ import hashlib
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
+from swarmdrill.machines.plan import CLIENT, FIRST_MANAGER
+
 # Of the element that says, in a network's metadata, where its lab lives.
 NAMESPACE = "urn:swarmdrill:lab"
 ET.register_namespace("swarmdrill", NAMESPACE)
 # The last bytes of the addresses that machines of a lab can have.
-MACHINES = range(11, 29)
+MACHINES = range(FIRST_MANAGER, CLIENT + 1)
 
 
 def network(name: str, lab: str, directory: Path, subnet: str) -> str:

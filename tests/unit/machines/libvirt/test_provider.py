@@ -49,7 +49,7 @@ def test_every_machine_that_a_lab_can_have_has_an_address_of_its_own(network: ET
     hosts = {host.attrib["ip"]: host.attrib["mac"] for host in network.findall("ip/dhcp/host")}
     managers = {f"10.213.7.{number}" for number in range(11, 18)}
     workers = {f"10.213.7.{number}" for number in range(21, 29)}
-    assert managers | workers <= hosts.keys()
+    assert managers | workers | {"10.213.7.30"} <= hosts.keys()
     assert len(set(hosts.values())) == len(hosts)
     assert hosts["10.213.7.11"] == f"{hardware_prefix(LAB)}:0b"
 
