@@ -46,8 +46,8 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         pace=provider.pace(),
         machine=provider.machine_options(lab.id, lab.directory, made_from),
         nodes=(
-            *(Node(f"manager{i}", "manager", f"{prefix}.{FIRST_MANAGER + i - 1}") for i in range(1, settings.managers + 1)),
-            *(Node(f"worker{i}", "worker", f"{prefix}.{FIRST_WORKER + i - 1}") for i in range(1, settings.workers + 1)),
+            *(Node(f"manager{i + 1}", "manager", f"{prefix}.{FIRST_MANAGER + i}") for i in range(settings.managers)),
+            *(Node(f"worker{i + 1}", "worker", f"{prefix}.{FIRST_WORKER + i}") for i in range(settings.workers)),
             *(Node("client", "client", f"{prefix}.{CLIENT}", made_from=each) for each in client),
         ),
         docker_host=provider.host.engine,
