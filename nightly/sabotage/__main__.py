@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import ExitStack
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -72,7 +73,8 @@ def main() -> int:
         parser.error(f"there is no case {name}")
     print(*(f"- {case.name} is not drilled: {why}\n" for case, why in lacking if why), sep="", end="")
     results = []
-    with ThreadPoolExecutor(options.side_by_side) as pool:
+    with ThreadPoolExecutor(options.side_by_side) as pool, ExitStack() as ending:
+        ending.callback(pool.shutdown, cancel_futures=True)  # else it would go on for hours after Ctrl-C
         for done in as_completed([pool.submit(drill, case) for case, why in lacking if not why]):
             results.append(done.result())
             if options.docs:

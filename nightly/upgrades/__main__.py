@@ -12,6 +12,7 @@ import time
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from contextlib import ExitStack
 from pathlib import Path
 
 from fresh import junit
@@ -85,7 +86,8 @@ def main() -> int:
         parser.error(f"there is no pair {min(strange)}: the versions are {', '.join(versions)}")
     wanted = [each for each in wanted if not options.pairs or f"{each.before}:{each.after}" in options.pairs]
     cases = []
-    with ThreadPoolExecutor(options.side_by_side) as pool:
+    with ThreadPoolExecutor(options.side_by_side) as pool, ExitStack() as ending:
+        ending.callback(pool.shutdown, cancel_futures=True)  # else it would go on for hours after Ctrl-C
         drills = [pool.submit(drill, each) for each in (lacking(wanted, record.kept()) if options.lacking else wanted)]
         for each in as_completed(drills):
             cases.append(as_case(each.result()))

@@ -88,7 +88,8 @@ class Administrator:
                 self._exchange(machines, name)
             else:
                 self.cluster.on_each(partial(self.install, name=name), machines)
-                if not any(Taken.ENGINE in each.taken for each in machines):  # they ran on meanwhile
+                # They ran on meanwhile, unless their packages restart the engine themselves.
+                if not any(Taken.ENGINE in each.taken for each in machines) and watch.leaderless() is None:
                     watch = LeaderWatch.now(others or self.cluster.managers)
                 self.restart(machines)
             self.wait_back(machines)

@@ -12,7 +12,7 @@ from swarmdrill.certify.watch.serving import together
 
 # Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor.
 PER_SECOND = 30.0
-# Three emulated managers on two cores lost their members while they were asked 12 times a second.
+# Three emulated managers on two cores had no processor time left while they were asked 12 times a second.
 _RARER_WHEN_EMULATED = 8.0
 # Without an answer for so long, nobody asks any more.
 SILENCE_SECONDS = 5.0

@@ -7,6 +7,7 @@ import pytest
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import said
+from swarmdrill.certify.upgrades import changing
 from swarmdrill.certify.upgrades.changing import Administrator
 
 NO_COURSE: Any = None
@@ -36,3 +37,15 @@ def test_a_machine_that_cannot_be_exchanged_on_the_way_back(monkeypatch: pytest.
     monkeypatch.setattr(Administrator, "provide", refuse)
     with pytest.raises(LabBroken, match="it does not install"):
         Administrator(NO_COURSE, {})._exchange([], "26.1.5")
+
+
+@pytest.mark.parametrize(("watched", "leaderless"), [((14.0, None), 14.0), ((None, 11.0), 11.0), ((None, None), None)])
+def test_an_election_counts_where_the_packages_restart_the_engine_too(
+    watched: tuple[float | None, ...], leaderless: float | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    watches = (SimpleNamespace(leaderless=lambda seconds=seconds: seconds) for seconds in watched)
+    monkeypatch.setattr(changing, "LeaderWatch", SimpleNamespace(now=lambda _: next(watches)))
+    monkeypatch.setattr(Administrator, "cluster", SimpleNamespace(managers=[], on_each=lambda *_: None))
+    for name in ("why_not_in_place", "restart", "wait_back"):
+        monkeypatch.setattr(Administrator, name, lambda *_: "")
+    assert Administrator(NO_COURSE, {}).change([], "28.5.2").leaderless == leaderless
