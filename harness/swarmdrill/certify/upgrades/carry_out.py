@@ -13,7 +13,7 @@ from swarmdrill.certify.course import Course, Order
 from swarmdrill.certify.judging import by_docker
 from swarmdrill.certify.judging.judge import Before
 from swarmdrill.certify.judging.killed import killed, require_none
-from swarmdrill.certify.stage.cast import leading
+from swarmdrill.certify.stage.cast import leader_of, leading
 from swarmdrill.certify.upgrades import comparing, load, mixed
 from swarmdrill.certify.upgrades.before.checks import Check, checks
 from swarmdrill.certify.upgrades.before.facts import of_lab
@@ -192,6 +192,7 @@ class DrilledUpgrade:
     def _step(self, administrator: Administrator, move: Move, machines: Sequence[Machine], engine: str) -> UpgradeStep:
         course, names = administrator.course, [machine.name for machine in machines]
         began, placed = time.time(), comparing.placements(course)
+        led = leader_of(administrator.cluster) in (*names, "")  # where nobody says, it may be any of them
         calls: Sequence[Call] = ()
         discovery = serving = ""
         with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=engine):
@@ -217,6 +218,7 @@ class DrilledUpgrade:
             comparing.moved(placed, comparing.placements(course)),
             str(done.exchanged),
             move.back,
+            led=led,
         )
 
     def _in_full(self, administrator: Administrator, ways: WaysBack) -> None:

@@ -55,26 +55,28 @@ def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()
     for each in (*objects.compare(before, now, same_ids=True), *objects.changed_nodes(before, now, {})):
         yield Harm(each.text)
     yield from map(Harm, new_members(before, now, replaced))
-    yield from (Harm(text, waited=True) for text in _not_running(course, before))
+    yield from _not_running(course, before)
     marks = [each.name for each in course.pulse.marks]
     there = names_of(through(cluster).engine, "config")
     if lost := [name for name in marks if name not in there]:
         yield Harm(said("{number} changes were acknowledged and are lost", number=len(lost)))
 
 
-def _not_running(course: Course, before: ClusterState) -> Iterator[Message]:
+def _not_running(course: Course, before: ClusterState) -> Iterator[Harm]:
     cluster = course.cast.cluster
-    if away := [each.text for each in objects.lost_nodes(before, members(cluster), cluster.machines, {})]:
-        yield from away
+    nodes = members(cluster)
+    if away := [*objects.lost_nodes(before, nodes, cluster.machines, {})]:
+        unheard = {node.hostname for node in nodes if node.state != "ready" or node.reachability == "unreachable"}
+        yield from (Harm(each.text, waited=each.machine in unheard) for each in away)
         return  # an engine is down, and nobody can tell what runs
     try:
         cluster.wait(said("every service runs"), partial(none_idle, led_first(cluster)), seconds=RUNNING_SECONDS)
     except ConditionNotMet as problem:
-        yield said("not every service runs: {why}", why=first_line_of(problem))
+        yield Harm(said("not every service runs: {why}", why=first_line_of(problem)), waited=True)
     if split := undiscovered(course):
-        yield said("tasks do not find each other: {why}", why=split)
+        yield Harm(said("tasks do not find each other: {why}", why=split), waited=True)
     elif course.canaries:
-        yield from (text for _, text in course.canaries.wrong(active(cluster), course.service))
+        yield from (Harm(text) for _, text in course.canaries.wrong(active(cluster), course.service))
 
 
 def lost_volumes(course: Course, before: Collection[str]) -> list[Harm]:

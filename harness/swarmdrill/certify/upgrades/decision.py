@@ -126,7 +126,8 @@ def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Harm]]:
             yield cause, Harm(said("{who}: {problem}", who=who, problem=words), waited=cause != "members-changed")
         # Where half of the managers or more are upgraded at the same time, nobody manages the swarm meanwhile.
         managers = sum(name.startswith("manager") for name in step.machines)
-        limit = done.limit * (QUORUM_SECONDS / LEADERLESS_SECONDS if step.leaderless is None else 1)
+        # An election by itself excuses nothing: a quorum that was lost ends with one too.
+        limit = done.limit * (1 if step.led else QUORUM_SECONDS / LEADERLESS_SECONDS)
         if step.unmanaged > limit and 2 * managers < done.roster.managers:
             text = said("{who}: nobody managed the swarm for {seconds:.0f} s", who=who, seconds=step.unmanaged)
             yield "quorum-lost", Harm(text, waited=True)
@@ -155,15 +156,20 @@ def _over_limits(done: DrilledUpgrade) -> Iterator[Message]:
 
 
 def _blind(done: DrilledUpgrade) -> float:
+    """For how many seconds nobody asked, where that is more than outages are exact by anyway."""
+    return _held_up(done) + (done.requests.gap if done.requests.gap > EXACT_SECONDS else 0.0)
+
+
+def _held_up(done: DrilledUpgrade) -> float:
     """For how many seconds the sender was held up, where that is more than outages are exact by anyway."""
     return done.requests.latest if done.requests.latest > EXACT_SECONDS else 0.0
 
 
 def _is_near_a_limit(done: DrilledUpgrade) -> bool:
-    """Whether it decides what happened while the sender was held up."""
+    """Whether it decides what happened while nobody asked."""
     request, seen, blind, rate = done.request, done.requests, _blind(done), PER_SECOND / rarer(done.pace)
     outage = request.max_outage is not None and abs(seen.longest - request.max_outage) <= blind
-    failed = request.max_failed is not None and 0 <= request.max_failed - seen.failed <= blind * rate
+    failed = request.max_failed is not None and 0 <= request.max_failed - seen.failed < _held_up(done) * rate
     return bool(blind) and (outage or failed)
 
 

@@ -11,6 +11,7 @@ from swarmdrill.certify.doubts import BY_WAITING
 from swarmdrill.certify.judging import by_docker
 from swarmdrill.certify.judging.killed import overloaded, require_none
 from swarmdrill.certify.judging.reasons import Cause, Severity
+from swarmdrill.certify.stage.steps import StepRun
 from swarmdrill.certify.upgrades import load
 from swarmdrill.certify.upgrades.comparing import Harm
 
@@ -24,10 +25,14 @@ def blamed(course: Course) -> list[Harm]:
     return [Harm(each.text, waited=each.cause in _OR_BY_WAITING) for each in serious]
 
 
-def require_sound_docker(course: Course) -> None:
-    """Raise LabBroken where a failure that engines have now and then explains all that a restore is blamed for."""
+def require_sound_docker(course: Course, runs: Sequence[StepRun]) -> None:
+    """Raise LabBroken where a failure that engines have now and then explains all that a restore is blamed for.
+
+    `runs` are the steps of that restore.
+    """
     causes = {each.cause for each in course.found if each.severity is not Severity.WARNING}
-    failures = [*by_docker.in_logs(by_docker.engine_logs(course.cast.cluster))] if causes else []
+    logs = by_docker.engine_logs(course.cast.cluster) if causes else {}
+    failures = [*by_docker.in_logs(logs), *by_docker.in_steps(runs)]
     if by_docker.explained(causes, failures):
         raise LabBroken(said("Docker itself failed: {lines:;}", lines=[each.line for each in failures]))
 

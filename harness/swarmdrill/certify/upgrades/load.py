@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
 
 from hdrh.histogram import HdrHistogram  # type: ignore[import-untyped]
 
@@ -42,7 +43,7 @@ def requests(
     return Requests(
         len(within),
         len(failed),
-        {name: _outage(samples, name, since, until) for name in probes},
+        {name: _outage(_of(samples, name), name, since, until) for name in probes},
         _seconds(late, 99),
         _seconds(took, 50),
         _seconds(took, 99),
@@ -50,6 +51,7 @@ def requests(
         dict(Counter(probe for probe, _, _ in failed)),
         took.encode().decode(),
         max(each.late for _, each in within),
+        max(_gap(_of(samples, name), since, until) for name in probes),
     )
 
 
@@ -101,9 +103,17 @@ def _pages(pulse: Pulse) -> Samples:
     return {name: samples[name] for name in pulse.asked}
 
 
-def _outage(samples: Samples, probe: str, since: float, until: float) -> float:
+def _of(samples: Samples, probe: str) -> Samples:
+    return {name: answers for name, answers in samples.items() if name == probe or name.startswith(f"{probe}{ON}")}
+
+
+def _gap(own: Samples, since: float, until: float) -> float:
+    due = sorted(each.at for answers in own.values() for each in answers if since <= each.at < until)
+    return round(max((later - earlier for earlier, later in pairwise(due)), default=0.0), 2)
+
+
+def _outage(own: Samples, probe: str, since: float, until: float) -> float:
     """The longest time in which no machine answered that probe: each refused, or kept its requests waiting."""
-    own = {name: answers for name, answers in samples.items() if name == probe or name.startswith(f"{probe}{ON}")}
     good = (each for answers in own.values() for each in answers if each.good and since <= each.at < until)
     waited, last = 0.0, since
     for came, sent in sorted((each.at + each.late + each.took, each.at + each.late) for each in good):

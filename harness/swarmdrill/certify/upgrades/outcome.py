@@ -50,6 +50,7 @@ class Requests:
         failures: how many failed, by what was asked for.
         histogram: all those times in microseconds, as HdrHistogram encodes them (V2, compressed, base64).
         latest: by how many seconds the latest one was late: for so long nobody looked.
+        gap: the most seconds between two requests for the same: an outage that is shorter can be missed.
     """
 
     sent: int = 0
@@ -62,6 +63,7 @@ class Requests:
     failures: dict[str, int] = Field(default_factory=dict)
     histogram: str = ""
     latest: float = 0.0
+    gap: float = 0.0
 
     @property
     def longest(self) -> float:
@@ -94,6 +96,7 @@ class UpgradeStep:
         back: whether they were taken back to an earlier version, as the plan said.
         members: which members are not listed under their ids after it; empty where all are.
         ingress: which of them have not joined the ingress network again; None where none had joined it before.
+        led: whether one of them was the leader when the step began.
     """
 
     machines: Sequence[str]
@@ -111,6 +114,7 @@ class UpgradeStep:
     back: bool = False
     members: Text = ""
     ingress: Text | None = None
+    led: bool = False
 
     @property
     def is_mixed(self) -> bool:
@@ -219,8 +223,8 @@ class UpgradeOutcome:
 
     @property
     def no_return(self) -> int | None:
-        """The first step after which no way back works that was tried; None where there is no such step."""
-        steps = sorted({each.after for each in self.way_back})
+        """The first step after which no way back works, not even by the backup; None where there is no such step."""
+        steps = sorted({each.after for each in self.way_back if each.way is Way.BACKUP})
         return next((n for n in steps if not any(each.works for each in self.way_back if each.after == n)), None)
 
     @property

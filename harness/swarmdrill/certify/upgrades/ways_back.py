@@ -127,6 +127,7 @@ class WaysBack:
             if not course.same_ids:  # else nothing tells whether anything was restored
                 scene = Scene(course.cast, tuple(course.order.stacks), before.state)
                 course.cast = strike(Disaster.STACK_REMOVED, scene)
+        earlier = len(course.steps.runs)
         judge = restore(course, before, state_goes_on=True)
         course.pulse.forget(
             {each.name for each in course.pulse.marks if each.acknowledged >= taken.began} - judge.marks
@@ -134,7 +135,7 @@ class WaysBack:
         # The user's objects are the same after an upgrade as before it: they tell nothing of a restore.
         if course.same_ids and (left := later & judge.marks):
             return [*blamed(course), Harm(said("it restored nothing: {n} later changes are there", n=len(left)))]
-        require_sound_docker(course)
+        require_sound_docker(course, course.steps.runs[earlier:])
         return blamed(course)
 
     def _try(self, way: Way, after: int, deed: Callable[[], Problems]) -> bool:

@@ -41,10 +41,12 @@ add_arguments = options.add_arguments
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Drill the upgrade, write the page, and say the decision."""
     looks = (arguments.check_context, arguments.backup, arguments.daemon_json, arguments.api_client)
+    only_looks = arguments.before is None and any(looks)
+    # First of all: a request that is refused must not leave the last decision.
+    previous = "" if arguments.plan or only_looks else page.remove(settings.reports_dir)
     options.require_own(arguments)
-    if arguments.before is None and any(looks):
+    if only_looks:
         return _check(arguments, settings)
-    previous = "" if arguments.plan else page.remove(settings.reports_dir)
     names, drill = options.engines(arguments, settings), options.drill(arguments, settings)
     own = settings_of(drill, arguments, engine=names[0])
     shape = dataclasses.replace(own, engine=names[0], reuse=False, keep="never", repeat=1)

@@ -10,6 +10,7 @@ import pytest
 from pretended.drilled.upgrades import MOVES, VERSIONS, decided, done, step
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.messages import said
+from swarmdrill.base.places import STATE_VARIABLE
 from swarmdrill.certify.certificate import signature
 from swarmdrill.certify.upgrades.before.checks import Check, CheckResult
 from swarmdrill.certify.upgrades.comparing import Harm
@@ -143,11 +144,37 @@ def test_only_a_majority_that_is_upgraded_excuses_the_quorum(machines: str, caus
         (1, None, 61.0, []),
     ],
 )
-def test_only_an_election_excuses_a_minute(
+def test_only_the_leaders_election_excuses_a_minute(
     managers: int, leaderless: float | None, unmanaged: float, causes: list[str]
 ) -> None:
-    steps = [step(leaderless=leaderless, unmanaged=unmanaged)]
+    steps = [step(leaderless=leaderless, unmanaged=unmanaged, led=leaderless is not None)]
     assert decided(done(steps=steps, roster=Roster(managers, 0))).causes == causes
+
+
+def test_a_quorum_that_a_follower_took_is_not_excused_by_the_election_after_it() -> None:
+    assert decided(done(steps=[step(leaderless=56.0, unmanaged=55.0)], roster=Roster(3, 0))).causes == ["quorum-lost"]
+
+
+@pytest.mark.parametrize(("outage", "verdict"), [(0, Decision.UNKNOWN), (3.5, Decision.UNKNOWN), (6, Decision.NO_GO)])
+def test_rare_requests_decide_no_limit_near_them(outage: float, verdict: Decision) -> None:
+    limited = UpgradeRequest(VERSIONS, MOVES, max_outage=2.0)
+    assert decided(done(requests=Requests(90, 0, {"page": outage}, gap=3.5), request=limited)).verdict is verdict
+
+
+def test_no_point_of_no_return_without_a_backup_that_was_judged() -> None:
+    assert page.no_return(decided(done(way_back=[TriedWayBack(Way.ENGINES, 1, False, "refused")]))) == ""
+
+
+@pytest.mark.parametrize("wrong", ["--backup={}/none", "--api-client=x", "--max-failed=-1"])
+def test_a_refused_request_leaves_no_earlier_decision(
+    wrong: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
+    write(decided(done()), reports := tmp_path / "reports")
+    assert (
+        main.main(["upgrade", "--from=26.1.5", "--to=28.5.2", f"--reports-dir={reports}", wrong.format(tmp_path)]) == 2
+    )
+    assert not [*reports.iterdir()]
 
 
 def test_a_restore_that_failed_in_its_own_time_is_not_excused_by_the_moves() -> None:
@@ -216,7 +243,10 @@ def test_a_page_claims_nothing_that_was_not_done(tmp_path: Path) -> None:
 def test_the_decision_is_written_for_people_and_programs(tmp_path: Path) -> None:
     refused = Call("scale", "manager1", "rpc error: <unknown>")
     found = decided(
-        done(steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5)], changes=[Harm(said("a <b> is lost"))])
+        done(
+            steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5, led=True)],
+            changes=[Harm(said("a <b> is lost"))],
+        )
     )
     write(found, tmp_path)
     assert STORED.validate_json((tmp_path / page.JSON).read_bytes()) == found

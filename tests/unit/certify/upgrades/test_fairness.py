@@ -13,6 +13,7 @@ from swarmdrill.certify.judging.reasons import Cause
 from swarmdrill.certify.upgrades import carry_out, comparing, fairness, load
 from swarmdrill.certify.upgrades.comparing import Harm
 from swarmdrill.certify.upgrades.outcome import Requests
+from swarmdrill.observe.state import ClusterState
 
 WAITED, LOST = Harm(said("no leader"), waited=True), Harm(said("secret/token is lost"))
 
@@ -50,9 +51,33 @@ def test_a_failure_of_dockers_own_explains_only_what_it_can(monkeypatch: pytest.
     failure = by_docker.DockerFailure(said("an interface is in the way"), frozenset({Cause.NOT_SERVING}))
     monkeypatch.setattr(by_docker, "engine_logs", lambda _: {})
     monkeypatch.setattr(by_docker, "in_logs", lambda _: [failure])
-    fairness.require_sound_docker(course(Cause.NOT_SERVING, Cause.OBJECTS_LOST))
+    fairness.require_sound_docker(course(Cause.NOT_SERVING, Cause.OBJECTS_LOST), [])
     with pytest.raises(LabBroken, match="an interface is in the way"):
-        fairness.require_sound_docker(course(Cause.NOT_SERVING))
+        fairness.require_sound_docker(course(Cause.NOT_SERVING), [])
+    cut: Any = SimpleNamespace(done=False, step=SimpleNamespace(allow_failure=False), phase="restore", machine="m")
+    cut.result = SimpleNamespace(output=by_docker.CUT_ELECTION)
+    fairness.require_sound_docker(course(Cause.STEP_FAILED), [])
+    with pytest.raises(LabBroken, match=by_docker.CUT_ELECTION):
+        fairness.require_sound_docker(course(Cause.STEP_FAILED), [cut])
+
+
+@pytest.mark.parametrize(
+    ("listed", "state", "harm"),
+    [
+        ("m", "ready", LOST),
+        ("m", "down", Harm(said("m is down"), waited=True)),
+        ("n", "ready", Harm(said("m is no member of the swarm"))),
+    ],
+)
+def test_a_canary_and_a_member_that_has_gone_are_read(
+    listed: str, state: str, harm: Harm, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    node, drilled = SimpleNamespace(hostname=listed, state=state, reachability="", availability="active"), course()
+    drilled.cast.cluster = SimpleNamespace(machines=[SimpleNamespace(name="m")], wait=lambda *_, **__: None)
+    drilled.service, drilled.canaries = None, SimpleNamespace(wrong=lambda *_: [("m", LOST.text)])
+    for name, answer in {"members": [node], "led_first": None, "undiscovered": "", "active": None}.items():
+        monkeypatch.setattr(comparing, name, lambda _, answer=answer: answer)
+    assert [*comparing._not_running(drilled, ClusterState(()))] == [harm]
 
 
 def test_what_a_killed_engine_may_have_changed_is_not_said_to_be_as_before(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -32,7 +32,7 @@ class TestRequests:
     def test_nobody_answers_only_where_no_machine_does(self) -> None:
         found = load.requests(pulse(one="..xxxx....", two="....xxxx.."), {PAGE: 2}, 0, 1)
         assert (found.sent, found.failed, found.longest) == (20, 8, 0.2)
-        assert (found.late, found.elsewhere) == (0.001, 8)
+        assert (found.late, found.elsewhere, found.gap) == (0.001, 8, 0.1)
         assert load.requests(pulse(one="..xxxx....", two="....xxxx.."), {PAGE: 2}, 0, 1, {"one"}).elsewhere == 4
         assert (found.median, found.slow) == (0.004, 0.01), "of good answers, with the millisecond that each was late"
 

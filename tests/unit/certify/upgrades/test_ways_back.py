@@ -22,11 +22,11 @@ def restored(monkeypatch: pytest.MonkeyPatch, has: str, back: set[str]) -> tuple
     pulse = Pulse(cluster(), machine("client"), [], lambda _: (), Path())
     pulse.marks = [KnownChange(name, at, at + 1) for name, at in (("before", 5), ("meanwhile", 15), ("after", 25))]
     course = SimpleNamespace(pulse=pulse, backups=[SimpleNamespace(began=10, ended=20)], same_ids=True)
-    course.cast = SimpleNamespace(cluster=None)
+    course.cast, course.steps = SimpleNamespace(cluster=None), SimpleNamespace(runs=[])
     administrator: Any = SimpleNamespace(course=course, has={"manager1": has})
     monkeypatch.setattr(ways_back, "restore", lambda *_, **__: SimpleNamespace(marks=back))
     for name in ("leader_of", "require_sound_docker"):
-        monkeypatch.setattr(ways_back, name, lambda _: "")
+        monkeypatch.setattr(ways_back, name, lambda *_: "")
     monkeypatch.setattr(ways_back.WaysBack, "_engines", lambda *_: [])
     ways = ways_back.WaysBack(administrator, FAIR, "old", [])
     ways.from_here(1, SimpleNamespace(state=None))  # type: ignore[arg-type]

@@ -53,15 +53,16 @@ def who(step: UpgradeStep) -> str:
 
 
 def no_return(found: UpgradeOutcome) -> str:
-    """Where there is no way back, in one line; empty where none was tried."""
+    """Where there is no way back, in one line; empty where nothing is known of that."""
     if (number := found.no_return) is not None:
         step = f" ({who(found.steps[number - 1])})" if number else ""
         is_known = all(any(each.after == earlier for each in found.way_back) for earlier in range(1, number))
         when = "" if is_known else " or earlier, which was not tried"
         return f"Point of no return: step {number}{step}{when}. After it no way back works that was tried."
-    steps = sorted({each.after for each in found.way_back})
+    steps = sorted({each.after for each in found.way_back if each.works})
     if len(steps) < len(found.steps):
-        return f"There is a way back after step {', '.join(map(str, steps))}; no other was tried." if steps else ""
+        others = "no other was tried" if {each.after for each in found.way_back} == {*steps} else "no other is known"
+        return f"There is a way back after step {', '.join(map(str, steps))}; {others}." if steps else ""
     return "There is a way back after every step." if steps else ""
 
 
