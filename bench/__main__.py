@@ -1,4 +1,4 @@
-"""`python -m bench [--base COMMIT] [--rounds N] [--docs] [--parallel | --procedures | --upgrade]`: what takes how long.
+"""`python -m bench [--base COMMIT] [--rounds N] [--docs] [--parallel | --procedures | ...]`: what takes how long.
 
 With a base, HEAD and that commit are measured in one run, in turns: each round boots a lab of either, the one that was
 second before first, so that what else the computer does falls on both. The exit status is 1 where a median is above its
@@ -11,6 +11,7 @@ import sys
 import time
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from importlib import import_module
 from pathlib import Path
 
 from bench import figures, page
@@ -52,8 +53,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--rounds", type=int, default=3, help="how often each thing is measured (default 3)")
     parser.add_argument("--docs", action="store_true", help="write docs/measured/bench.json and docs/performance.md")
     parser.add_argument("--parallel", action="store_true", help="only the main scenarios, serially and with -n 4")
-    parser.add_argument("--procedures", action="store_true", help="only `certify` and `verify`, of HEAD")
-    parser.add_argument("--upgrade", action="store_true", help="only `upgrade`, of HEAD")
+    for table, what in page.PARTS.items():
+        parser.add_argument(table.option, dest="part", action="store_const", const=table, help=what)
     options = parser.parse_args(arguments)
     if options.rounds < 1:
         parser.error("--rounds: at least 1")
@@ -61,10 +62,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if options.parallel:
             parallel()
             return ExitStatus.GOOD
-        if options.procedures or options.upgrade:
-            return of_commands(
-                page.PROCEDURES if options.procedures else page.UPGRADE, options.rounds, docs=options.docs
-            )
+        if options.part:
+            return of_commands(options.part, options.rounds, docs=options.docs)
         return compare(options.base, options.rounds, docs=options.docs)
     except UsageProblem as problem:
         print(f"make bench: {problem}", file=sys.stderr)
@@ -85,10 +84,8 @@ def compare(base: str, rounds: int, *, docs: bool) -> int:
 
 
 def of_commands(table: page.Table, rounds: int, *, docs: bool) -> int:
-    """Measure what that table has: `certify` and `verify`, or `upgrade`."""
-    from bench import procedures, upgrade  # noqa: PLC0415  (they load the product, as the other sides do themselves)
-
-    head, module = here(), procedures if table is page.PROCEDURES else upgrade
+    """Measure what that table has. Its module is loaded now: it loads the product, as the other sides do."""
+    head, module = here(), import_module(f"bench.{table.name}")
     return _tell([head], rounds, {head.name: module.measure(rounds)}, table if docs else None)
 
 

@@ -44,7 +44,13 @@ class Table(NamedTuple):
         )
 
 
-FLOW, PROCEDURES, UPGRADE = Table("bench"), Table("procedures", "--procedures"), Table("upgrade", "--upgrade")
+FLOW = Table("bench")
+# The parts that are measured by themselves, of HEAD; each has a module of its name with `measure(rounds)`.
+PARTS = {
+    Table("procedures", "--procedures"): "only `certify` and `verify`",
+    Table("upgrade", "--upgrade"): "only `upgrade`",
+    Table("load", "--load"): "only the load generator of `upgrade`; needs no lab",
+}
 
 
 @dataclass(frozen=True, config=CLOSED)
@@ -121,4 +127,4 @@ def stored(path: Path) -> Bench | None:
 def check() -> bool:
     """Whether the page has the tables of the runs that are stored."""
     page = PAGE.read_text(encoding="utf-8")
-    return all(page == with_table(page, stored(table.file), table) for table in (FLOW, PROCEDURES, UPGRADE))
+    return all(page == with_table(page, stored(table.file), table) for table in (FLOW, *PARTS))
