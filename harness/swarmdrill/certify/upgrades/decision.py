@@ -6,10 +6,11 @@ from datetime import UTC, datetime
 
 import swarmdrill
 from swarmdrill.base.messages import UNSAID, Message, said
-from swarmdrill.certify.upgrades.before.checks import CheckResult
+from swarmdrill.certify.upgrades.before.checks import FROM_VERSION, CheckResult
 from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
 from swarmdrill.certify.upgrades.comparing import Harm
 from swarmdrill.certify.upgrades.load import EXACT_SECONDS, PER_SECOND, is_too_late, rarer
+from swarmdrill.certify.upgrades.mixed import OF_SERVICES
 from swarmdrill.certify.upgrades.moves import written
 from swarmdrill.certify.upgrades.outcome import FORMAT, Decision, StoredCheck, UpgradeOutcome, Way
 from swarmdrill.certify.upgrades.request import Depth
@@ -53,11 +54,13 @@ class Circumstances:
 
 def decide(done: DrilledUpgrade, broke: Message = UNSAID) -> Decided:
     """`broke` is why the lab ended the drill, empty where it did not."""
-    unknown, against = [broke] if broke else list(_unknown(done)), list(_against(done))
-    if _is_busy(done):
-        # There waits run out, whatever the versions are. What was read stays true.
-        unknown += [harm.text for _, harm in against if harm.waited]
-        against = [(cause, harm) for cause, harm in against if not harm.waited]
+    unknown, against = [broke] if broke else list(_unknown(done)), []
+    for cause, harm, late in _against(done):
+        # On a busy host waits run out, whatever the versions are. What was read stays true.
+        if not harm.waited or not is_too_late(max(late, done.requests.late), done.pace):
+            against.append((cause, harm))
+        else:
+            unknown += [harm.text] if _is_busy(done) or _busy(late) in unknown else [_busy(late), harm.text]
     # What was seen stays true when the lab breaks later.
     verdict = Decision.NO_GO if against else Decision.UNKNOWN if unknown else Decision.GO
     return Decided(verdict, [*(harm.text for _, harm in against), *unknown], sorted({cause for cause, _ in against}))
@@ -109,40 +112,43 @@ def _not_covered(done: DrilledUpgrade) -> Iterator[Message]:
     elif not any(each.way is Way.LATER_BACKUP and each.after == len(done.steps) for each in done.way_back):
         yield said("the ways back and the interruptions that are not listed: the drill ended before them")
     yield from done.untried
+    yield from (each.found for each in done.checks if each.id == FROM_VERSION)
     if not any(step.is_mixed for step in done.steps):
         yield said("what administrators do while versions are mixed")
     if not done.request.daemon_json:
         yield NO_CONFIGURATION
 
 
-def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Harm]]:
-    """Why not to upgrade, each with its id."""
+def _against(done: DrilledUpgrade) -> Iterator[tuple[str, Harm, float]]:
+    """Why not to upgrade, each with its id, and by how many seconds requests were late in its step, if it has one."""
     for check in done.checks:
         if check.result is CheckResult.ERROR:
-            yield "check", Harm(said("{check}: {found}", check=check.id, found=check.found))
+            yield "check", Harm(said("{check}: {found}", check=check.id, found=check.found)), 0
     for step in done.steps:
         who = said("{machines:,} to {version}", machines=step.machines, version=step.version)
+        late = step.requests.late
         for cause, words in step.findings.items():
-            yield cause, Harm(said("{who}: {problem}", who=who, problem=words), waited=cause != "members-changed")
+            yield cause, Harm(said("{who}: {problem}", who=who, problem=words), waited=cause != "members-changed"), late
         # Where half of the managers or more are upgraded at the same time, nobody manages the swarm meanwhile.
         managers = sum(name.startswith("manager") for name in step.machines)
         # An election by itself excuses nothing: a quorum that was lost ends with one too.
         limit = done.limit * (1 if step.led else QUORUM_SECONDS / LEADERLESS_SECONDS)
         if step.unmanaged > limit and 2 * managers < done.roster.managers:
             text = said("{who}: nobody managed the swarm for {seconds:.0f} s", who=who, seconds=step.unmanaged)
-            yield "quorum-lost", Harm(text, waited=True)
-    yield from (("changed", each) for each in done.changes)
+            yield "quorum-lost", Harm(text, waited=True), late
+    yield from (("changed", each, 0) for each in done.changes)
     # Where a busy host can be why one of these did not work, the drill has ended with that (`fairness`).
     for way in done.way_back:
         if way.way is Way.BACKUP and not way.works:
             text = said("after step {n} there is no way back by the backup: {why}", n=way.after, why=way.found)
-            yield "no-way-back", Harm(text)
+            yield "no-way-back", Harm(text), 0
     for each in done.interruptions:
         if each.problem:
             text = said("{case}, and it is not repaired: {why}", case=each.name, why=each.problem)
-            yield "not-repaired", Harm(text)
+            yield "not-repaired", Harm(text), 0
     if _is_believed(done):
-        yield from (("over-limit", Harm(each)) for each in _over_limits(done))
+        late = max((step.requests.late for step in done.steps), default=0)
+        yield from (("over-limit", Harm(each, waited=True), late) for each in _over_limits(done))
 
 
 def _over_limits(done: DrilledUpgrade) -> Iterator[Message]:
@@ -182,12 +188,20 @@ def _is_busy(done: DrilledUpgrade) -> bool:
     return is_too_late(done.requests.late, done.pace)
 
 
+def _busy(late: float) -> Message:
+    return said("requests were late by {seconds:.2f} s: this host is too busy", seconds=late)
+
+
 def _unknown(done: DrilledUpgrade) -> Iterator[Message]:
     """Why this run cannot say."""
     if len(done.steps) < len(done.request.moves):
         yield said("{number} of {planned} steps were done", number=len(done.steps), planned=len(done.request.moves))
     if not done.roster.is_finished_by(done.request.moves):
         yield said("these moves do not upgrade every machine")
+    elif len(done.steps) == len(done.request.moves):
+        # No later step cures that. It was tried once, so it may pass.
+        for call in (each for each in done.steps[-1].calls if each.problem and each.name in OF_SERVICES):
+            yield said("after the last step, {call}: {problem}", call=call.name, problem=call.problem)
     if not done.requests.sent:
         yield said("nobody sent a request while it was upgraded")
     if done.silent:
@@ -197,7 +211,7 @@ def _unknown(done: DrilledUpgrade) -> Iterator[Message]:
     if done.cut_short:
         yield said("--depth=full did not come to its end: {why}", why=done.cut_short)
     if _is_busy(done):
-        yield said("requests were late by {seconds:.2f} s: this host is too busy", seconds=done.requests.late)
+        yield _busy(done.requests.late)
     elif _is_near_a_limit(done):
         yield said(
             "no request was sent for {seconds:.1f} s: nobody knows whether your limit was kept", seconds=_blind(done)

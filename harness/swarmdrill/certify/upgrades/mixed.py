@@ -17,6 +17,7 @@ from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineError
 
 CALL_SECONDS = 60
+OF_SERVICES = _DEPLOY, _UPDATE, _SCALE = "deploy", "update, and rotate a secret", "scale"
 # Each ends when its tasks run, and they are believed at once.
 _AT_ONCE = ("--detach=false", "--quiet", "--update-monitor=100ms")
 # The client's own units are masked.
@@ -41,9 +42,9 @@ def calls(name: str, mark_file: str) -> Mapping[str, Sequence[str]]:
         "create a secret": ("secret", "create", name, mark_file),
         "create the next secret": ("secret", "create", following, mark_file),
         "create a config": ("config", "create", name, mark_file),
-        "deploy": (*new, "--no-resolve-image", f"--name={name}", WORKLOAD),
-        "update, and rotate a secret": (*update, "--env-add=MIXED=yes", *rotated, f"--config-add={name}", name),
-        "scale": (*update, "--replicas=2", name),
+        _DEPLOY: (*new, "--no-resolve-image", f"--name={name}", WORKLOAD),
+        _UPDATE: (*update, "--env-add=MIXED=yes", *rotated, f"--config-add={name}", name),
+        _SCALE: (*update, "--replicas=2", name),
         "remove": ("service", "rm", name),
         "remove the secrets": ("secret", "rm", name, following),
         "remove the config": ("config", "rm", name),

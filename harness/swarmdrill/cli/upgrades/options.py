@@ -4,6 +4,7 @@ import argparse
 import json
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
@@ -13,6 +14,7 @@ from typing import TypeVar
 import yaml
 
 from swarmdrill.backup.inspector.inspection import inspect
+from swarmdrill.backup.inspector.several import together
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
@@ -20,7 +22,7 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.certify.request.compose_file import read_compose
 from swarmdrill.certify.request.drill_file import ReadDrill, read_drill
 from swarmdrill.certify.upgrades.before import facts, of_engine
-from swarmdrill.certify.upgrades.before.checks import Check, checks
+from swarmdrill.certify.upgrades.before.checks import Check, checks, other_versions
 from swarmdrill.certify.upgrades.moves import MemberOrder, Roster
 from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
 from swarmdrill.cli import engine_choice
@@ -113,13 +115,18 @@ def require_own(arguments: argparse.Namespace) -> None:
         raise UsageProblem(said("--backup {path}: there is no such file or directory", path=missing[0]))
 
 
-def own_checks(arguments: argparse.Namespace, settings: Settings, wanted: Sequence[str]) -> list[Check]:
-    """The checks of the user's own: his swarm, his backups, and his configuration and clients on each `wanted`."""
+def own_checks(
+    arguments: argparse.Namespace, settings: Settings, wanted: Sequence[str], first: str = ""
+) -> list[Check]:
+    """The checks of the user's own: his swarm, his backups, and his configuration and clients on each `wanted`.
+
+    `first` is the engine from which the upgrade is drilled; empty where none is.
+    """
     found: list[Check] = []
-    if arguments.check_context:
-        found += checks(facts.of_context(client.path(), arguments.check_context), *wanted)
-    if arguments.backup:
-        found += checks(_of_backups(arguments.backup, unlock.read(arguments)), *wanted)
+    swarms = [facts.of_context(client.path(), arguments.check_context)] if arguments.check_context else []
+    swarms += [_of_backups(arguments.backup, unlock.read(arguments))] if arguments.backup else []
+    for swarm in swarms:
+        found += [*checks(swarm, *wanted), *(other_versions(swarm, first) if first else ())]
     if (configuration := _daemon_json(arguments)) or arguments.api_client:
         if not wanted:
             raise UsageProblem(said("say --to=VERSION: that is who is asked of your configuration and your clients"))
@@ -134,7 +141,9 @@ def _of_backups(paths: Sequence[Path], given_keys: str) -> facts.SwarmFacts:
     if unread:
         raise unread[0]
     keys = unlock.keys_in(given_keys)
-    return facts.of_backups([inspect(each, datetime.now(UTC), unlock_keys=keys) for each in files])
+    backups = [inspect(each, datetime.now(UTC), unlock_keys=keys) for each in files]
+    whole = together(list(zip(files, backups, strict=True)), keys)
+    return replace(facts.of_backups(backups), agree=whole is None or whole.is_good)
 
 
 def _daemon_json(arguments: argparse.Namespace) -> str:

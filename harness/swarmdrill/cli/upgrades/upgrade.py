@@ -60,7 +60,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     print(*plan.lines(done.request, roster, pages), sep="\n", flush=True)
     if arguments.plan:
         return ExitStatus.GOOD
-    done.checks = [*options.own_checks(arguments, shape, names[1:]), *([] if arguments.backup else [no_backup()])]
+    done.checks = [
+        *options.own_checks(arguments, shape, names[1:], names[0]),
+        *([] if arguments.backup else [no_backup()]),
+    ]
     key = files.signing_key(arguments.key, shape.state_dir)
     return _drill(AskedUpgrade(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
 

@@ -3,14 +3,19 @@
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
 
+from pretended.drilled.upgrades import decided, done
+from pretended.logs.written_backup import WrittenBackup
+from swarmdrill.base.places import STATE_VARIABLE
 from swarmdrill.certify.upgrades.before import of_engine
-from swarmdrill.certify.upgrades.before.checks import CheckResult, checks
+from swarmdrill.certify.upgrades.before.checks import CheckResult, checks, other_versions
 from swarmdrill.certify.upgrades.before.facts import SwarmFacts
+from swarmdrill.cli import main
 from swarmdrill.machines.build import releases
 from swarmdrill.machines.containers import engine_trial
 
@@ -136,7 +141,9 @@ def test_what_is_not_set_is_known_to_every_version() -> None:
 def backed_up(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...] = ()) -> SwarmFacts:
     now = datetime.now(UTC)
     identity = SimpleNamespace(valid_until=now + timedelta(days=days_left))
-    backup: Any = SimpleNamespace(name="m1.tar", node="m1", fatal=fatal, written=now - timedelta(hours=hours))
+    backup: Any = SimpleNamespace(
+        name="m1.tar", node="m1", fatal=fatal, state="read", written=now - timedelta(hours=hours)
+    )
     backup.identity = identity
     return replace(SwarmFacts(**GOOD), backups=[backup])
 
@@ -179,3 +186,29 @@ def test_of_the_engine_to_come(
     containers: Any = SimpleNamespace(answers=lambda: answers, prepare=lambda _: "image", host=None)
     found = of_engine.checks(releases.release("28.5.2"), containers, daemon_json, clients)
     assert {each.id: each.result.value for each in found} == expected
+
+
+def test_another_version_than_the_users_is_not_covered() -> None:
+    own = SwarmFacts([node("a", version="26.1.5+dfsg1")], (), ())
+    assert not [*other_versions(own, "26.1.5+mine")]
+    found = decided(done(checks=[*other_versions(own, "20.10.5")]))
+    assert "your machines have Docker 26.1.5, and 20.10.5 is drilled" in found.not_covered
+
+
+@pytest.mark.parametrize(("copies", "lost", "mark"), [("a", ".none", "✓"), ("a", ".wal", "✗"), ("ab", ".none", "!")])
+def test_backups_are_judged_alone_and_together(
+    copies: str,
+    lost: str,
+    mark: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
+    for copy in copies:
+        for path, content in WrittenBackup().all().items():
+            (file := tmp_path / copy / "swarm" / path).parent.mkdir(parents=True, exist_ok=True)
+            if file.suffix != lost:
+                file.write_bytes(content)
+    main.main(["upgrade", *(f"--backup={tmp_path / each}" for each in copies)])
+    assert f"{mark} backup, " in capsys.readouterr().out

@@ -261,3 +261,15 @@ def test_the_decision_is_written_for_people_and_programs(tmp_path: Path) -> None
     assert "another leader after 12 s, no management for 11.5 s, 12 of 900 requests failed" in said_
     page.remove(tmp_path)
     assert not [*tmp_path.iterdir()]
+
+
+@pytest.mark.parametrize(("late", "verdict"), [(0.05, Decision.NO_GO), (0.12, Decision.UNKNOWN)])
+def test_one_busy_step_explains_its_waits_and_outages(late: float, verdict: Decision) -> None:
+    requests, limited = Requests(90, late=late), UpgradeRequest(VERSIONS, MOVES, max_outage=0)
+    assert decided(done(steps=[step(serving="web is down", requests=requests)])).verdict is verdict
+    assert decided(done(steps=[step(requests=requests)], request=limited)).verdict is verdict
+
+
+@pytest.mark.parametrize(("call", "verdict"), [("deploy", Decision.UNKNOWN), ("join", Decision.GO)])
+def test_an_upgraded_swarm_that_deploys_nothing_is_no_go_ahead(call: str, verdict: Decision) -> None:
+    assert decided(done(steps=[step(calls=[Call(call, "manager1", "no")])])).verdict is verdict

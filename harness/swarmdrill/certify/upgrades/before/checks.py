@@ -17,6 +17,7 @@ _BOUND, _LABEL = ("node.id", "node.hostname"), "node.labels."
 # SwarmKit renews a certificate when half to four fifths of its life are over; one that lasts 90 days has 18 left then.
 SOON = timedelta(days=14)
 FRESH = timedelta(days=1)
+FROM_VERSION = "from-version"
 # What services can have, by the first version of Docker that knows it (the Engine API's version history), as paths.
 _SINCE = {
     "20.10": ("Mode.ReplicatedJob", "Mode.GlobalJob"),
@@ -59,6 +60,8 @@ class Check:
 
 def checks(facts: SwarmFacts, *wanted: str) -> Iterator[Check]:
     """Every check, in the order in which a person would look; `wanted` are the versions to come, if they are known."""
+    if not facts.nodes:
+        return iter([replace(_backups(facts), of=facts.of)])
     found = [_quorum(facts), _alike(facts), _available(facts), _subnets(facts, wanted), _single(facts)]
     if facts.backups:
         found += [_backups(facts), _certificates_of(facts)]
@@ -73,6 +76,15 @@ def checks(facts: SwarmFacts, *wanted: str) -> Iterator[Check]:
     return (replace(each, of=facts.of) for each in found)
 
 
+def other_versions(facts: SwarmFacts, drilled: str) -> Iterator[Check]:
+    """A warning where the user's machines have another version than the one from which the upgrade is `drilled`."""
+    if others := sorted({_version(node).partition("+")[0] for node in facts.nodes} - {drilled.partition("+")[0]}):
+        found = said(
+            "your machines have Docker {versions:,}, and {drilled} is drilled", versions=others, drilled=drilled
+        )
+        yield Check(FROM_VERSION, CheckResult.WARNING, found, said("name their packages with --from"), facts.of)
+
+
 def no_backup() -> Check:
     """What is known of the user's own backups where he names none."""
     advice = said("name it with --backup, and restore it with `swarmdrill verify`")
@@ -84,6 +96,11 @@ def no_backup() -> Check:
 def _backups(facts: SwarmFacts) -> Check:
     if bad := [said("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in facts.backups if each.fatal]:
         return Check("backup", CheckResult.ERROR, in_turn(bad), said("make a new one: it is the way back"))
+    if not facts.agree:
+        found = said("they are not of one moment of one swarm")
+        return Check("backup", CheckResult.WARNING, found, said("`swarmdrill inspect` says what a restore leads to"))
+    if closed := [each.name for each in facts.backups if not each.state]:
+        return Check("backup", CheckResult.UNKNOWN, said("what the backup holds cannot be read: {why:;}", why=closed))
     age = datetime.now(UTC) - min(each.written for each in facts.backups)
     found = said(
         "{number} can be read, the oldest of {hours:.0f} hours ago",

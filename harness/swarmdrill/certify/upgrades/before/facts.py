@@ -24,7 +24,8 @@ class SwarmFacts:
     """Nodes, services and networks as the engine's API has them.
 
     `asked` is what the engine that was asked says of itself; None for a lab's, whose machines are nobody's.
-    `of` says where they are from. `volumes` has the names of cluster volumes, `backups` those that all was read from.
+    `of` says where they are from. `volumes` has the names of cluster volumes, `backups` those that all was read from;
+    they `agree` where restoring all of them leads to one state.
     """
 
     nodes: Documents
@@ -34,6 +35,7 @@ class SwarmFacts:
     of: str = "lab"
     volumes: Sequence[str] = ()
     backups: Sequence[Inspection] = ()
+    agree: bool = True
 
 
 def of_context(docker: str, context: str) -> SwarmFacts:
@@ -44,8 +46,13 @@ def of_context(docker: str, context: str) -> SwarmFacts:
 
 
 def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
-    """The swarm as the newest of these backups has it. Raises UsageProblem where what they hold cannot be read."""
+    """The swarm as the newest of these backups has it. It has no nodes where all are damaged.
+
+    Raises UsageProblem where what they hold cannot be read for another reason, such as a missing key.
+    """
     states = [each.state for each in backups if each.state]
+    if not states and any(each.fatal for each in backups):
+        return SwarmFacts((), (), (), of="backup", backups=backups)
     if not states:
         why = [said("{backup}: {why:,}", backup=each.name, why=[one.what for one in each.findings]) for each in backups]
         raise UsageProblem(said("what the backup holds cannot be read: {why:;}", why=why))
