@@ -42,6 +42,9 @@ def drill(case: Case) -> JudgedCase:
         problem = f"no certificate: {(reports / 'output').read_text(errors='replace').strip().splitlines()[-1]}"
     seconds = f"({time.monotonic() - began:.0f} s)"
     print(f"✗ {case.name} {seconds}: {problem}" if problem else f"✓ {case.name} {seconds}", flush=True)
+    if certificate["verdict"] == "unknown":
+        # Only the drill's output says why its lab broke, and `make clean` removes that with the reports.
+        print((reports / "output").read_text(errors="replace"), flush=True)
     return JudgedCase(
         case=case.name,
         good=not case.change,
