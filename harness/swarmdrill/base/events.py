@@ -224,4 +224,76 @@ class Timed(Event):
         return said("{title}: {seconds:.1f} s ({parts:,})", title=self.title, seconds=self.seconds, parts=parts)
 
 
+@dataclass(frozen=True)
+class SeenLog:
+    """A manager's own Raft log.
+
+    Args:
+        terms: the first index and the term of each run of entries. The index is 0 where it is not known.
+        objects: a digest of each service, network, config, secret and volume that the log comes to, by `kind/name`;
+            None where the log is locked, or was not read.
+    """
+
+    last_index: int
+    commit: int
+    terms: tuple[tuple[int, int], ...]
+    objects: Mapping[str, str] | None = None
+
+
+@dataclass(frozen=True)
+class EngineMoment:
+    """Something that happened to an engine, `at` seconds since the epoch.
+
+    Args:
+        kind: up, down, killed, backup, restore, or the name of a `raft.elections.ElectionKind` in lower case.
+        node, other: the Raft ids, in hex, of the manager itself and of the one that it speaks of.
+        log: at a start, where the engine says that its log ends.
+    """
+
+    at: float
+    kind: str
+    term: int = 0
+    node: str = ""
+    other: str = ""
+    log: SeenLog | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Looked(Event):
+    """A machine as its disk, its processes and its engine's log show it. It is for pictures; no verdict rests on it.
+
+    Args:
+        runs: whether its engine does; None where the machine cannot be reached.
+        log: None where it has none that can be read.
+        copies: the logs in the copies of its state directory that lie beside it.
+        probes: how many of its `tasks` answer HTTP on port 80, and how many listen there.
+        moments: what happened since the look before.
+        after_step: whether a step had just ended; else the swarm may be in the middle of a change.
+    """
+
+    machine: str
+    runs: bool | None
+    log: SeenLog | None = None
+    copies: tuple[SeenLog, ...] = ()
+    tasks: int = 0
+    probes: tuple[int, int] = (0, 0)
+    moments: tuple[EngineMoment, ...] = ()
+    after_step: bool = True
+
+    @property
+    def message(self) -> Message:
+        return said("a look at {machine}", machine=self.machine)
+
+
+@dataclass(frozen=True, kw_only=True)
+class LooksBegan(Event):
+    """The lab is ready and the scenario itself begins: so does its timeline, with a lane for each of `machines`."""
+
+    machines: tuple[str, ...]
+
+    @property
+    def message(self) -> Message:
+        return said("a look at {machine}", machine=self.machines)
+
+
 Subscriber = Callable[[Event], None]

@@ -45,6 +45,8 @@ class Trace:
 
     def emit(self, event: Event) -> None:
         """Deliver `event`. A subscriber that raises is a harness error and is not hidden."""
+        if UNHEARD.get():
+            return
         with self._lock:
             for subscriber in tuple(self._subscribers):
                 subscriber(event)
@@ -56,6 +58,12 @@ class Trace:
 
 
 TRACE = Trace()
+# True in the threads of an onlooker, whose commands are no part of the drill.
+UNHEARD: ContextVar[bool] = ContextVar("swarmdrill_unheard", default=False)
+# Called when a phase has been announced, and when it has gone well. Their seconds are not the phase's.
+PhaseHook = ContextVar[Callable[[], None] | None]
+BEFORE_PHASE: PhaseHook = ContextVar("swarmdrill_before_phase", default=None)
+AFTER_PHASE: PhaseHook = ContextVar("swarmdrill_after_phase", default=None)
 _current_step: ContextVar[int] = ContextVar("swarmdrill_step", default=0)
 _is_private: ContextVar[bool] = ContextVar("swarmdrill_private", default=False)
 _reword: ContextVar[Callable[[BaseException], None] | None] = ContextVar("swarmdrill_reword", default=None)
@@ -106,6 +114,16 @@ def rewording(reword: Callable[[BaseException], None]) -> Iterator[None]:
 
 
 @contextmanager
+def calling(hook: PhaseHook, call: Callable[[], None]) -> Iterator[None]:
+    """Have `call` called at each phase in the block; `hook` is BEFORE_PHASE or AFTER_PHASE."""
+    token = hook.set(call)
+    try:
+        yield
+    finally:
+        hook.reset(token)
+
+
+@contextmanager
 def step_of(title: Message, *, phase: bool = False) -> Iterator[None]:
     """A step, or with `phase` a phase, whose title was made before."""
     title = as_message(title).redacted()
@@ -115,6 +133,9 @@ def step_of(title: Message, *, phase: bool = False) -> Iterator[None]:
     token = _current_step.set(id_)
     status, error = StepStatus.OK, UNSAID
     try:
+        if phase and (before := BEFORE_PHASE.get()):
+            before()
+            started = time.time()
         yield
     except BaseException as problem:
         if reword := _reword.get():
@@ -124,6 +145,8 @@ def step_of(title: Message, *, phase: bool = False) -> Iterator[None]:
     finally:
         _current_step.reset(token)
         now = time.time()
+        if phase and status is StepStatus.OK and (after := AFTER_PHASE.get()):
+            after()
         TRACE.emit(
             StepFinished(
                 at=now,

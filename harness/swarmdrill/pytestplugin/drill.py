@@ -5,7 +5,7 @@ Loaded only where there is a scenario: it brings the lab and every report with i
 
 import signal
 from collections.abc import Generator, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Any
 
 import pytest
@@ -25,6 +25,7 @@ from swarmdrill.pytestplugin.items import about_of, claims_of, engine_of
 from swarmdrill.pytestplugin.labels import Labels
 from swarmdrill.pytestplugin.preflight import check_host, require_writable
 from swarmdrill.pytestplugin.record.failure_words import reworded_failures
+from swarmdrill.pytestplugin.record.onlooker import ONLOOKER, Onlooker
 from swarmdrill.pytestplugin.reporting import Reporting
 from swarmdrill.pytestplugin.session import (
     CHECKED,
@@ -43,6 +44,7 @@ from swarmdrill.pytestplugin.session import (
 from swarmdrill.pytestplugin.xdist.room import Admission
 from swarmdrill.results import sources
 from swarmdrill.results.claims import all_claims
+from swarmdrill.swarm.cluster import Cluster
 
 REPORTING = "swarmdrill-reporting"
 # The fixture that has the lab.
@@ -176,7 +178,7 @@ class Around:
         if cluster is not None:
             judgement = vouching.vouched_by(cluster, judgement)
         try:
-            with reworded_failures(), judged(judgement), _missed():
+            with self._looked_at(item, cluster), reworded_failures(), judged(judgement), _missed():
                 result = yield
                 item.stash[THROUGH] = True
             return result
@@ -189,3 +191,10 @@ class Around:
             if cluster is not None and MARK in item.stash:
                 diagnostics.collect(cluster, item.stash[MARK])
             raise
+
+    def _looked_at(self, item: pytest.Item, cluster: object) -> AbstractContextManager[None]:
+        """Keep what the timeline needs. A project's own fixture may be called `cluster` too."""
+        if not isinstance(cluster, Cluster):
+            return nullcontext()
+        onlooker = item.stash[ONLOOKER] = Onlooker(cluster.machines)
+        return onlooker.all_the_while() if self._settings.record_states else onlooker.at_the_end()

@@ -7,11 +7,15 @@ from typing import Any
 
 from swarmdrill.base.events import (
     CommandFinished,
+    EngineMoment,
     Event,
+    Looked,
+    LooksBegan,
     Observation,
     Outcome,
     ScenarioFinished,
     ScenarioStarted,
+    SeenLog,
     Span,
     StepFinished,
     StepStarted,
@@ -104,6 +108,32 @@ def _timed(record: Record, common: dict[str, Any]) -> Event:
     return Timed(**common, title=title, spans=spans)
 
 
+def _looks_began(record: Record, common: dict[str, Any]) -> Event:
+    return LooksBegan(**common, machines=tuple(record["machines"]))
+
+
+def _looked(record: Record, common: dict[str, Any]) -> Event:
+    moments = (
+        EngineMoment(
+            each["at"], each["kind"], each["term"], each["node"], each["other"], each["log"] and _log(each["log"])
+        )
+        for each in record["moments"]
+    )
+    return Looked(
+        **common,
+        **{name: record[name] for name in ("machine", "runs", "tasks", "after_step")},
+        log=record["log"] and _log(record["log"]),
+        copies=tuple(map(_log, record["copies"])),
+        probes=tuple(record["probes"]),
+        moments=tuple(moments),
+    )
+
+
+def _log(record: Record) -> SeenLog:
+    terms = tuple((index, term) for index, term in record["terms"])
+    return SeenLog(record["last_index"], record["commit"], terms, record["objects"])
+
+
 def _argument(message: Message, name: str) -> Message:
     value = message.args[name]
     return value if isinstance(value, Message) else quoted(str(value))
@@ -125,4 +155,6 @@ _KINDS: Mapping[str, Callable[[Record, dict[str, Any]], Event]] = {
     "VerdictGiven": _verdict,
     "TrialObserved": _trial,
     "Timed": _timed,
+    "LooksBegan": _looks_began,
+    "Looked": _looked,
 }

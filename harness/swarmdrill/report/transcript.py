@@ -3,7 +3,7 @@
 `events.jsonl` has one JSON object per line, in the order of emission. Every object has
 
     event   name of the type in swarmdrill.base.events: ScenarioStarted, ScenarioFinished, StepStarted, StepFinished,
-            CommandFinished, Observation, Waiting, VerdictGiven, TrialObserved or Timed
+            CommandFinished, Observation, Waiting, VerdictGiven, TrialObserved, Timed, LooksBegan or Looked
     at      seconds since the epoch
     step    id of the step it belongs to, 0 for none; ids are unique within one process, that is one file
     key     all that it says, as an English template with named placeholders, to translate (swarmdrill.base.messages)
@@ -22,6 +22,8 @@ and the fields of its type, under their own names:
     VerdictGiven     claims (list), expected, observed, outcome (held, refuted, varied, unknown), engine
     TrialObserved    outcome (free text), factors (object: text by name), details (text)
     Timed            title, spans (list of objects: what, began and ended in seconds since the epoch, machine or "")
+    LooksBegan       machines (list)
+    Looked           machine, runs, log, copies, tasks, probes, moments, after_step: for pictures, and not in the text
 
 A sentence among these (title, error, why, what, expected, observed, outcome) is there in English. Key and args are
 those of the title; of a step that ended with an error, of a wait and of a verdict they hold both sentences; of a

@@ -71,6 +71,7 @@ class Settings:
     registry: bool
     keep: str
     reuse: bool
+    record_states: bool
     repeat: int
     examples: int
     timeout_scale: float
@@ -237,6 +238,7 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         export=values["export"],
         pause=pause,
         reuse=yes_no("reuse"),
+        record_states=yes_no("record_states"),
         repeat=repeat,
         examples=examples,
         timeout_scale=scale,

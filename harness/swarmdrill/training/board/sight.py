@@ -19,25 +19,33 @@ from swarmdrill.base.messages import said
 from swarmdrill.machines.ssh import CommandTimeout, MachineUnreachable
 from swarmdrill.observe.logs_held import held_by
 from swarmdrill.raft.elections import ElectionEvent, ElectionKind, events
-from swarmdrill.swarm.machine import ENGINE_LOG, Machine
+from swarmdrill.swarm.machine import BOTH_LOGS, Machine
+from swarmdrill.training.board.holdings import objects_of
 
 LOOK_SECONDS = 10
 # An engine's first log line (moby cmd/dockerd/daemon.go). Lines before it come from an earlier engine process.
 FIRST_WORDS = 'msg="Starting up"'
-# One line for each: whether the engine runs; how many containers do; each log with a digest of when it was written;
-# how long the engine's log is; then what that says of Raft since the last look.
+LAST_WORDS = 'msg="Daemon shutdown complete"'
+# One line for each: whether the engine runs; how many containers do, and of each that listens on port 80 whether it
+# answers; each log with a digest of when it was written; how long the engine's log is, and the time; then what that log
+# says of Raft since the last look.
 _LOOK = f"""
 pgrep -x dockerd > /dev/null && echo runs || systemctl show docker.service --property=ActiveState --value
-pgrep -c containerd-shim
+echo $(pgrep -c containerd-shim; for task in $(pgrep --parent "$(pgrep -d, containerd-shim)" 2> /dev/null); do
+    grep --quiet --no-messages ':0050 0*:0000 0A' /proc/$task/net/tcp /proc/$task/net/tcp6 && {{
+        nsenter --target $task --net curl --silent --noproxy '*' --max-time 1 --output /dev/null localhost &&
+            echo good || echo bad
+    }} &
+done; wait)
 echo $(for each in {DATA_ROOT}/*/{WAL}; do
     [ ! -d "$each" ] || echo "$each=$(stat --format='%%i %%.Y' "$each"/*.wal 2> /dev/null | md5sum | head --bytes=12)"
 done)
 read=%d
-size=$(stat --format=%%s {ENGINE_LOG} 2> /dev/null || echo 0)
+size=$({BOTH_LOGS} | wc --bytes)
 [ "$size" -ge "$read" ] || read=0
-echo "$size"
-tail --bytes="+$((read + 1))" {ENGINE_LOG} | head --bytes="$((size - read))" |
-    grep --text --extended-regexp 'raft|panic|{FIRST_WORDS}'
+echo "$size $(date +%%s.%%N)"
+{BOTH_LOGS} | tail --bytes="+$((read + 1))" | head --bytes="$((size - read))" |
+    grep --text --extended-regexp 'raft|panic|{FIRST_WORDS}|{LAST_WORDS}'
 true
 """
 
@@ -66,6 +74,10 @@ class Sight:
             cannot be read.
         containers: how many run there.
         news: what the engine has said of Raft since the last look.
+        objects: what each of `logs` comes to, as `holdings.objects_of` has it.
+        probes: how many containers answer HTTP on port 80, and how many listen there.
+        lines: the engine's own words of Raft, of its starts and of its ends; at the first look all that there are.
+        clock: the machine's time, in seconds since the epoch.
     """
 
     machine: str
@@ -76,6 +88,10 @@ class Sight:
     logs: Mapping[str, HeldLog | None] = field(default_factory=dict)
     containers: int = 0
     news: Sequence[ElectionEvent] = ()
+    objects: Mapping[str, Mapping[str, str] | None] = field(default_factory=dict)
+    probes: tuple[int, int] = (0, 0)
+    lines: Sequence[str] = ()
+    clock: float = 0.0
 
     @property
     def log(self) -> HeldLog | None:
@@ -112,6 +128,7 @@ class Watched:
         self._read: int | None = None
         self._heard = _Heard()
         self._logs: dict[str, tuple[str, HeldLog | None]] = {}
+        self._objects: dict[str, Mapping[str, str] | None] = {}
         self._going_on: Future[Sight] | None = None
 
     def begin(self) -> None:
@@ -137,10 +154,11 @@ class Watched:
         """See what it is now. One that does not answer is unreachable, and no error."""
         try:
             told = self.machine.shell.quietly(_LOOK % (self._read or 0), timeout=LOOK_SECONDS)
-            state, containers, places, size, *lines = told.splitlines()
+            state, tasks, places, end, *lines = told.splitlines()
             logs = dict(self._log_at(*each.split("=")) for each in places.split())
         except LabBroken:
             return Sight(self.machine.name, SwarmRole.UNREACHABLE, self._manages)
+        (containers, *answers), (size, clock) = tasks.split(), end.split()
         # What was said before anybody looked is no news.
         is_first, self._read = self._read is None, int(size)
         news = list(self._listen(lines))
@@ -150,7 +168,20 @@ class Watched:
         elif NAME not in logs:
             part, leader = SwarmRole.WORKS, ""
         news = [] if is_first else news
-        return Sight(self.machine.name, part, self._manages, leader, term, logs, int(containers), news)
+        return Sight(
+            self.machine.name,
+            part,
+            self._manages,
+            leader,
+            term,
+            logs,
+            int(containers),
+            news,
+            objects={directory: self._objects[directory] for directory, log in logs.items() if log},
+            probes=(answers.count("good"), len(answers)),
+            lines=lines,
+            clock=float(clock),
+        )
 
     def _listen(self, lines: Sequence[str]) -> Sequence[ElectionEvent]:
         found: list[ElectionEvent] = []
@@ -169,6 +200,7 @@ class Watched:
         if held is None or known != written:
             try:
                 held = held_by(self.machine, f"{DATA_ROOT}/{directory}")
+                self._objects[directory] = objects_of(held, self.machine, f"{DATA_ROOT}/{directory}")
             except (MachineUnreachable, CommandTimeout):
                 raise
             except LabBroken:  # it is damaged, half copied, or somebody has removed it meanwhile

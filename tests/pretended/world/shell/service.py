@@ -60,14 +60,14 @@ def processes(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> s
 
 
 @line(r"pgrep -x dockerd > /dev/null && echo runs .*\nread=(\d+)\n.*")
-def looked_at(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
+def looked_at(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     """The lines that `training.board.sight` asks for."""
     logs = [f"{DATA_ROOT}/{name}/{WAL}" for name in daemon.files.names(DATA_ROOT)]
     files = {path: daemon.files.below(path).values() for path in logs if path in daemon.files}
     there = " ".join(f"{path}={''.join(each.digest for each in below)}" for path, below in files.items())
     state = "runs" if daemon.runs else daemon.state
     news = daemon.log[int(match[1]) :].rstrip("\n")
-    return f"{state}\n{len(daemon.containers)}\n{there}\n{len(daemon.log)}\n{news}"
+    return f"{state}\n{len(daemon.containers)}\n{there}\n{len(daemon.log)} {world.now}\n{news}"
 
 
 @line(r"nsenter --target (\d+) --mount --net (.+)")

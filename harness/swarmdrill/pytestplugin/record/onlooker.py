@@ -1,0 +1,146 @@
+"""Looks at the machines of a scenario, for its timeline. It changes nothing there, and no verdict."""
+
+import re
+import time
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from datetime import datetime
+from itertools import groupby
+from queue import SimpleQueue
+from threading import Event as Flag, Lock, Thread
+
+import pytest
+
+from swarmdrill.backup.layout import NAME, SWARM_DIR
+from swarmdrill.backup.log_entries import HeldLog
+from swarmdrill.base import trace
+from swarmdrill.base.events import CommandFinished, EngineMoment, Event, Looked, LooksBegan, SeenLog
+from swarmdrill.base.messages import of_error, said
+from swarmdrill.raft import elections
+from swarmdrill.swarm.machine import ENDED, Machine, Taken
+from swarmdrill.swarm.together import on_each
+from swarmdrill.training.board.sight import FIRST_WORDS, LAST_WORDS, LOOK_SECONDS, Sight, SwarmRole, Watched
+
+ONLOOKER: "pytest.StashKey[Onlooker]" = pytest.StashKey()
+EVERY_SECONDS = 2.0
+# Of these an engine's log says nothing, or not when. A script that hides its `cp` or `tar` gets no mark.
+_DONE = {
+    "killed": re.compile(f"echo '{ENDED}'"),
+    "backup": re.compile(rf"\bcp -\w+ {SWARM_DIR} /|\btar (-C \S+ )?-?c\w*f .*\b{NAME}\b"),
+    "restore": re.compile(rf"\bcp -\w+ \S+ {SWARM_DIR}(?![\w/-])|\btar (-C \S+ )?-?x\w*f "),
+}
+_TURNS = {"up": FIRST_WORDS, "down": LAST_WORDS}
+_TIME = re.compile(r'time="([^"]+)"')
+
+
+class Onlooker:
+    """Puts a `Looked` on the trace for each machine on which something has changed; `told` are all so far."""
+
+    def __init__(self, machines: Sequence[Machine]) -> None:
+        self.began = LooksBegan(at=time.time(), step=0, machines=tuple(each.name for each in machines))
+        self.told: list[Looked] = []
+        self._watched = {each: Watched(each) for each in machines}
+        self._done = {each.name: SimpleQueue[EngineMoment]() for each in machines}
+        self._last: dict[str, Looked] = {}
+        self._lock = Lock()
+
+    @contextmanager
+    def at_the_end(self) -> Iterator[None]:
+        """Look once, after the block, so that its times are as without an onlooker. After Ctrl-C nobody looks."""
+        trace.TRACE.emit(self.began)
+        unsubscribe = trace.TRACE.subscribe(self._hear)
+        try:
+            yield
+        except Exception:
+            self.look()
+            raise
+        else:
+            self.look()
+        finally:
+            unsubscribe()
+
+    @contextmanager
+    def all_the_while(self) -> Iterator[None]:
+        """Look before the block, after each of its phases, and every two seconds."""
+        over = Flag()
+
+        def again() -> None:
+            while not over.wait(EVERY_SECONDS):
+                self.look(after_step=False)
+
+        thread = Thread(target=again, name="swarmdrill-onlooker", daemon=True)
+        with self.at_the_end(), trace.calling(trace.AFTER_PHASE, self.look):
+            self.look()
+            thread.start()
+            try:
+                yield
+            finally:
+                over.set()
+                thread.join()
+
+    def look(self, *, after_step: bool = True) -> None:
+        """Look at all machines now. An error is reported and not raised: it must not replace a scenario's verdict."""
+        with self._lock:
+            try:
+                found = on_each(self._look_at, [*self._watched])
+            except Exception as problem:
+                trace.observe(said("the timeline lacks a look at the machines"), of_error(problem))
+                return
+            for name, look in found.items():
+                last = self._last.get(name)
+                is_known = last and look == replace(last, at=look.at, moments=(), after_step=True)
+                if not is_known or (last and after_step and not last.after_step):
+                    self._last[name] = replace(look, after_step=after_step)
+                    self.told.append(self._last[name])
+                    trace.TRACE.emit(self._last[name])
+
+    def _hear(self, event: Event) -> None:
+        if isinstance(event, CommandFinished) and event.machine in self._done:
+            for kind, command in _DONE.items():
+                if command.search(event.command):
+                    self._done[event.machine].put(EngineMoment(event.at, kind))
+
+    def _look_at(self, machine: Machine) -> Looked:
+        trace.UNHEARD.set(True)  # `on_each` gives each thread a context of its own
+        queue = self._done[machine.name]
+        done = [queue.get() for _ in range(queue.qsize())]
+        is_off = Taken.POWER in machine.taken
+        sight = Sight(machine.name, SwarmRole.UNREACHABLE) if is_off else self._watched[machine].look()
+        now = time.time()
+        # A scenario can set a machine's clock ahead.
+        heard = [
+            replace(each, at=each.at - (sight.clock - now)) if each.at > now + LOOK_SECONDS else each
+            for each in moments_in(sight.lines)
+        ]
+        # The lab's earlier scenarios are in the same log.
+        first = max((at for at, each in enumerate(heard) if each.kind == "up" and each.at < self.began.at), default=0)
+        logs = {name: _seen(log, sight.objects[name]) for name, log in sight.logs.items() if log}
+        return Looked(
+            at=now,
+            step=0,
+            machine=machine.name,
+            runs=None if sight.part is SwarmRole.UNREACHABLE else sight.part is not SwarmRole.STOPPED,
+            log=logs.pop(NAME, None),
+            copies=tuple(logs.values()),
+            tasks=sight.containers,
+            probes=sight.probes,
+            moments=tuple(sorted([*heard[first:], *done], key=lambda each: each.at)),
+        )
+
+
+def moments_in(lines: Iterable[str]) -> Iterator[EngineMoment]:
+    """What lines of an engine's log say, by that machine's clock. A panic without a time has that of the line before."""
+    at = time.time()
+    for line in lines:
+        if stamp := _TIME.search(line):
+            at = datetime.fromisoformat(stamp[1]).timestamp()
+        yield from (EngineMoment(at, kind) for kind, words in _TURNS.items() if words in line)
+        logs = [SeenLog(each.last_index, each.commit, ((0, each.last_term),)) for each in elections.starts(line)]
+        for each in elections.events(line):
+            yield EngineMoment(at, each.kind.name.lower(), each.term, each.node, each.other, *logs)
+
+
+def _seen(log: HeldLog, objects: Mapping[str, str] | None) -> SeenLog:
+    terms = tuple((next(entries).index, term) for term, entries in groupby(log.entries, lambda each: each.term))
+    return SeenLog(log.last_index, log.state.commit, terms or ((0, log.last_term),), objects)
