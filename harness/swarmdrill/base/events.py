@@ -245,7 +245,7 @@ class EngineMoment:
     """Something that happened to an engine, `at` seconds since the epoch.
 
     Args:
-        kind: up, down, killed, backup, restore, or the name of a `raft.elections.ElectionKind` in lower case.
+        kind: up, down, resigned, killed, backup, restore, or a name of `raft.elections.ElectionKind` in lower case.
         node, other: the Raft ids, in hex, of the manager itself and of the one that it speaks of.
         log: at a start, where the engine says that its log ends.
     """

@@ -20,7 +20,7 @@ from swarmdrill.base.messages import of_error, said
 from swarmdrill.raft import elections
 from swarmdrill.swarm.machine import ENDED, Machine, Taken
 from swarmdrill.swarm.together import on_each
-from swarmdrill.training.board.sight import FIRST_WORDS, LAST_WORDS, LOOK_SECONDS, Sight, SwarmRole, Watched
+from swarmdrill.training.board.sight import FIRST_WORDS, LAST_WORDS, LOOK_SECONDS, RESIGNS, Sight, SwarmRole, Watched
 
 ONLOOKER: "pytest.StashKey[Onlooker]" = pytest.StashKey()
 EVERY_SECONDS = 2.0
@@ -30,7 +30,7 @@ _DONE = {
     "backup": re.compile(rf"\bcp -\w+ {SWARM_DIR} /|\btar (-C \S+ )?-?c\w*f .*\b{NAME}\b"),
     "restore": re.compile(rf"\bcp -\w+ \S+ {SWARM_DIR}(?![\w/-])|\btar (-C \S+ )?-?x\w*f "),
 }
-_TURNS = {"up": FIRST_WORDS, "down": LAST_WORDS}
+_TURNS = {"up": FIRST_WORDS, "down": LAST_WORDS, "resigned": RESIGNS}
 _TIME = re.compile(r'time="([^"]+)"')
 
 
@@ -43,6 +43,7 @@ class Onlooker:
         self._watched = {each: Watched(each) for each in machines}
         self._done = {each.name: SimpleQueue[EngineMoment]() for each in machines}
         self._last: dict[str, Looked] = {}
+        self._off: set[str] = set()
         self._lock = Lock()
 
     @contextmanager
@@ -96,6 +97,10 @@ class Onlooker:
                     trace.TRACE.emit(self._last[name])
 
     def _hear(self, event: Event) -> None:
+        off = {each.name for each in self._watched if Taken.POWER in each.taken}
+        for name in off - self._off:
+            self._done[name].put(EngineMoment(event.at, "killed"))
+        self._off = off
         if isinstance(event, CommandFinished) and event.machine in self._done:
             for kind, command in _DONE.items():
                 if command.search(event.command):
@@ -130,7 +135,7 @@ class Onlooker:
 
 
 def moments_in(lines: Iterable[str]) -> Iterator[EngineMoment]:
-    """What lines of an engine's log say, by that machine's clock. A panic without a time has that of the line before."""
+    """What lines of an engine's log say, by that machine's clock. A bare panic has the time of the line before."""
     at = time.time()
     for line in lines:
         if stamp := _TIME.search(line):

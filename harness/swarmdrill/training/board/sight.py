@@ -26,6 +26,8 @@ LOOK_SECONDS = 10
 # An engine's first log line (moby cmd/dockerd/daemon.go). Lines before it come from an earlier engine process.
 FIRST_WORDS = 'msg="Starting up"'
 LAST_WORDS = 'msg="Daemon shutdown complete"'
+# SwarmKit manager/manager.go, Stop: before each stop, and when a manager is demoted or leaves.
+RESIGNS = 'msg="Manager shut down"'
 # One line for each: whether the engine runs; how many containers do, and of each that listens on port 80 whether it
 # answers; each log with a digest of when it was written; how long the engine's log is, and the time; then what that log
 # says of Raft since the last look.
@@ -45,7 +47,7 @@ size=$({BOTH_LOGS} | wc --bytes)
 [ "$size" -ge "$read" ] || read=0
 echo "$size $(date +%%s.%%N)"
 {BOTH_LOGS} | tail --bytes="+$((read + 1))" | head --bytes="$((size - read))" |
-    grep --text --extended-regexp 'raft|panic|{FIRST_WORDS}|{LAST_WORDS}'
+    grep --text --extended-regexp 'raft|panic|{FIRST_WORDS}|{LAST_WORDS}|{RESIGNS}'
 true
 """
 

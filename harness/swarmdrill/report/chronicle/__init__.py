@@ -1,0 +1,1 @@
+"""What each machine was at each moment of a scenario, and the pictures of that: its timeline, and the logs."""

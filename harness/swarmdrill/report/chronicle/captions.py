@@ -1,0 +1,68 @@
+"""A sentence for each scene that a room can follow."""
+
+from swarmdrill.base.messages import Message, said
+from swarmdrill.report.chronicle.scenes import DOWN, LOOK, Chronicle, EngineRole, RunScene, end_of, leaders_of
+
+
+def captioned(chronicle: Chronicle) -> list[tuple[RunScene, Message]]:
+    """The scenes of the scenario itself that have a caption, each with it."""
+    return [
+        (scene, said("{machine}: {what}", machine=scene.machine, what=what))
+        for scene in chronicle.scenes
+        if scene.at >= chronicle.began.at and (what := _done(scene) or _of_raft(scene))
+    ]
+
+
+def _done(scene: RunScene) -> Message | None:
+    match scene.kind:
+        case "down":
+            return said("docker was stopped")
+        case "killed" if scene.before.engine not in DOWN:
+            return said("its engine is killed")
+        case "panic" if scene.before.engine not in DOWN:
+            return said("its engine panics")
+        case "backup":
+            return said("a backup is taken")
+        case "restore":
+            return said("a backup is copied back")
+    return _changed(scene) if scene.kind == LOOK else None
+
+
+def _changed(scene: RunScene) -> Message | None:
+    before, now = scene.before, scene.now
+    if before.log and not now.log:
+        return said("has no log that can be read")
+    if not now.state or now.state == before.state:
+        return None
+    leaders = leaders_of(scene.machines)
+    if before.state and now.role is EngineRole.FOLLOWER and len(leaders) == 1:
+        return said(
+            "gets entries from {leader}, and holds state {new} instead of {old}",
+            leader=leaders[0],
+            new=now.state,
+            old=before.state,
+        )
+    return said("holds state {state}", state=now.state)
+
+
+def _of_raft(scene: RunScene) -> Message | None:
+    term, other, log = scene.now.term, scene.other, scene.now.log
+    match scene.kind:
+        case "start" if log:
+            last, entries = end_of(log)
+            return said("starts with {entries} entries, the last one of term {term}", entries=entries, term=last)
+        case "candidate":
+            return said("stands for election in term {term}", term=term)
+        case "voted":
+            return said("votes for {other} in term {term}", other=other, term=term)
+        case "refused":
+            return said("refuses its vote to {other} in term {term}", other=other, term=term)
+        case "ignored":
+            return said("ignores that {other} asks for its vote", other=other)
+        case "leader":
+            return said("has a majority, and leads in term {term}", term=term)
+        case "stepped_down":
+            return said("leads no more: no majority answers it")
+        case "conflict":
+            return said("replaces entries of its own log by the leader's")
+    return None

@@ -1,0 +1,206 @@
+"""The timeline of a scenario as SVG: a lane for each machine with its engine's role and the state that it holds."""
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from itertools import groupby, pairwise
+from typing import TypeVar
+
+from swarmdrill.base.languages import translated
+from swarmdrill.base.messages import Message, as_message, said
+from swarmdrill.base.text import cut
+from swarmdrill.report.chronicle.captions import captioned
+from swarmdrill.report.chronicle.drawing import DrawnBox, colour_of, picture, pixels
+from swarmdrill.report.chronicle.scenes import DOWN, LOOK, Chronicle, EngineRole, Machines, leaders_of
+from swarmdrill.report.timeline import LETTER, WIDTH, tick_step
+
+T = TypeVar("T")
+# In pixels. Right of the last moment is room for what was seen at the end.
+LEFT, END, ROW, THIN, MARKS, GAP = 120, 36, 20, 16, 12, 8
+RIGHT = WIDTH - 10 - END
+_MARKED = {"backup": said("backup"), "restore": said("restore"), "candidate": said("stands for election")}
+_DESCRIBED = ("backup", "restore", "leader", "panic", "killed", "conflict", LOOK)
+_RECOVERED = {said("discovery whole"): said("discovery"), said("served"): said("users")}
+
+
+def place_of(at: float, chronicle: Chronicle) -> float:
+    """How far from the left edge a moment is, in pixels."""
+    share = max(at - chronicle.began.at, 0) / _seconds(chronicle)
+    return round(LEFT + min(share, 1) * (RIGHT - LEFT), 1)
+
+
+def _seconds(chronicle: Chronicle) -> float:
+    return max(chronicle.scenes[-1].at - chronicle.began.at, 1)
+
+
+def as_svg(chronicle: Chronicle, title: Message, language: str = "en") -> str:
+    """The picture of a chronicle that has a look at least. The same events give the same bytes."""
+    sheet = _Sheet(chronicle, language)
+    sheet.steps()
+    sheet.leader()
+    for name in chronicle.machines:
+        sheet.machine(name)
+    sheet.recoveries()
+    sheet.probes()
+    bottom, began, seconds = sheet.top, chronicle.began.at, _seconds(chronicle)
+    sheet.legend()
+    told = [
+        said("{seconds:.0f} s, {what}", seconds=scene.at - began, what=caption)
+        for scene, caption in captioned(chronicle)
+        if scene.kind in _DESCRIBED
+    ]
+    return picture("lanes.svg").render(
+        title=sheet.say(title),
+        description=sheet.say(said("{each:;}", each=[*told, *sheet.states.values()])),
+        ticks=[(place_of(began + at, chronicle), at) for at in range(0, int(seconds) + 1, tick_step(seconds))],
+        sheet=sheet,
+        bottom=bottom,
+        width=WIDTH,
+        height=sheet.top,
+        language=language,
+    )
+
+
+class _Sheet:
+    """What is drawn, from the top down."""
+
+    def __init__(self, chronicle: Chronicle, language: str) -> None:
+        self._chronicle, self._place = chronicle, partial(place_of, chronicle=chronicle)
+        self.say = partial(translated, language=language)
+        self.states = {
+            letter: said("state {letter}: {objects}", letter=letter, objects=objects)
+            for letter, objects in chronicle.states.items()
+        }
+        self.top = 42
+        self.boxes: list[DrawnBox] = []
+        self.texts: list[tuple[float, float, str]] = []
+        self.marks: list[tuple[float, float, str]] = []
+
+    def steps(self) -> None:
+        """The outermost phases."""
+        steps = self._chronicle.steps
+        for step in steps:
+            if not any(other.began < step.began and step.ended < other.ended for other in steps):
+                left, right, title = self._place(step.began), self._place(step.ended), self.say(step.what).strip()
+                short = f"{cut(title, max(int((right - left) / LETTER) - 4, 6))}..."
+                self._box(left, right, THIN, "step", title, short, str(step.what.args.get("number", "")))
+        if steps:
+            self._end_row(said("steps"), THIN)
+
+    def leader(self) -> None:
+        """What the leader holds: every manager answers with that."""
+
+        def held(machines: Machines) -> str:
+            states = {machines[name].state for name in leaders_of(machines)}
+            return states.pop() if len(states) == 1 else ""
+
+        for left, right, state in self._runs(held):
+            self._state(left, right, state)
+        self._end_row(said("the leader holds"), ROW)
+
+    def machine(self, name: str) -> None:
+        """Marks, below them its state, and below that its engine."""
+
+        def started_with(machines: Machines) -> int:
+            one = machines[name]
+            return one.log.last_index if one.log and not one.look and one.role not in DOWN else 0
+
+        self.top += MARKS
+        self.marks += [
+            (self._place(scene.at), self.top - 6, scene.kind)
+            for scene in self._chronicle.scenes
+            if scene.machine == name and scene.kind in _MARKED and scene.at >= self._chronicle.began.at
+        ]
+        for left, right, entries in self._runs(started_with):
+            if entries and left > LEFT:
+                self._box(
+                    left, right, ROW, "step", said("starts with {entries} entries", entries=entries), str(entries)
+                )
+        for left, right, state in self._runs(lambda machines: machines[name].state):
+            self._state(left, right, state)
+        self.texts.append((10, self.top + ROW + 3, name))
+        self.top += ROW + 1
+        for left, right, (role, term) in self._runs(lambda machines: _role(machines, name)):
+            numbered = (said("{role}, term {term}", role=role, term=term), said("term {term}", term=term), str(term))
+            self._box(left, right, THIN, role.name.lower(), *(numbered if term else [as_message(role)]))
+        self.top += THIN + GAP
+
+    def recoveries(self) -> None:
+        """How long it took until tasks found each other, and until users were served, where a scenario timed that."""
+        for what, name in _RECOVERED.items():
+            found = [
+                (each.whole[0].began, s.ended) for each in self._chronicle.timed for s in each.whole if s.what == what
+            ]
+            for began, ended in found:
+                label = said("{what} after {seconds:.0f} s", what=what, seconds=ended - began)
+                self._box(self._place(began), self._place(ended), THIN, "leaderless", label)
+            if found:
+                self._end_row(name, THIN)
+
+    def probes(self) -> None:
+        """How many tasks answer, on all machines."""
+
+        def answers(machines: Machines) -> tuple[int, int] | None:
+            probes = [each.look.probes for each in machines.values() if each.look]
+            return (sum(good for good, _ in probes), sum(asked for _, asked in probes)) if probes else None
+
+        if any(look.probes[1] for look in self._chronicle.looks):
+            for left, right, found in self._runs(answers):
+                if found:
+                    good, asked = found
+                    style = "crashed" if good < asked else "answers" if good else "stopped"
+                    self._box(left, right, THIN, style, probes_told(good, asked), f"{good}/{asked}" if asked else "")
+            self._end_row(said("probes"), THIN)
+
+    def legend(self) -> None:
+        """The roles that occur, the marks, and the states."""
+        self.top += 30
+        styles = {each.style for each in self.boxes}
+        keys = {role.name.lower(): as_message(role) for role in reversed(EngineRole) if role.name.lower() in styles}
+        left = 10.0
+        for style, meaning in {**keys, **_MARKED}.items():
+            if left + pixels(self.say(meaning)) + 24 > WIDTH:
+                left, self.top = 10, self.top + ROW
+            if style in _MARKED:
+                self.marks.append((left + 12, self.top + 8, style))
+            else:
+                self._box(left, left + 18, THIN, style)
+            self.texts.append((left + 23, self.top + 12, self.say(meaning)))
+            left += round(pixels(self.say(meaning))) + 38
+        self.top += THIN + GAP
+        for letter, meaning in self.states.items():
+            self._state(10, 28, letter)
+            self.texts.append((33, self.top + 14, self.say(meaning)))
+            self.top += ROW + 3
+        self.top += GAP
+
+    def _runs(self, value: Callable[[Machines], T]) -> Iterator[tuple[float, float, T]]:
+        """From where to where, in pixels, something stays the same; and what it is."""
+        grouped = groupby(self._chronicle.scenes, lambda scene: value(scene.machines))
+        starts = [(self._place(next(scenes).at), found) for found, scenes in grouped]
+        for (left, found), (right, _) in pairwise([*starts, (RIGHT + END, starts[-1][1])]):
+            if right > left:
+                yield left, right, found
+
+    def _state(self, left: float, right: float, state: str) -> None:
+        if state:
+            self.boxes.append(DrawnBox(left, self.top, right - left, ROW, "state", (state,), colour_of(state)))
+
+    def _box(self, left: float, right: float, height: int, style: str, *labels: str) -> None:
+        self.boxes.append(DrawnBox(left, self.top, right - left, height, style, tuple(map(self.say, labels))))
+
+    def _end_row(self, name: Message, height: int) -> None:
+        self.texts.append((10, self.top + height / 2 + 4, self.say(name)))
+        self.top += height + GAP
+
+
+def _role(machines: Machines, name: str) -> tuple[EngineRole, int]:
+    """A candidate has a mark of its own, and no leader like the others."""
+    one = machines[name]
+    if one.role in (EngineRole.LEADER, EngineRole.FOLLOWER):
+        return one.role, one.term
+    return EngineRole.LEADERLESS if one.role is EngineRole.CANDIDATE else one.role, 0
+
+
+def probes_told(good: int, asked: int) -> Message:
+    """How many of the tasks that listen on port 80 answer."""
+    return said("{good} of {asked} answer", good=good, asked=asked) if asked else said("none listens")
