@@ -6,7 +6,8 @@ Translations are gettext catalogues below `locale/`. What has none stays English
 import gettext
 import locale
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from functools import cache
 from pathlib import Path
 
@@ -16,6 +17,8 @@ from swarmdrill.base.messages import ENGLISH, Lists, Message, Value, formatted, 
 LOCALE = Path(__file__).parents[1] / "locale"
 DOMAIN = "swarmdrill"
 LANGUAGES = ("en", "ja")
+# By this `--lang` reaches every process that a command starts, the workers of pytest-xdist among them.
+VARIABLE = "SWARMDRILL_LANG"
 # What stands between the members of a list, by the placeholder's word for it; "" is for a list in a sentence.
 _LISTS: Mapping[str, Lists] = {
     "en": ENGLISH,
@@ -29,21 +32,59 @@ def of_locale(environ: Mapping[str, str]) -> str:
     return "ja" if locale.normalize(name).startswith("ja") else "en"
 
 
+def spoken(environ: Mapping[str, str] = os.environ) -> str:
+    """The language of whoever reads: the one that was asked for, else that of the locale."""
+    return environ[VARIABLE] if environ.get(VARIABLE) in LANGUAGES else of_locale(environ)
+
+
+def speak(language: str) -> None:
+    """Have this process, and every one that it starts from now on, speak that language."""
+    os.environ[VARIABLE] = language
+
+
+@contextmanager
+def speaking(language: str) -> Iterator[None]:
+    """`speak` that language within."""
+    before = os.environ.get(VARIABLE)
+    speak(language)
+    try:
+        yield
+    finally:
+        if before is None:
+            os.environ.pop(VARIABLE, None)
+        else:
+            speak(before)
+
+
 def chosen(language: str | None) -> str:
-    """That language, or that of this process's locale. Raises UsageProblem."""
+    """That language, or the one that is `spoken`. Raises UsageProblem."""
     if language is None:
-        return of_locale(os.environ)
+        if (named := os.environ.get(VARIABLE)) and named not in LANGUAGES:
+            raise UsageProblem(
+                said("{variable}={named}: choose {languages:,}", variable=VARIABLE, named=named, languages=LANGUAGES)
+            )
+        return spoken()
     if language not in LANGUAGES:
         raise UsageProblem(said("--lang {language}: choose {languages:,}", language=language, languages=LANGUAGES))
     return language
 
 
 def translated(message: Message | str, language: str) -> str:
-    """The sentence in that language; a plain text as it is."""
-    if not message or not isinstance(message, Message) or language == "en":
+    """The sentence in that language; a plain text as it is.
+
+    In Japanese, Docker's ellipsis becomes three dots: terminals there draw it one or two columns wide, as they like.
+    """
+    if not message or language == "en":
         return str(message)
-    args = {name: _value(value, language) for name, value in message.args.items()}
-    return formatted(_catalogue(language).gettext(message.key), args, _LISTS[language])
+    if isinstance(message, Message):
+        args = {name: _value(value, language) for name, value in message.args.items()}
+        message = formatted(_catalogue(language).gettext(message.key), args, _LISTS[language])
+    return str(message).replace("…", "...")
+
+
+def localized(message: Message | str) -> str:
+    """The sentence in the language that is `spoken`: for what a person reads, never for what is stored."""
+    return translated(message, spoken())
 
 
 def _value(value: Value, language: str) -> Value:

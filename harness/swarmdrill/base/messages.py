@@ -94,6 +94,11 @@ def quoted(text: str) -> Message:
     return text if isinstance(text, Message) else said("{text}", text=text)
 
 
+def recalled(text: str) -> Message:
+    """A sentence that was stored as text; one without arguments is its own key in the catalogue."""
+    return quoted(text) if isinstance(text, Message) or {"{", "}"} & set(text) else Message(str(text), {})
+
+
 def as_message(text: Message | StrEnum) -> Message:
     """`text` as it is where it is a Message; a word of a list of words by its key, which is its value.
 

@@ -6,6 +6,10 @@ from dataclasses import dataclass
 from math import comb, sqrt
 from statistics import NormalDist
 
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import Message, recalled, said
+from swarmdrill.base.text import columns, cut, padded
+
 # A longer text is cut in the head of a table. The line above the table shows it in full.
 LONGEST_HEAD = 24
 # A factor with more values than this is a list of the trials rather than a distinction.
@@ -92,8 +96,20 @@ class Share:
         return wilson(self.count, self.trials)
 
     def __str__(self) -> str:
+        return str(self.describe())
+
+    def describe(self) -> Message:
+        """The outcome with its count, share and interval."""
         low, high = (round(100 * end) for end in self.interval)
-        return f"{self.outcome} {self.count} of {self.trials} ({100 * self.count / self.trials:.0f} %, {low}-{high} %)"
+        return said(
+            "{outcome} {count} of {trials} ({share:.0f} %, {low}-{high} %)",
+            outcome=recalled(self.outcome),
+            count=self.count,
+            trials=self.trials,
+            share=100 * self.count / self.trials,
+            low=low,
+            high=high,
+        )
 
 
 @dataclass(frozen=True)
@@ -120,33 +136,40 @@ class Distribution:
 
     def line(self) -> str:
         """`newest state 13 of 20 (65 %, 43-82 %), old state 7 of 20 (35 %, 18-57 %)`: intervals of 95 %."""
-        return ", ".join(str(share) for share in self.shares)
+        return said("{each:,}", each=[share.describe() for share in self.shares]) if self.counts else ""
 
     def table(self) -> list[str]:
         """Which values of which factor came with which outcome; no lines where there is one outcome only."""
         if len(self.counts) < 2:
             return []
-        heads = [_cut(outcome) for outcome in self.counts]
-        width = max((len(name) for name in self._names()), default=0)
+        heads = [_cut(_shown(outcome)) for outcome in self.counts]
+        width = max((columns(name) for name in self._names()), default=0)
         lines = []
         for factor, table in self.tables.items():
             if len(table) == 1:
-                lines.append(f"{factor}: always {next(iter(table))}")
+                lines.append(
+                    localized(
+                        said("{factor}: always {value}", factor=recalled(factor), value=recalled(next(iter(table))))
+                    )
+                )
                 continue
-            lines.append(f"{factor:{width}}  {'  '.join(heads)}")
+            lines.append(f"{padded(_shown(factor), width)}  {'  '.join(heads)}")
             for value, counts in list(table.items())[:MOST_VALUES]:
                 cells = (
-                    f"{counts.get(outcome, 0):>{len(head)}}" for outcome, head in zip(self.counts, heads, strict=True)
+                    f"{counts.get(outcome, 0):>{columns(head)}}"
+                    for outcome, head in zip(self.counts, heads, strict=True)
                 )
-                lines.append(f"  {value:{width - 2}}  {'  '.join(cells)}")
+                lines.append(f"  {padded(_shown(value), width - 2)}  {'  '.join(cells)}")
             if len(table) > MOST_VALUES:
-                lines.append(f"  and {len(table) - MOST_VALUES} other values")
+                lines.append(localized(said("  and {number} other values", number=len(table) - MOST_VALUES)))
         return lines
 
     def _names(self) -> list[str]:
         """What the first column has to hold."""
-        values = [f"  {value}" for table in self.tables.values() for value in [*table][:MOST_VALUES] if len(table) > 1]
-        return [*self.tables, *values]
+        values = [
+            f"  {_shown(value)}" for table in self.tables.values() for value in [*table][:MOST_VALUES] if len(table) > 1
+        ]
+        return [*map(_shown, self.tables), *values]
 
 
 def distribution(scenario: str, trials: Iterable[Trial]) -> Distribution:
@@ -173,5 +196,9 @@ def _ranked(counts: Counter[str]) -> dict[str, int]:
     return dict(sorted(counts.items(), key=lambda pair: (-pair[1], pair[0])))
 
 
+def _shown(text: str) -> str:
+    return localized(recalled(text))
+
+
 def _cut(text: str) -> str:
-    return text if len(text) <= LONGEST_HEAD else text[: LONGEST_HEAD - 1] + "…"
+    return text if columns(text) <= LONGEST_HEAD else localized(cut(text, LONGEST_HEAD - 1) + "…")

@@ -2,14 +2,15 @@
 
 import json
 import tomllib
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import fields, is_dataclass
 from pathlib import Path
 from typing import Annotated, Any, TypeVar
 
-from pydantic import AfterValidator, BeforeValidator, ConfigDict, TypeAdapter, ValidationError
+from pydantic import AfterValidator, ConfigDict, TypeAdapter, ValidationError, WrapValidator
 
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, from_record, said
 from swarmdrill.base.redaction import redact
 
 T = TypeVar("T")
@@ -28,14 +29,22 @@ def encodable(text: str) -> str:
     return text.encode("utf-8", "backslashreplace").decode()
 
 
-def _if_text(value: object) -> object:
-    return encodable(value) if isinstance(value, str) else value
+def _text(value: object, checked: Callable[[object], str]) -> str:
+    """A Message stays one while it is in memory, so that it can still be translated; files have its English."""
+    text = checked(encodable(value) if isinstance(value, str) else value)
+    return value if isinstance(value, Message) and value == text else text
+
+
+def _redacted(text: str) -> str:
+    plain = redact(str(text))
+    # A secret that lies across two arguments is found in the whole sentence alone.
+    return message if isinstance(text, Message) and (message := text.redacted()) == plain else plain
 
 
 # What a program or a person wrote: any text, of which nothing is lost.
-Text = Annotated[str, BeforeValidator(_if_text)]
+Text = Annotated[str, WrapValidator(_text)]
 # The same text for display: tokens and keys are redacted.
-ShownText = Annotated[Text, AfterValidator(redact)]
+ShownText = Annotated[Text, AfterValidator(_redacted)]
 
 
 def read_toml(path: Path, form: TypeAdapter[T]) -> T:
@@ -80,3 +89,29 @@ def writable(value: Any) -> Any:
     if isinstance(value, Sequence):
         return [writable(item) for item in value]
     return value
+
+
+def sentences_in(value: Any) -> list[Any]:
+    """Key and arguments of every Message in `value`, to be sent to another process beside its plain form."""
+    if isinstance(value, Message):
+        shown = _redacted(value)
+        return [writable(shown.record())] if isinstance(shown, Message) else []
+    if is_dataclass(value):
+        return sentences_in([getattr(value, each.name) for each in fields(value)])
+    if isinstance(value, Mapping):
+        return sentences_in([*value.items()])
+    return [each for item in value for each in sentences_in(item)] if isinstance(value, list | tuple) else []
+
+
+def with_sentences(plain: Any, sentences: Sequence[Any]) -> Any:
+    """`plain` with a Message in place of each text that is one of the `sentences_in` its original."""
+    known = {str(each): each for each in map(from_record, sentences)}
+
+    def restored(value: Any) -> Any:
+        if isinstance(value, Mapping):
+            return {restored(key): restored(item) for key, item in value.items()}
+        if isinstance(value, list | tuple):
+            return [*map(restored, value)]
+        return known.get(value, value)
+
+    return restored(plain)

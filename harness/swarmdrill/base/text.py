@@ -10,9 +10,7 @@ def aligned(rows: Iterable[Sequence[str]]) -> list[str]:
     rows = list(rows)
     widths = [max(columns(row[column]) for row in rows) for column in range(len(rows[0]) - 1)]
     return [
-        "  ".join(
-            [*(cell + " " * (width - columns(cell)) for cell, width in zip(row, widths, strict=False)), row[-1]]
-        ).rstrip()
+        "  ".join([*(padded(cell, width) for cell, width in zip(row, widths, strict=False)), row[-1]]).rstrip()
         for row in rows
     ]
 
@@ -20,6 +18,11 @@ def aligned(rows: Iterable[Sequence[str]]) -> list[str]:
 def columns(text: str) -> int:
     """How many columns of a terminal it takes: Japanese letters are two wide."""
     return sum(2 if unicodedata.east_asian_width(letter) in "WF" else 1 for letter in text)
+
+
+def padded(text: str, width: int) -> str:
+    """The text with as many blanks behind it as fill so many columns."""
+    return text + " " * (width - columns(text))
 
 
 def cut(text: str, width: int) -> str:

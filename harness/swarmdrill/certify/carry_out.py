@@ -109,7 +109,7 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
         tuple(StoredReason.of(each, disaster, evidence.of(each)) for each in course.found),
         measured,
         tuple(
-            StoredPhase(str(span.what), round(span.began - began, 2), round(span.ended - began, 2))
+            StoredPhase(span.what, round(span.began - began, 2), round(span.ended - began, 2))
             for span in (way_back.spans if way_back else ())
         ),
         tuple(
@@ -117,7 +117,7 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
             for run in course.steps.runs
         ),
         tuple(str(each.line) for each in docker),
-        tuple(map(str, dict.fromkeys((*course.steps.remarks, *unknown)))),
+        tuple(dict.fromkeys((*course.steps.remarks, *unknown))),
         artifacts or None,
         round(seconds, 1),
         images=dict(course.images) or None,

@@ -12,6 +12,8 @@ from swarmdrill.certify.request.drill_file import Disaster
 
 # The property of a report that carries one from the process that drilled.
 PROPERTY = "swarmdrill_drill"
+# The one beside it, with the keys of its sentences (`base.stored.sentences_in`).
+SENTENCES = "swarmdrill_drill_sentences"
 _STRICT = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
 
@@ -33,7 +35,7 @@ class StoredReason:
     @classmethod
     def of(cls, reason: Reason, disaster: Disaster, evidence: Sequence[str] = ()) -> "StoredReason":
         """The same as it is stored."""
-        return cls(reason.cause.value, reason.severity, disaster, reason.machine, str(reason.text), tuple(evidence))
+        return cls(reason.cause.value, reason.severity, disaster, reason.machine, reason.text, tuple(evidence))
 
 
 @dataclass(frozen=True, config=_STRICT)

@@ -13,9 +13,12 @@ from types import ModuleType
 import swarmdrill
 from swarmdrill.base import places
 from swarmdrill.base.errors import ConditionNotMet, ExitStatus, HarnessError, LabBroken, Told, UsageProblem
-from swarmdrill.base.messages import Message, of_error, said
+from swarmdrill.base.languages import localized, speaking, spoken
+from swarmdrill.base.messages import UNSAID, Message, of_error, said
 from swarmdrill.base.redaction import redact
-from swarmdrill.base.settings import OPTIONS, Settings, ini_file
+from swarmdrill.base.settings import Settings, ini_file
+from swarmdrill.cli import shared_options
+from swarmdrill.cli.help_page import HelpPage, argparse_translated
 
 
 @dataclass(frozen=True)
@@ -29,7 +32,7 @@ class Verb:
     """
 
     module: str
-    help: str = ""
+    help: Message = UNSAID
     passes_on: bool = False
     runs: bool = False
     looks: bool = False
@@ -38,47 +41,60 @@ class Verb:
 
 
 VERBS = {
-    "setup": Verb("host.setup", "get what is missing on this machine; changes nothing when all is there"),
-    "doctor": Verb("host.doctor", "say what is there, what is missing, and what each provider can do here"),
+    "setup": Verb("host.setup", said("get what is missing on this machine; changes nothing when all is there")),
+    "doctor": Verb("host.doctor", said("say what is there, what is missing, and what each provider can do here")),
     "drill": Verb(
-        "drills.drill", "run the scenarios and make the report; other options go to pytest", passes_on=True, boots=True
+        "drills.drill",
+        said("run the scenarios and make the report; other options go to pytest"),
+        passes_on=True,
+        boots=True,
     ),
     "certify": Verb(
-        "procedures.certify", "prove that your own backup procedure brings your own stack back", boots=True
+        "procedures.certify", said("prove that your own backup procedure brings your own stack back"), boots=True
     ),
     "upgrade": Verb(
-        "upgrades.upgrade", "drill an upgrade of Docker: go or no-go, what it costs, and the way back", boots=True
+        "upgrades.upgrade", said("drill an upgrade of Docker: go or no-go, what it costs, and the way back"), boots=True
     ),
-    "init": Verb("procedures.init", "write a drill.yaml to begin with", looks=True, lab=False),
-    "keygen": Verb("procedures.keygen", "make a key that signs certificates", looks=True, lab=False),
+    "init": Verb("procedures.init", said("write a drill.yaml to begin with"), looks=True, lab=False),
+    "keygen": Verb("procedures.keygen", said("make a key that signs certificates"), looks=True, lab=False),
     "verify-certificate": Verb(
-        "procedures.verify_certificate", "say whether a certificate is as it was signed", looks=True, lab=False
+        "procedures.verify_certificate", said("say whether a certificate is as it was signed"), looks=True, lab=False
     ),
-    "certificates": Verb("procedures.certificates", "list the certificates of earlier drills", looks=True, lab=False),
-    "up": Verb("labs.up", "boot a lab and leave it running", boots=True),
-    "status": Verb("labs.status", "show what every manager itself says of the cluster"),
-    "watch": Verb("labs.watch", "show a lab to a room: each manager's part, its log, its backups", looks=True),
-    "ssh": Verb("labs.ssh", "open a shell on a machine of the lab, or run a command there", runs=True),
-    "down": Verb("labs.down", "take the labs down that were left running here"),
-    "report": Verb("results.report", "build the HTML report from the results of the last run"),
-    "history": Verb("results.history", "show what each stored run found, side by side, and what changed"),
-    "export": Verb("results.export", "put all that is known of each failed scenario into an archive", looks=True),
-    "merge": Verb("results.merge", "put the results of all shards of a run together, as one report"),
-    "demo": Verb("drills.demo", "tell a scenario as a story, while it runs or from a recording", looks=True),
-    "challenge": Verb("drills.challenge", "break a swarm for a trainee to mend, and say whether it is mended"),
-    "gameday": Verb("drills.gameday", "break a swarm at a hidden moment, for a team to mend, and tell what happened"),
-    "claims": Verb("results.claims", "say of each claim what all stored runs found: a page, and JSON", looks=True),
+    "certificates": Verb(
+        "procedures.certificates", said("list the certificates of earlier drills"), looks=True, lab=False
+    ),
+    "up": Verb("labs.up", said("boot a lab and leave it running"), boots=True),
+    "status": Verb("labs.status", said("show what every manager itself says of the cluster")),
+    "watch": Verb("labs.watch", said("show a lab to a room: each manager's part, its log, its backups"), looks=True),
+    "ssh": Verb("labs.ssh", said("open a shell on a machine of the lab, or run a command there"), runs=True),
+    "down": Verb("labs.down", said("take the labs down that were left running here")),
+    "report": Verb("results.report", said("build the HTML report from the results of the last run")),
+    "history": Verb("results.history", said("show what each stored run found, side by side, and what changed")),
+    "export": Verb("results.export", said("put all that is known of each failed scenario into an archive"), looks=True),
+    "merge": Verb("results.merge", said("put the results of all shards of a run together, as one report")),
+    "demo": Verb("drills.demo", said("tell a scenario as a story, while it runs or from a recording"), looks=True),
+    "challenge": Verb("drills.challenge", said("break a swarm for a trainee to mend, and say whether it is mended")),
+    "gameday": Verb(
+        "drills.gameday", said("break a swarm at a hidden moment, for a team to mend, and tell what happened")
+    ),
+    "claims": Verb(
+        "results.claims", said("say of each claim what all stored runs found: a page, and JSON"), looks=True
+    ),
     "inspect": Verb(
         "backups.inspect",
-        "say what backups of managers are worth: whose, how new, what they hold",
+        said("say what backups of managers are worth: whose, how new, what they hold"),
         looks=True,
         lab=False,
     ),
-    "diff": Verb("backups.diff", "say what the swarm held in one backup and not in another", looks=True, lab=False),
-    "verify": Verb("backups.verify", "restore a backup where nobody can reach it, and say what came back", boots=True),
-    "engines": Verb("host.engines", "list the versions of Docker that machines can have here", looks=True),
-    "clean": Verb("host.clean", "remove everything this product made on this machine"),
-    "hosts": Verb("host.others", "have other hosts ready that drill for this one, look at them, or clean them"),
+    "diff": Verb(
+        "backups.diff", said("say what the swarm held in one backup and not in another"), looks=True, lab=False
+    ),
+    "verify": Verb(
+        "backups.verify", said("restore a backup where nobody can reach it, and say what came back"), boots=True
+    ),
+    "engines": Verb("host.engines", said("list the versions of Docker that machines can have here"), looks=True),
+    "clean": Verb("host.clean", said("remove everything this product made on this machine")),
+    "hosts": Verb("host.others", said("have other hosts ready that drill for this one, look at them, or clean them")),
     "reap": Verb("host.reap"),
     "plan": Verb("vagrant.plan"),
     "form": Verb("vagrant.form"),
@@ -108,7 +124,16 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="replace")
     try:
-        return _run(sys.argv[1:] if arguments is None else list(arguments))
+        language, words = shared_options.take_language(sys.argv[1:] if arguments is None else arguments)
+    except UsageProblem as problem:
+        return _complain(of_error(problem), ExitStatus.BAD_REQUEST)
+    with speaking(language):
+        return _status_of(words)
+
+
+def _status_of(words: list[str]) -> int:
+    try:
+        return _run(words)
     except UsageProblem as problem:
         return _complain(of_error(problem), ExitStatus.BAD_REQUEST)
     except LabBroken as problem:
@@ -147,12 +172,13 @@ def _run(words: list[str]) -> int:
     if verb and verb.runs and "--" in words:
         behind = words.index("--")
         words, command = words[:behind], words[behind + 1 :]
-    parsed, rest = _parser(name, module).parse_known_args(words)
+    with argparse_translated():
+        parsed, rest = _parser(name, module).parse_known_args(words)
     if rest and not (verb and verb.passes_on):
         raise UsageProblem(
             said("unknown: {words}; `swarmdrill {name} --help` says what there is", words=" ".join(rest), name=name)
         )
-    parsed.rest, parsed.command = rest, command
+    parsed.rest, parsed.command, parsed.lang = rest, command, spoken()
     settings = Settings.read(vars(parsed), ini_file())
     if not (verb and verb.looks):
         from swarmdrill.base.directories import claim_state  # noqa: PLC0415  (it needs what Windows does not have)
@@ -171,9 +197,7 @@ def _run(words: list[str]) -> int:
 
 
 def _complain(what: Message, status: ExitStatus) -> ExitStatus:
-    from swarmdrill.base.languages import chosen, translated  # noqa: PLC0415  (most commands end well)
-
-    print(f"swarmdrill: {redact(translated(what, chosen(None)))}", file=sys.stderr)
+    print(f"swarmdrill: {redact(localized(what))}", file=sys.stderr)
     return status
 
 
@@ -187,8 +211,12 @@ class _ShowVersion(argparse.Action):
 
 def _parser(chosen: str, module: ModuleType | None) -> argparse.ArgumentParser:
     """The parser for all verbs; `module` is that of the chosen one, whose own arguments are known to it alone."""
-    parser = argparse.ArgumentParser(prog="swarmdrill", description=swarmdrill.__doc__, allow_abbrev=False)
-    parser.add_argument("--version", action=_ShowVersion, nargs=0, help="print the version and end")
+    about = said(
+        "A fire drill for Docker Swarm backups: break a real cluster, restore it, report what really happened."
+    )
+    parser = argparse.ArgumentParser("swarmdrill", description=about, allow_abbrev=False, formatter_class=HelpPage)
+    shared_options.add_language(parser)
+    parser.add_argument("--version", action=_ShowVersion, nargs=0, help=said("print the version and end"))
     verbs = parser.add_subparsers(required=True, metavar="COMMAND")
     for name, verb in VERBS.items():
         if verb.help:
@@ -196,33 +224,16 @@ def _parser(chosen: str, module: ModuleType | None) -> argparse.ArgumentParser:
         else:  # argparse lists what has any help, also an empty one
             sub = verbs.add_parser(name, allow_abbrev=False)
         if name == chosen:
+            sub.formatter_class = HelpPage
+            shared_options.add_language(sub)
             if verb.lab:
-                _add_options(sub, boots=verb.boots)
+                shared_options.add_lab(sub, boots=verb.boots)
             getattr(module, "add_arguments", _none)(sub)
     return parser
 
 
 def _none(parser: argparse.ArgumentParser) -> None:
     """For a verb that has the options of the lab alone."""
-
-
-def _add_options(parser: argparse.ArgumentParser, *, boots: bool) -> None:
-    group = parser.add_argument_group("lab")
-    for option in OPTIONS:
-        if option.is_flag:
-            group.add_argument(option.flag, action="store_true", default=None, help=option.help)
-        else:
-            group.add_argument(option.flag, metavar=option.name.upper(), help=option.described())
-    if boots:
-        group = parser.add_argument_group("an engine that is in no catalogue")
-        group.add_argument(
-            "--engine-from",
-            metavar="PATH",
-            help="take the engine from a directory of .deb files, or from a directory or archive of static binaries",
-        )
-        group.add_argument(
-            "--base", metavar="IMAGE", help="build the machines from an image of Debian (debian:13), without mmdebstrap"
-        )
 
 
 if __name__ == "__main__":

@@ -4,6 +4,7 @@ import sys
 from collections.abc import Callable
 
 from swarmdrill.base import trace
+from swarmdrill.base.languages import localized
 from swarmdrill.base.settings import Settings
 from swarmdrill.machines import hosts, removal
 from swarmdrill.report.console import Console
@@ -17,4 +18,4 @@ def announce() -> Callable[[], None]:
 def reap(settings: Settings) -> None:
     """Remove the labs of processes that died, and say what was left alone and why."""
     for stranger in removal.reap(hosts.asked_for(settings)):
-        print(stranger.describe(), file=sys.stderr)
+        print(localized(stranger.describe()), file=sys.stderr)

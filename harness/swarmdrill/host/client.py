@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from swarmdrill.base import places
+from swarmdrill.base.messages import said
 from swarmdrill.host import tools
 from swarmdrill.host.tools import ToolFinding, Version
 
@@ -78,7 +79,7 @@ def examine_any() -> ToolFinding:
 def examine() -> ToolFinding:
     """Whether set-up chose a client, and the client still works."""
     if not os.access(link(), os.X_OK):
-        return ToolFinding(problem="none is chosen")
+        return ToolFinding(problem=said("none is chosen"))
     found = tools.examine(str(link().readlink()), minimum=MINIMUM)
     return ToolFinding(f"{found.version} ({link().readlink()})" if found.version else "", found.problem)
 

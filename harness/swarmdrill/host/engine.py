@@ -1,5 +1,6 @@
 """Look at the Docker Engine of a host; change nothing."""
 
+from swarmdrill.base.messages import said
 from swarmdrill.host import services, tools
 from swarmdrill.host.host import Host
 from swarmdrill.host.services import ServiceAnswer
@@ -12,7 +13,7 @@ def ask(host: Host) -> ServiceAnswer:
     """Ask the host's engine which version it is."""
     program = tools.find(host.client)
     if program is None:
-        return ServiceAnswer(error="the docker client is missing")
+        return ServiceAnswer(error=said("the docker client is missing"))
     # Not `docker info`, which collects far more than whether an engine answers.
     command = host.docker_command("version", "--format", "{{.Server.Version}}")
     return services.ask([program, *command[1:]], tools.version_in, run=host.run)
@@ -30,5 +31,8 @@ def examine(host: Host) -> ToolFinding:
         return ToolFinding(problem=answer.error)
     if tools.as_numbers(answer.version) < MINIMUM:
         needed = tools.dotted(MINIMUM)
-        return ToolFinding(answer.version, f"the engine is {answer.version}, {needed} or later is needed")
+        return ToolFinding(
+            answer.version,
+            said("the engine is {version}, {needed} or later is needed", version=answer.version, needed=needed),
+        )
     return ToolFinding(answer.version)

@@ -33,7 +33,12 @@ def machines() -> int:
 def examine() -> ToolFinding:
     """Whether it is enough for any number of labs that a host of this kind carries."""
     there = limit()
-    few = f"{there}, which is enough for {machines()} machines; more of them need {ENOUGH}"
+    few = said(
+        "{there}, which is enough for {machines} machines; more of them need {enough}",
+        there=there,
+        machines=machines(),
+        enough=ENOUGH,
+    )
     return ToolFinding(str(there), few if there < ENOUGH else "")
 
 

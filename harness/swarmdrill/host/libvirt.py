@@ -1,5 +1,6 @@
 """Look at libvirt on this host; change nothing."""
 
+from swarmdrill.base.messages import said
 from swarmdrill.host import services, tools
 from swarmdrill.host.services import ServiceAnswer
 from swarmdrill.host.tools import ToolFinding
@@ -15,7 +16,7 @@ def ask() -> ServiceAnswer:
     """
     client = tools.find("virsh")
     if client is None:
-        return ServiceAnswer(error="virsh is missing")
+        return ServiceAnswer(error=said("virsh is missing"))
     answer = services.ask([client, "--connect", URI, "uri"], str.strip)
     return answer if answer.error else ServiceAnswer(tools.examine(client).version)
 

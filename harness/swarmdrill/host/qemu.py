@@ -1,5 +1,6 @@
 """QEMU: which version will do depends on what accelerates it."""
 
+from swarmdrill.base.messages import said
 from swarmdrill.host import tools
 from swarmdrill.host.acceleration import QEMU, Acceleration
 from swarmdrill.host.tools import ToolFinding, Version
@@ -19,10 +20,11 @@ def minimum(acceleration: Acceleration) -> Version:
 def because(acceleration: Acceleration) -> str:
     """Why it has to be that version."""
     if acceleration.driver != "qemu":
-        return "older ones were never tried"
-    return (
-        f"older ones corrupt machines whose processor is emulated, as here ({acceleration.reason});"
-        f" with KVM {tools.dotted(UNDER_KVM)} will do"
+        return said("older ones were never tried")
+    return said(
+        "older ones corrupt machines whose processor is emulated, as here ({reason}); with KVM {under_kvm} will do",
+        reason=acceleration.reason,
+        under_kvm=tools.dotted(UNDER_KVM),
     )
 
 
@@ -35,7 +37,13 @@ def examine(acceleration: Acceleration) -> ToolFinding:
     if tools.as_numbers(found.version) < oldest:
         why = because(acceleration)
         return ToolFinding(
-            found.version, f"this is QEMU {found.version}, {tools.dotted(oldest)} or later is needed: {why}"
+            found.version,
+            said(
+                "this is QEMU {version}, {oldest} or later is needed: {why}",
+                version=found.version,
+                oldest=tools.dotted(oldest),
+                why=why,
+            ),
         )
     disks = tools.examine("qemu-img")
     return found if disks.ok else ToolFinding(found.version, disks.problem)

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from swarmdrill.base import programs
+from swarmdrill.base.messages import said
 from swarmdrill.base.programs import Ended
 
 Version = tuple[int, ...]
@@ -58,19 +59,42 @@ def examine(program: str, flag: str = "--version", minimum: Version = ()) -> Too
     """Ask `program` for its version with `flag` and compare it with `minimum`."""
     path = find(program)
     if path is None:
-        return ToolFinding(problem=f"{program} is missing")
+        return ToolFinding(problem=said("{program} is missing", program=program))
     try:
         done = _run([path, flag])
     except OSError as problem:
-        return ToolFinding(problem=f"{path} does not work: {problem}")
+        return ToolFinding(problem=said("{path} does not work: {problem}", path=path, problem=problem))
     if done.status is None:
-        return ToolFinding(problem=f"{path} does not work: {flag} was not answered within {_ANSWER_SECONDS} s")
+        return ToolFinding(
+            problem=said(
+                "{path} does not work: {flag} was not answered within {answer_seconds} s",
+                path=path,
+                flag=flag,
+                answer_seconds=_ANSWER_SECONDS,
+            )
+        )
     version = version_in(done.stdout)
     if not done.ok or version is None:
-        said = (done.stdout.strip().splitlines() or ["nothing"])[0]
-        return ToolFinding(problem=f"{path} {flag} ended with status {done.status} and said: {said}")
+        printed = (done.stdout.strip().splitlines() or ["nothing"])[0]
+        return ToolFinding(
+            problem=said(
+                "{path} {flag} ended with status {status} and said: {printed}",
+                path=path,
+                flag=flag,
+                status=done.status,
+                printed=printed,
+            )
+        )
     if as_numbers(version) < minimum:
-        return ToolFinding(version, f"{path} is version {version}, {dotted(minimum)} or later is needed")
+        return ToolFinding(
+            version,
+            said(
+                "{path} is version {version}, {minimum} or later is needed",
+                path=path,
+                version=version,
+                minimum=dotted(minimum),
+            ),
+        )
     return ToolFinding(version)
 
 

@@ -2,6 +2,7 @@
 
 from pathlib import Path
 
+from swarmdrill.base.messages import said
 from swarmdrill.host import tools
 from swarmdrill.host.tools import ToolFinding
 
@@ -10,23 +11,30 @@ MINIMUM = (6, 1)
 # Debian's syslinux, mtools, dosfstools, fdisk, and syslinux-common.
 BOOT_PROGRAMS = ("syslinux", "mcopy", "mkfs.fat", "sfdisk")
 MBR = Path("/usr/lib/syslinux/mbr/mbr.bin")
-REMEDY = "install it from https://www.virtualbox.org/wiki/Linux_Downloads"
+REMEDY = said("install it from https://www.virtualbox.org/wiki/Linux_Downloads")
 
 
 def examine() -> ToolFinding:
     """What there is of VirtualBox. Debian's archive has none, so set-up cannot install it."""
     path = tools.find("VBoxManage")
     if path is None:
-        return ToolFinding(problem=f"VBoxManage is missing; {REMEDY}")
+        return ToolFinding(problem=said("VBoxManage is missing; {remedy}", remedy=REMEDY))
     # Where the kernel's drivers are not loaded it says so first, and gives the version all the same.
     lines = tools.output([path, "--version"]).strip().splitlines()
     version = lines[-1] if lines else ""
     if tools.as_numbers(version) < MINIMUM:
         return ToolFinding(
-            version, f"{path} is {version or 'broken'}, {tools.dotted(MINIMUM)} or later is needed; {REMEDY}"
+            version,
+            said(
+                "{path} is {version}, {minimum} or later is needed; {remedy}",
+                path=path,
+                version=version or "broken",
+                minimum=tools.dotted(MINIMUM),
+                remedy=REMEDY,
+            ),
         )
     if any("WARNING" in line for line in lines):
-        return ToolFinding(version, "its kernel drivers are not loaded: run `sudo /sbin/vboxconfig`")
+        return ToolFinding(version, said("its kernel drivers are not loaded: run `sudo /sbin/vboxconfig`"))
     return ToolFinding(tools.version_in(version) or version)
 
 

@@ -4,6 +4,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Literal, Protocol, get_args
 
+from swarmdrill.base.messages import said
+
 # What a scenario can need of the machines, as it is named in its marker.
 Need = Literal["snapshots", "service VIPs and ingress", "own kernel and clock", "disk of its own", "change of engine"]
 NEEDS: tuple[Need, ...] = get_args(Need)
@@ -12,8 +14,15 @@ SERVICE_VIPS: Final = "service VIPs and ingress"
 OWN_CLOCK: Final = "own kernel and clock"
 ENGINE_CHANGE: Final = "change of engine"
 OWN_DISK: Final = "disk of its own"
+NEED_WORDS: Mapping[str, str] = {
+    SNAPSHOTS: said("snapshots"),
+    SERVICE_VIPS: said("service VIPs and ingress"),
+    OWN_CLOCK: said("own kernel and clock"),
+    ENGINE_CHANGE: said("change of engine"),
+    OWN_DISK: said("disk of its own"),
+}
 # What a provider says of a need that it does not know.
-UNKNOWN = "this provider knows nothing of it"
+UNKNOWN = said("this provider knows nothing of it")
 
 
 @dataclass(frozen=True)
@@ -51,9 +60,9 @@ def lacking(provider: Able, needs: Sequence[str]) -> str:
 def of_virtual_machines(need: str) -> tuple[bool, str]:
     """The capabilities of virtual machines, under any hypervisor."""
     return {
-        SERVICE_VIPS: (True, "the machines' own kernel has IPVS"),
-        SNAPSHOTS: (True, "of disk and memory, of all machines at one point in time"),
-        OWN_CLOCK: (True, "each machine has its own"),
-        OWN_DISK: (True, "each machine has its own"),
-        ENGINE_CHANGE: (False, "it is on the same disk as what has to stay"),
+        SERVICE_VIPS: (True, said("the machines' own kernel has IPVS")),
+        SNAPSHOTS: (True, said("of disk and memory, of all machines at one point in time")),
+        OWN_CLOCK: (True, said("each machine has its own")),
+        OWN_DISK: (True, said("each machine has its own")),
+        ENGINE_CHANGE: (False, said("it is on the same disk as what has to stay")),
     }.get(need, (False, UNKNOWN))

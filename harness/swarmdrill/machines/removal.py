@@ -37,20 +37,28 @@ class Stranger:
     directory: str
     things: tuple[str, ...]
     reason: str
-    remedy: str = "Remove the directory by hand if nobody needs it."
+    remedy: str = said("Remove the directory by hand if nobody needs it.")
 
     def describe(self) -> str:
         """One line: what, where, why it is left alone, and what to do where it should go."""
-        where = f"lab {self.lab!r} in {self.directory!r}"
+        where = said("lab {lab!r} in {directory!r}", lab=self.lab, directory=self.directory)
         if not self.things:
-            return f"left alone: {where}: {self.reason}. {self.remedy}"
+            return said("left alone: {where}: {reason}. {remedy}", where=where, reason=self.reason, remedy=self.remedy)
         if not self.lab:
             things = ", ".join(self.things)
-            return f"left alone: {things} in {self.directory!r}: it names no lab. Remove it by hand if nobody needs it."
+            return said(
+                "left alone: {things} in {directory!r}: it names no lab. Remove it by hand if nobody needs it.",
+                things=things,
+                directory=self.directory,
+            )
         command = shlex.join(["swarmdrill", "clean", f"--lab={self.lab}"])
-        return (
-            f"left alone: {', '.join(self.things)} of {where}: {self.reason}. "
-            f"If nobody needs them: {command} removes them, and no directory."
+        return said(
+            "left alone: {things:,} of {where}: {reason}. If nobody needs them: {command} removes them, and no "
+            "directory.",
+            things=self.things,
+            where=where,
+            reason=self.reason,
+            command=command,
         )
 
 
@@ -147,7 +155,7 @@ def reap(host: Host) -> tuple[Stranger, ...]:
             if lab.kept or lab.in_use():
                 continue
             if reason := unreachable(lab):
-                remedy = "It goes when that is there again."
+                remedy = said("It goes when that is there again.")
                 left.append(Stranger(lab.id, str(lab.directory), (), str(reason), remedy))
                 continue
             with suppress(UsageProblem), lab.lock(Purpose.REMOVAL):

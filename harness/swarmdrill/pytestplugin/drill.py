@@ -13,7 +13,8 @@ import pytest
 from swarmdrill.base import places
 from swarmdrill.base.directories import claim_state
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem, is_of_a_test
-from swarmdrill.base.messages import quoted, said
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error, quoted, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.machines import hosts, removal
 from swarmdrill.observe import diagnostics, vouching
@@ -119,10 +120,13 @@ def _refusing(config: pytest.Config) -> Iterator[None]:
         yield
     except UsageProblem as problem:
         last_junit.keep(config)
-        raise pytest.UsageError(str(problem)) from None
+        raise pytest.UsageError(localized(of_error(problem))) from None
     except (LabBroken, OSError) as problem:
         last_junit.keep(config)
-        pytest.exit(f"nothing was drilled: {problem}", returncode=pytest.ExitCode.INTERNAL_ERROR)
+        pytest.exit(
+            localized(said("nothing was drilled: {problem}", problem=problem)),
+            returncode=pytest.ExitCode.INTERNAL_ERROR,
+        )
 
 
 @contextmanager

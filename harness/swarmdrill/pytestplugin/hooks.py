@@ -10,6 +10,8 @@ import pytest
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error
 from swarmdrill.base.settings import OPTIONS, PROCEDURES, PROVIDERS, Settings
 from swarmdrill.pytestplugin.collecting import foresight, last_junit, projects
 from swarmdrill.pytestplugin.items import (
@@ -55,7 +57,7 @@ def pytest_configure(config: pytest.Config) -> None:
 def pytest_exception_interact(call: pytest.CallInfo[object], report: object) -> None:
     """End the session where a test file cannot be imported because of what it was asked for: a bad file of claims."""
     if isinstance(report, pytest.CollectReport) and call.excinfo and isinstance(call.excinfo.value, UsageProblem):
-        raise pytest.UsageError(str(call.excinfo.value))
+        raise pytest.UsageError(localized(of_error(call.excinfo.value)))
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -66,7 +68,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
                 _skip_what_machines_cannot(item, settings_of(config))
                 _skip_what_the_procedure_cannot(item, settings_of(config))
     except UsageProblem as problem:
-        raise pytest.UsageError(str(problem)) from None
+        raise pytest.UsageError(localized(of_error(problem))) from None
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:

@@ -8,7 +8,8 @@ from typing import Any
 import allure
 import pytest
 
-from swarmdrill.base.messages import said
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import recalled, said
 from swarmdrill.base.settings import PROCEDURES, Settings
 from swarmdrill.pytestplugin.items import about_of, claims_of, is_given_a_procedure, settings_for, title_of, trial_of
 from swarmdrill.pytestplugin.markers import About
@@ -35,7 +36,9 @@ class Labels:
         finally:
             trial = trial_of(item)
             title = title_of(item)
-            allure.dynamic.title(said("{title}, trial {trial}", title=title, trial=trial) if trial else title)
+            allure.dynamic.title(
+                localized(said("{title}, trial {trial}", title=title, trial=trial) if trial else title)
+            )
             allure.dynamic.description(_description(item, checked))
             _file_under(about.id, item)
 
@@ -69,5 +72,5 @@ def _description(item: pytest.Item, checked: list[claims.Claim]) -> str:
     """The scenario's docstring, and text and source of each claim that it checks, as Markdown."""
     docstring = getattr(getattr(item, "function", None), "__doc__", None) or ""
     paragraphs = [inspect.cleandoc(docstring)]
-    paragraphs += [f"**{claim.id}** {claim.text} ({claim.source})" for claim in checked]
+    paragraphs += [f"**{claim.id}** {localized(recalled(claim.text))} ({claim.source})" for claim in checked]
     return "\n\n".join(paragraphs)

@@ -13,6 +13,8 @@ from typing import Any
 
 import pytest
 
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import OPTIONS
 from swarmdrill.pytestplugin.collecting import projects
 
@@ -36,7 +38,7 @@ _WITH_VALUE = frozenset(
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
     """The ini keys; the options too, where it is a conftest.py that loads this plugin: then nobody asks again."""
     for option in OPTIONS:
-        parser.addini(option.ini, help=option.help, default=None)
+        parser.addini(option.ini, help=localized(option.help), default=None)
     for name, meaning in DRILLED.items():
         parser.addini(name, help=f"for `swarmdrill certify`: {meaning}", default="")
     parser.addini(projects.CONFTEST, help="for `swarmdrill drill`: the project's conftest.py", default="")
@@ -66,15 +68,15 @@ def _unused(args: Sequence[str]) -> set[str]:
 
 def _add(parser: pytest.Parser, *, unused: set[str]) -> None:
     """All options, in one group."""
-    group = parser.getgroup("swarmdrill", "the lab that scenarios run on")
+    group = parser.getgroup("swarmdrill", localized(said("the lab that scenarios run on")))
     taken = _taken(parser).keys() | unused
     for option in OPTIONS:
         names = [name for name in (option.flag, option.long_flag) if name not in taken]
         if option.is_flag:
-            group.addoption(*names, dest=option.dest, action=_StoreTrue, default=None, help=option.help)
+            group.addoption(*names, dest=option.dest, action=_StoreTrue, default=None, help=localized(option.help))
         else:
             group.addoption(
-                *names, dest=option.dest, action=_Store, metavar=option.name.upper(), help=option.described()
+                *names, dest=option.dest, action=_Store, metavar=option.name.upper(), help=localized(option.described())
             )
     group.addoption(
         *(name for name in SCENARIO_NAMES if name not in taken),
@@ -82,8 +84,12 @@ def _add(parser: pytest.Parser, *, unused: set[str]) -> None:
         metavar="ID",
         action=_Append,
         default=[],
-        help="run only this scenario, by its id, with or without its case: restore-one, or 'restore-one[leader]'; "
-        "may be repeated",
+        help=localized(
+            said(
+                "run only this scenario, by its id, with or without its case: restore-one, or "
+                "'restore-one[leader]'; may be repeated"
+            )
+        ),
     )
 
 

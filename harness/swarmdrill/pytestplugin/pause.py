@@ -7,6 +7,7 @@ from typing import Any
 
 import pytest
 
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.machines.lab import Lab
 
@@ -19,14 +20,14 @@ def until_looked_at(config: pytest.Config, lab: Lab, minutes: float) -> None:
     try:
         terminal.ensure_newline()
         terminal.write_line(
-            str(said("paused: the lab is as the scenario left it, for {minutes:g} minutes", minutes=minutes))
+            localized(said("paused: the lab is as the scenario left it, for {minutes:g} minutes", minutes=minutes))
         )
         for node in lab.plan().nodes:
             terminal.write_line(f"  ssh -F {lab.ssh_config} {node.name}")
         if not sys.stdin.isatty():
             time.sleep(minutes * 60)
             return
-        terminal.write_line(str(said("Enter goes on")))
+        terminal.write_line(localized(said("Enter goes on")))
         if select.select([sys.stdin], [], [], minutes * 60)[0]:
             sys.stdin.readline()
     finally:

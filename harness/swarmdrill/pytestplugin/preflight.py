@@ -9,6 +9,7 @@ from pathlib import Path
 import vagrant
 
 from swarmdrill.base.errors import LabBroken, UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings, how_to
 from swarmdrill.host import resources
@@ -31,7 +32,7 @@ def check_host(settings: Settings, *, labs: int) -> None:
     provider = registry.for_lab(default_lab(), settings) if settings.reuse else registry.asked_for(settings)
     provider.require()
     for stranger in removal.reap(provider.host):
-        print(stranger.describe(), file=sys.stderr)
+        print(localized(stranger.describe()), file=sys.stderr)
     if settings.reuse:
         require_shape(default_lab(), settings)
         return

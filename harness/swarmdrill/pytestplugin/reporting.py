@@ -14,7 +14,8 @@ import pytest
 from swarmdrill.base import redaction, trace
 from swarmdrill.base.errors import ClaimHeld, ClaimRefuted
 from swarmdrill.base.events import Event, Subscriber
-from swarmdrill.base.messages import Message, said
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import Message, of_error, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.pytestplugin.collecting import last_junit
 from swarmdrill.pytestplugin.items import name_of, title_of, trial_of
@@ -189,7 +190,9 @@ class Reporting:
         if self._worker:
             return
         for report in terminalreporter.stats.get("broken", []):
-            terminalreporter.write_sep("_", f"broken in {report.when}: {report.nodeid}", red=True)
+            terminalreporter.write_sep(
+                "_", localized(said("broken in {when}: {nodeid}", when=report.when, nodeid=report.nodeid)), red=True
+            )
             terminalreporter.write_line(redaction.redact(report.longreprtext))
         self._record_what_was_cut_short()
         if not self.records:
@@ -200,9 +203,9 @@ class Reporting:
         report = self._build_report()
         terminalreporter.write_line("")
         terminalreporter.write(summary.as_text(self.records, report))
-        terminalreporter.write_line(f"  {kept}")
+        terminalreporter.write_line(f"  {localized(kept)}")
         for problem in self._too_little():
-            terminalreporter.write_line(f"  {problem}", red=True)
+            terminalreporter.write_line(f"  {localized(problem)}", red=True)
         summary.write_page(self.records, report)
         if self._settings.export != "never":
             from swarmdrill.report.export import archives  # noqa: PLC0415  (most sessions write none)
@@ -221,7 +224,7 @@ class Reporting:
             return
         self._record_what_was_cut_short()
         if self.records:
-            sys.stderr.write(f"{self._file.checkpoint(self.records)}\n")
+            sys.stderr.write(f"{localized(self._file.checkpoint(self.records))}\n")
 
     def _record_what_was_cut_short(self) -> None:
         """An interrupt cuts tear-downs short. The outcomes of those scenarios are known, so record them too."""
@@ -237,7 +240,7 @@ class Reporting:
         try:
             return allure_page.generate(results, settings.reports_dir / "html", settings.state_dir / "history.jsonl")
         except allure_page.ReportError as problem:
-            return str(problem)
+            return of_error(problem)
 
 
 def environment_of(settings: Settings, records: Iterable[ScenarioRecord]) -> dict[str, str]:

@@ -10,6 +10,7 @@ import pytest
 
 import swarmdrill
 from swarmdrill.base import places, redaction
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.host import facts
 from swarmdrill.machines import registry
@@ -59,8 +60,8 @@ class RunFile:
         try:
             self._checkpoint = _write(self.so_far(records), self._settings.stored_runs / UNFINISHED)
         except OSError as problem:
-            return f"no results are kept: {problem}"
-        return f"results so far: {self._checkpoint}"
+            return said("no results are kept: {problem}", problem=problem)
+        return said("results so far: {checkpoint}", checkpoint=self._checkpoint)
 
     def so_far(self, records: Iterable[ScenarioRecord]) -> StoredRun:
         """The session until now, with these scenarios."""
@@ -71,13 +72,13 @@ class RunFile:
         try:
             path = _write(stored, self._settings.stored_runs)
         except OSError as problem:
-            return f"no results are kept: {problem}"
+            return said("no results are kept: {problem}", problem=problem)
         if self._checkpoint:
             # The directory stays where it has another session's checkpoint.
             with suppress(OSError):
                 self._checkpoint.unlink()
                 self._checkpoint.parent.rmdir()
-        return f"results: {path}"
+        return said("results: {path}", path=path)
 
     def _run(self) -> RunRecord:
         """What this session was."""

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any, Protocol
 import pytest
 
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error
 from swarmdrill.base.settings import OPTIONS, Settings, claims_of
 from swarmdrill.base.settings.files import beside
 from swarmdrill.pytestplugin.options import flag_of, handed_on
@@ -63,7 +65,7 @@ def settings_of(config: pytest.Config) -> Settings:
             flags = {option.name: flag_of(config, option.dest) for option in OPTIONS}
             config.stash[_SETTINGS] = Settings.read(_given(config), _ini(config), flags)
         except UsageProblem as problem:
-            raise pytest.UsageError(str(problem)) from None
+            raise pytest.UsageError(localized(of_error(problem))) from None
     return config.stash[_SETTINGS]
 
 

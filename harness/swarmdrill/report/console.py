@@ -17,7 +17,7 @@ from swarmdrill.base.events import (
     VerdictGiven,
     Waiting,
 )
-from swarmdrill.base.languages import of_locale, translated
+from swarmdrill.base.languages import spoken, translated
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.base.settings import variables
 from swarmdrill.base.text import columns, cut
@@ -51,7 +51,7 @@ class Console:
     On a terminal the running phase has a line that is redrawn with each event and cleared when the phase
     ends. Elsewhere, and with a `prefix` (put before every line: the name of a pytest-xdist worker, whose
     lines mix with those of others), there are whole lines only. Colours need a terminal and no NO_COLOR
-    in `environ` (no-color.org). It speaks the language of the locale there.
+    in `environ` (no-color.org). It speaks the language that is chosen there.
     """
 
     def __init__(self, stream: TextIO, *, prefix: str = "", environ: Mapping[str, str] | None = None) -> None:
@@ -61,7 +61,7 @@ class Console:
         self._prefix = prefix
         self._live = terminal and not prefix and environ.get("TERM") != "dumb"
         self._colours = terminal and not environ.get("NO_COLOR") and environ.get("TERM") != "dumb"
-        self._language = of_locale(environ)
+        self._language = spoken(environ)
         # Japanese terminals draw such marks as wide as they like.
         self._unicode = _can_write(stream, "✓✗…") and self._language == "en"
         self._open: dict[int, StepStarted] = {}

@@ -1,62 +1,66 @@
 """What a run comes down to: scenarios and verdicts, as text for a terminal and Markdown for a CI page."""
 
-from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import variables
-from swarmdrill.base.text import oneline
-from swarmdrill.results.cases import ScenarioTrials, cases
+from swarmdrill.base.text import columns, oneline, padded
+from swarmdrill.results.cases import STATUS_WORDS, ScenarioTrials, cases, counted, recalled_title
 from swarmdrill.results.records import ScenarioRecord, ScenarioStatus, overhead
 
 _MARKS: dict[ScenarioStatus, str] = {"passed": "✓", "failed": "✗", "broken": "!", "skipped": "-"}
-_ORDER: tuple[ScenarioStatus, ...] = ("passed", "failed", "broken", "skipped")
 
 
 def as_text(records: Sequence[ScenarioRecord], report: Path | str | None) -> str:
     """The summary for a terminal. `report` is the HTML file, or the reason why there is none, or None."""
     lines = ["swarmdrill"]
     found = cases(records)
-    width = max((len(_title(case)) for case in found), default=0)
+    width = max((columns(_title(case)) for case in found), default=0)
     for case in found:
         lines.append(f"  {_line(case, width)}")
         lines += [
-            f"      {said}"
-            for said in [*case.outcomes(), *case.times(), *case.table(), *case.verdicts(), *case.left_out()]
+            f"      {told}"
+            for told in [*case.outcomes(), *case.times(), *case.table(), *case.verdicts(), *case.left_out()]
         ]
     lines.append(f"  {_count(records)}")
-    if said := _overhead(records):
-        lines.append(f"  {said}")
+    if told := _overhead(records):
+        lines.append(f"  {told}")
     if isinstance(report, Path):
-        lines += [f"  report: {report}", "  open it in any browser: one file, no server, no network"]
+        lines += [
+            localized(said("  report: {report}", report=report)),
+            localized(said("  open it in any browser: one file, no server, no network")),
+        ]
     elif report:
-        lines.append(f"  no HTML report: {report}")
+        lines.append(localized(said("  no HTML report: {report}", report=report)))
     return "\n".join(lines) + "\n"
 
 
 def line(record: ScenarioRecord) -> str:
     """How one scenario ended, on one line, while others run."""
-    trial = f", trial {record.trial}" if record.trial else ""
-    word = f"  {record.status}" if record.status in ("broken", "skipped") else ""
+    title = recalled_title(record.title, record.name)
+    title = said("{title}, trial {trial}", title=title, trial=record.trial) if record.trial else title
+    word = f"  {localized(STATUS_WORDS[record.status])}" if record.status in ("broken", "skipped") else ""
     if record.status == "skipped" and record.reason:
         word += f": {oneline(record.reason)}"
-    return f"{_MARKS[record.status]} {record.title or record.name}{trial}  {_seconds(record.lasted):>8}{word}"
+    return f"{_MARKS[record.status]} {localized(title)}  {_seconds(record.lasted):>8}{word}"
 
 
 def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None) -> str:
     """The same for `GITHUB_STEP_SUMMARY`; links to nothing, since the report is an artifact there."""
     lines = ["## swarmdrill", "", _count(records), ""]
-    if said := _overhead(records):
-        lines[-1:] = ["", f"{said[0].upper()}{said[1:]}", ""]
+    if told := _overhead(records):
+        lines[-1:] = ["", f"{told[0].upper()}{told[1:]}", ""]
     if records:
-        lines += ["| | scenario | seconds | claims |", "|---|---|---:|---|"]
+        lines += [localized(said("| | scenario | seconds | claims |")), "|---|---|---:|---|"]
     for case in cases(records):
-        said = "<br>".join(
+        told = "<br>".join(
             _cell(text) for text in [*case.outcomes(), *case.times(), *case.verdicts(), *case.left_out()]
         )
-        mark = f"{_MARKS[case.status]} {case.status}"
+        mark = f"{_MARKS[case.status]} {localized(STATUS_WORDS[case.status])}"
         trials = f"<br>{_cell(case.trials_text())}" if case.repeated else ""
-        lines.append(f"| {mark} | {_cell(_title(case))}{trials} | {case.mean_seconds:.1f} | {said} |")
+        lines.append(f"| {mark} | {_cell(_title(case))}{trials} | {case.mean_seconds:.1f} | {told} |")
     for case in cases(records):
         if table := case.table():
             lines += [
@@ -68,9 +72,14 @@ def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None) ->
                 "```",
             ]
     if isinstance(report, Path):
-        lines += ["", f"Report: `{report.name}` in the artifacts; download it and open it in any browser."]
+        lines += [
+            "",
+            localized(
+                said("Report: `{name}` in the artifacts; download it and open it in any browser.", name=report.name)
+            ),
+        ]
     elif report:
-        lines += ["", f"No HTML report: {_cell(report)}"]
+        lines += ["", localized(said("No HTML report: {report}", report=_cell(localized(report))))]
     return "\n".join(lines) + "\n"
 
 
@@ -87,30 +96,38 @@ def add_to_page(markdown: str) -> None:
 
 
 def _line(case: ScenarioTrials, width: int) -> str:
-    """One scenario on one line, however often it ran; `width` pads its title, in characters."""
+    """One scenario on one line, however often it ran; `width` pads its title, in columns."""
     if case.repeated:
-        return f"{_MARKS[case.status]} {_title(case):{width}}  {case.trials_text()}"
-    word = f"  {case.status}" if case.status in ("broken", "skipped") else ""
-    return f"{_MARKS[case.status]} {_title(case):{width}}  {_seconds(case.mean_seconds):>8}{word}"
+        return f"{_MARKS[case.status]} {padded(_title(case), width)}  {case.trials_text()}"
+    word = f"  {localized(STATUS_WORDS[case.status])}" if case.status in ("broken", "skipped") else ""
+    return f"{_MARKS[case.status]} {padded(_title(case), width)}  {_seconds(case.mean_seconds):>8}{word}"
 
 
 def _title(case: ScenarioTrials) -> str:
-    return case.title or case.name
+    return localized(recalled_title(case.title, case.name))
 
 
 def _count(records: Sequence[ScenarioRecord]) -> str:
     if not records:
-        return "no scenario ran"
-    number = Counter(record.status for record in records)
-    parts = [f"{number[status]} {status}" for status in _ORDER if number[status]]
+        return localized(said("no scenario ran"))
     # Clusters work side by side, so this sum can be several times the session's duration.
-    return f"{', '.join(parts)}; scenario times add up to {_seconds(sum(record.lasted for record in records))}"
+    return localized(
+        said(
+            "{counted}; scenario times add up to {seconds:.1f} s",
+            counted=counted(records),
+            seconds=sum(record.lasted for record in records),
+        )
+    )
 
 
 def _overhead(records: Sequence[ScenarioRecord]) -> str:
     """What the harness adds to Docker's own time: see `swarmdrill.results.overhead`."""
     share, seconds = overhead(records)
-    return f"harness overhead {100 * share:.0f} % of {seconds:.0f} s" if seconds else ""
+    return (
+        localized(said("harness overhead {number:.0f} % of {seconds:.0f} s", number=100 * share, seconds=seconds))
+        if seconds
+        else ""
+    )
 
 
 def _seconds(duration: float) -> str:

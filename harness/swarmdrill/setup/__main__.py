@@ -35,13 +35,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
         sys.stdout.reconfigure(errors="replace")
     from swarmdrill.base.directories import claim_state
     from swarmdrill.base.errors import ExitStatus, UsageProblem
+    from swarmdrill.base.languages import localized
+    from swarmdrill.base.messages import of_error
     from swarmdrill.base.settings import Settings, ini_file
 
     try:
         settings = Settings.read({}, ini_file())
         claim_state(settings.state_dir)
     except UsageProblem as problem:
-        print(f"make setup: {problem}", file=sys.stderr)
+        print("make setup:", localized(of_error(problem)), file=sys.stderr)
         return ExitStatus.BAD_REQUEST
     verb = check if parsed.check else set_up
     return verb(settings.provider, settings.docker_host)
@@ -63,6 +65,8 @@ def set_up(provider: str, docker_host: str) -> ExitStatus:
     """Install what is missing; an error is one message with the command to paste."""
     from swarmdrill.base import directories, places
     from swarmdrill.base.errors import ExitStatus
+    from swarmdrill.base.languages import localized
+    from swarmdrill.base.messages import of_error, said
     from swarmdrill.base.settings import how_to
     from swarmdrill.setup import install, requirements, steps
 
@@ -71,13 +75,13 @@ def set_up(provider: str, docker_host: str) -> ExitStatus:
         install.set_up(requirements.table(provider, docker_host), drill=how_to("drill", provider))
         directories.hide_from_git(places.state())
     except steps.UserMustAct as problem:
-        print(f"{this}: {problem}", file=sys.stderr)
+        print(f"{this}: {localized(of_error(problem))}", file=sys.stderr)
         return ExitStatus.BAD_REQUEST
     except steps.StepFailed as problem:
-        print(f"{this}: this failed:\n  {problem}", file=sys.stderr)
+        print(localized(said("{this}: this failed:\n  {problem}", this=this, problem=problem)), file=sys.stderr)
         return ExitStatus.FAILED
     except KeyboardInterrupt:
-        print(f"\n{this}: interrupted; the next one goes on from here", file=sys.stderr)
+        print(localized(said("\n{this}: interrupted; the next one goes on from here", this=this)), file=sys.stderr)
         return ExitStatus.INTERRUPTED
     return ExitStatus.GOOD
 

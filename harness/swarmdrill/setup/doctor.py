@@ -2,6 +2,8 @@
 
 from collections.abc import Mapping, Sequence
 
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.text import aligned
 from swarmdrill.host.tools import ToolFinding
 from swarmdrill.setup.requirements import Requirement
@@ -19,12 +21,12 @@ def requirements_table(table: Sequence[Requirement], findings: Mapping[str, Tool
 
     `remedy` is the command that gets what is missing.
     """
-    rows = [("", "what", "on this machine", "what for")]
+    rows: list[tuple[str, ...]] = [("", said("what"), said("on this machine"), said("what for"))]
     for each in table:
         found = findings[each.name]
         mark = MARKS[found.ok] if found.ok or not each.optional else "-"
         rows.append((mark, each.name, found.problem or found.version, each.why))
-    lines = aligned(rows)
+    lines = aligned([*map(localized, row)] for row in rows)
     if not complete(table, findings):
-        lines.append(f"`{remedy}` gets what is missing")
+        lines.append(localized(said("`{remedy}` gets what is missing", remedy=remedy)))
     return "\n".join(lines)

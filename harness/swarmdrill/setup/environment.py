@@ -6,6 +6,7 @@ import sys
 import tomllib
 from pathlib import Path
 
+from swarmdrill.base.messages import said
 from swarmdrill.host.tools import ToolFinding, as_numbers, dotted, examine as examine_program
 from swarmdrill.setup import steps
 
@@ -37,16 +38,16 @@ def examine(root: Path) -> ToolFinding:
     venv = root / ".venv"
     stamp = venv / STAMP
     if not venv.exists():
-        return ToolFinding(problem=".venv is not there")
+        return ToolFinding(problem=said(".venv is not there"))
     if not stamp.exists():
-        return ToolFinding(problem=".venv was not finished")
+        return ToolFinding(problem=said(".venv was not finished"))
     if stamp.read_text(encoding="utf-8") != fingerprint(root):
-        return ToolFinding(problem=".venv is not what requirements.lock and pyproject.toml say now")
+        return ToolFinding(problem=said(".venv is not what requirements.lock and pyproject.toml say now"))
     python = examine_program(str(venv / "bin" / "python"))
     series = dotted(as_numbers(python.version)[:2])
     # The interpreter is a link to the system's, which an upgrade can remove or make another series.
     if not python.ok or not (venv / "lib" / f"python{series}").is_dir():
-        return ToolFinding(problem=".venv was made with a Python that is no longer there")
+        return ToolFinding(problem=said(".venv was made with a Python that is no longer there"))
     return ToolFinding(f"Python {python.version}")
 
 

@@ -5,6 +5,7 @@ import shutil
 from pathlib import Path
 
 from swarmdrill.base import places
+from swarmdrill.base.messages import said
 from swarmdrill.host.tools import ToolFinding, version_in
 from swarmdrill.setup import steps
 
@@ -27,10 +28,10 @@ def examine(source: Path = SOURCE, target: Path | None = None) -> ToolFinding:
     target = target or places.state() / TARGET
     stamp = target / STAMP
     if not (target / "node_modules" / ".bin" / "allure").exists() or not stamp.exists():
-        return ToolFinding(problem="the Allure generator is not installed")
+        return ToolFinding(problem=said("the Allure generator is not installed"))
     version, _, made_from = stamp.read_text(encoding="utf-8").partition(" ")
     if made_from != fingerprint(source):
-        return ToolFinding(version, "the Allure generator is older than its lock file")
+        return ToolFinding(version, said("the Allure generator is older than its lock file"))
     return ToolFinding(version)
 
 
@@ -45,5 +46,5 @@ def install(source: Path = SOURCE, target: Path | None = None) -> None:
     options = ("--prefix", str(target), "--no-audit", "--no-fund", "--ignore-scripts")
     with steps.step("install the Allure generator"):
         steps.run(["npm", "ci", *options], timeout=_INSTALL_SECONDS)
-        said = steps.run([str(target / "node_modules" / ".bin" / "allure"), "--version"], timeout=_ANSWER_SECONDS)
-    (target / STAMP).write_text(f"{version_in(said) or 'unknown'} {fingerprint(source)}", encoding="utf-8")
+        printed = steps.run([str(target / "node_modules" / ".bin" / "allure"), "--version"], timeout=_ANSWER_SECONDS)
+    (target / STAMP).write_text(f"{version_in(printed) or 'unknown'} {fingerprint(source)}", encoding="utf-8")

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import UNSAID, Message, of_error, said
 from swarmdrill.base.settings import how_to
 from swarmdrill.host import tools
@@ -29,17 +30,19 @@ def set_up(table: Sequence[Requirement], *, drill: str = "") -> None:
         else:
             missing.append(each)
     if not missing:
-        print(_all_there(findings, left_out))
+        print(localized(_all_there(findings, left_out)))
         return
     for each in missing:
         problem = findings[each.name].problem
-        print(said("missing: {name}, which {why} ({problem})", name=each.name, why=each.why, problem=problem))
+        print(
+            localized(said("missing: {name}, which {why} ({problem})", name=each.name, why=each.why, problem=problem))
+        )
     _install_packages([each for each in missing if each.packages], left_out)
     for each in missing:
         _make(each, left_out)
     for name, reason in left_out.items():
-        print(said("left out: {name}: {reason}", name=name, reason=reason))
-    print(said("set up: `{drill}` runs the drill", drill=drill or how_to("drill")))
+        print(localized(said("left out: {name}: {reason}", name=name, reason=reason)))
+    print(localized(said("set up: `{drill}` runs the drill", drill=drill or how_to("drill"))))
 
 
 def _cannot_be_had(each: Requirement, left_out: Mapping[str, Message]) -> Message:

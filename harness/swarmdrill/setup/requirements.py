@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from swarmdrill.base import places
+from swarmdrill.base.messages import said
 from swarmdrill.host import acceleration, client, engine, inotify, libvirt, qemu, tools, virtualbox
 from swarmdrill.host.host import AUTO, Host, this_host
 from swarmdrill.host.tools import ToolFinding, Version
@@ -59,7 +60,7 @@ def _python() -> ToolFinding:
     # Debian splits venv off: without its package the module is there and cannot make an environment.
     importlib.invalidate_caches()
     if importlib.util.find_spec("venv") is None or importlib.util.find_spec("ensurepip") is None:
-        return ToolFinding(version, "this Python cannot make virtual environments")
+        return ToolFinding(version, said("this Python cannot make virtual environments"))
     return ToolFinding(version)
 
 
@@ -77,13 +78,15 @@ def _make_environment() -> None:
 
 def _of_own_engine(finding: ToolFinding, host: Host) -> ToolFinding:
     """What only an engine of this host needs is not missing where another one answers."""
-    return ToolFinding("not needed, an engine answers") if not finding.ok and not engine.ask(host).error else finding
+    return (
+        ToolFinding(said("not needed, an engine answers")) if not finding.ok and not engine.ask(host).error else finding
+    )
 
 
 def _libvirtd() -> ToolFinding:
     found = tools.examine("libvirtd")
     # Where libvirt is one daemon for each driver there is none of that name.
-    return ToolFinding("not needed, libvirt answers") if not found.ok and not libvirt.ask().error else found
+    return ToolFinding(said("not needed, libvirt answers")) if not found.ok and not libvirt.ask().error else found
 
 
 def _vagrant_libvirt() -> ToolFinding:
@@ -93,7 +96,9 @@ def _vagrant_libvirt() -> ToolFinding:
     if tools.as_numbers(version) >= VAGRANT_LIBVIRT:
         return ToolFinding(tools.version_in(version) or version)
     needed = tools.dotted(VAGRANT_LIBVIRT)
-    return ToolFinding(problem=f"Vagrant has no plugin vagrant-libvirt of version {needed} or later")
+    return ToolFinding(
+        problem=said("Vagrant has no plugin vagrant-libvirt of version {needed} or later", needed=needed)
+    )
 
 
 def _mmdebstrap() -> ToolFinding:
@@ -101,9 +106,9 @@ def _mmdebstrap() -> ToolFinding:
     if not found.ok:
         return found
     if not tools.DEBIAN_KEYRING.exists():
-        return ToolFinding(found.version, f"{tools.DEBIAN_KEYRING} is missing")
+        return ToolFinding(found.version, said("{debian_keyring} is missing", debian_keyring=tools.DEBIAN_KEYRING))
     if os.geteuid() != 0 and tools.find("newuidmap") is None:
-        return ToolFinding(found.version, "newuidmap is missing (for use without root)")
+        return ToolFinding(found.version, said("newuidmap is missing (for use without root)"))
     return found
 
 
@@ -114,36 +119,36 @@ def _ssh() -> ToolFinding:
 def _node() -> ToolFinding:
     found = tools.examine("node", minimum=NODE)
     if found.ok and tools.find("npm") is None:
-        return ToolFinding(found.version, "npm is missing")
+        return ToolFinding(found.version, said("npm is missing"))
     return found
 
 
 # In the order in which they are made; the packages of all come before.
 _ALWAYS: tuple[Requirement, ...] = (
-    Requirement("Python", "runs the harness", _python, ("python3-venv",)),
-    Requirement("Vagrant", "boots the machines", lambda: tools.examine("vagrant", minimum=VAGRANT), ("vagrant",)),
+    Requirement("Python", said("runs the harness"), _python, ("python3-venv",)),
+    Requirement("Vagrant", said("boots the machines"), lambda: tools.examine("vagrant", minimum=VAGRANT), ("vagrant",)),
     Requirement(
         "Docker client",
-        "talks to the engines",
+        said("talks to the engines"),
         client.examine_any,
         ("docker-cli|docker.io",),
     ),
     Requirement(
-        "docker in use", "is the client that is run, whatever PATH has", client.examine, make=setup_client.choose
+        "docker in use", said("is the client that is run, whatever PATH has"), client.examine, make=setup_client.choose
     ),
-    Requirement("iproute2", "finds a free subnet", lambda: tools.examine("ip", "-V"), ("iproute2",)),
-    Requirement("OpenSSH client", "reaches the machines", _ssh, ("openssh-client",)),
+    Requirement("iproute2", said("finds a free subnet"), lambda: tools.examine("ip", "-V"), ("iproute2",)),
+    Requirement("OpenSSH client", said("reaches the machines"), _ssh, ("openssh-client",)),
     Requirement(
         "mmdebstrap",
-        "builds the machines' root file system from Debian packages",
+        said("builds the machines' root file system from Debian packages"),
         _mmdebstrap,
         ("mmdebstrap", "debian-archive-keyring", *(("uidmap",) if os.geteuid() != 0 else ())),
     ),
-    Requirement("Node.js", "runs the report's generator", _node, ("nodejs", "npm"), optional=True, minimum=NODE),
-    Requirement("Python environment", "has the harness and what it needs", _environment, make=_make_environment),
+    Requirement("Node.js", said("runs the report's generator"), _node, ("nodejs", "npm"), optional=True, minimum=NODE),
+    Requirement("Python environment", said("has the harness and what it needs"), _environment, make=_make_environment),
     Requirement(
         "report generator",
-        "makes the HTML report",
+        said("makes the HTML report"),
         generator.examine,
         make=generator.install,
         optional=True,
@@ -156,7 +161,7 @@ _ALWAYS: tuple[Requirement, ...] = (
 _CHECKOUT = (
     Requirement(
         "bubblewrap",
-        "keeps this project's unit tests away from this host",
+        said("keeps this project's unit tests away from this host"),
         lambda: tools.examine("bwrap"),
         ("bubblewrap",),
         optional=True,
@@ -174,18 +179,18 @@ def _docker(docker_host: str) -> tuple[Requirement, ...]:
         return _of_own_engine(tools.examine("iptables"), this_host(docker_host))
 
     return (
-        Requirement("dockerd", "is this host's Docker Engine", dockerd, ("docker.io",)),
-        Requirement("iptables", "connects machines that are containers", iptables, ("iptables",)),
+        Requirement("dockerd", said("is this host's Docker Engine"), dockerd, ("docker.io",)),
+        Requirement("iptables", said("connects machines that are containers"), iptables, ("iptables",)),
         Requirement(
             "inotify instances",
-            "let systemd run in many machines that are containers",
+            said("let systemd run in many machines that are containers"),
             inotify.examine,
             make=setup_engine.allow_many_machines,
             optional=True,
         ),
         Requirement(
             "Docker Engine",
-            "runs machines that are containers",
+            said("runs machines that are containers"),
             lambda: engine.examine(this_host(docker_host)),
             make=lambda: setup_engine.start(this_host(docker_host)),
         ),
@@ -193,10 +198,12 @@ def _docker(docker_host: str) -> tuple[Requirement, ...]:
 
 
 def _disks() -> tuple[Requirement, ...]:
-    made = Requirement("mke2fs", "makes machines' disks", lambda: tools.examine("mke2fs", "-V", MKE2FS), ("e2fsprogs",))
+    made = Requirement(
+        "mke2fs", said("makes machines' disks"), lambda: tools.examine("mke2fs", "-V", MKE2FS), ("e2fsprogs",)
+    )
     # mke2fs copies the owners of a directory's files, which without root are those that fakeroot remembers.
     owners = Requirement(
-        "fakeroot", "keeps the owners of their files", lambda: tools.examine("fakeroot"), ("fakeroot",)
+        "fakeroot", said("keeps the owners of their files"), lambda: tools.examine("fakeroot"), ("fakeroot",)
     )
     return (made,) if os.geteuid() == 0 else (made, owners)
 
@@ -204,13 +211,13 @@ def _disks() -> tuple[Requirement, ...]:
 def _libvirt() -> tuple[Requirement, ...]:
     found = acceleration.of_this_host()
     return (
-        Requirement("libvirt client", "asks libvirt", lambda: tools.examine("virsh"), ("libvirt-clients",)),
+        Requirement("libvirt client", said("asks libvirt"), lambda: tools.examine("virsh"), ("libvirt-clients",)),
         # It depends on iptables or nftables, whichever it works with.
-        Requirement("libvirtd", "is this host's libvirt", _libvirtd, ("libvirt-daemon-system",)),
-        Requirement("dnsmasq", "gives machines addresses", lambda: tools.examine("dnsmasq"), ("dnsmasq-base",)),
+        Requirement("libvirtd", said("is this host's libvirt"), _libvirtd, ("libvirt-daemon-system",)),
+        Requirement("dnsmasq", said("gives machines addresses"), lambda: tools.examine("dnsmasq"), ("dnsmasq-base",)),
         Requirement(
             "QEMU",
-            "runs virtual machines",
+            said("runs virtual machines"),
             lambda: qemu.examine(found),
             qemu.PACKAGES,
             minimum=qemu.minimum(found),
@@ -219,26 +226,26 @@ def _libvirt() -> tuple[Requirement, ...]:
         *_disks(),
         Requirement(
             "vagrant-libvirt",
-            "lets Vagrant use libvirt",
+            said("lets Vagrant use libvirt"),
             _vagrant_libvirt,
             ("vagrant-libvirt",),
             minimum=VAGRANT_LIBVIRT,
         ),
-        Requirement("libvirt", "manages virtual machines", libvirt.examine, make=setup_libvirt.start),
+        Requirement("libvirt", said("manages virtual machines"), libvirt.examine, make=setup_libvirt.start),
     )
 
 
 def _virtualbox() -> tuple[Requirement, ...]:
     return (
-        Requirement("qemu-img", "converts machines' disks", lambda: tools.examine("qemu-img"), ("qemu-utils",)),
+        Requirement("qemu-img", said("converts machines' disks"), lambda: tools.examine("qemu-img"), ("qemu-utils",)),
         *_disks(),
         Requirement(
             "syslinux",
-            "makes machines' disks start",
+            said("makes machines' disks start"),
             virtualbox.examine_boot_loader,
             ("syslinux", "syslinux-common", "mtools", "dosfstools", "fdisk"),
         ),
-        Requirement("VirtualBox", "runs virtual machines", virtualbox.examine, make=setup_virtualbox.demand),
+        Requirement("VirtualBox", said("runs virtual machines"), virtualbox.examine, make=setup_virtualbox.demand),
     )
 
 

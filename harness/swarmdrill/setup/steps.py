@@ -8,6 +8,7 @@ from contextlib import contextmanager
 
 from swarmdrill.base import programs
 from swarmdrill.base.errors import Told
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Argument, said
 
 TAIL_LINES = 15
@@ -31,13 +32,13 @@ def step(key: str, /, **args: Argument) -> Iterator[None]:
     started = time.monotonic()
     live = sys.stdout.isatty()
     if live:
-        print(f"  … {title}", end="\r", flush=True)
+        print(localized(f"  … {localized(title)}"), end="\r", flush=True)
     mark = "✗"
     try:
         yield
         mark = "✓"
     finally:
-        print(f"  {mark} {title} ({time.monotonic() - started:.1f} s)", flush=True)
+        print(f"  {mark} {localized(title)} ({time.monotonic() - started:.1f} s)", flush=True)
 
 
 def run(command: Sequence[str], *, timeout: float, env: Mapping[str, str] | None = None) -> str:

@@ -149,8 +149,8 @@ def certificate(
         tuple(files),
         tuple(results),
         tuple(_reasons(outcomes)),
-        tuple(map(str, proven)),
-        tuple(map(str, (*DOES_NOT_PROVE, *unseen))),
+        tuple(proven),
+        (*DOES_NOT_PROVE, *unseen),
         repeat,
         previous,
         tuple(each for each in drill.drill.disasters if each not in disasters),
@@ -159,7 +159,7 @@ def certificate(
 
 def _result(disaster: Disaster, outcomes: Sequence[DrillOutcome], trials: int) -> DisasterResult:
     found = [each for each in outcomes if each.disaster is disaster]
-    last = found[-1] if found else DrillOutcome(disaster, DrillVerdict.UNKNOWN, remarks=(str(_NOT_DRILLED),))
+    last = found[-1] if found else DrillOutcome(disaster, DrillVerdict.UNKNOWN, remarks=(_NOT_DRILLED,))
     return DisasterResult(
         disaster,
         # A trial whose lab broke has no outcome.

@@ -5,7 +5,7 @@ from functools import partial
 
 from swarmdrill.base.events import Span, Timed
 from swarmdrill.base.languages import translated
-from swarmdrill.base.messages import Message, quoted, said
+from swarmdrill.base.messages import Message, quoted, recalled, said
 from swarmdrill.certify import figures
 from swarmdrill.certify.certificate import sentences
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
@@ -39,14 +39,14 @@ _NOTHING = "\N{EN DASH}"
 
 
 def render(found: Certificate, language: str = "en") -> str:
-    """The page. What a drill stored as text, such as a reason, stays as the drill wrote it."""
+    """The page. A certificate that was read from its file has lost the keys of its reasons: those stay English."""
     environment = templates.environment("swarmdrill.certify.certificate", "page")
     say = partial(translated, language=language)
     return environment.get_template("certificate.html").render(
         found=found,
         language=language,
         say=say,
-        stored=lambda text: say(_stored(text)),
+        stored=lambda text: say(recalled(text)),
         labels={name: say(label) for name, label in _LABELS.items()},
         signs={verdict: say(sign) for verdict, sign in sentences.VERDICTS.items()},
         heading=_heading(found),
@@ -74,11 +74,6 @@ def badge(found: Certificate) -> str:
     part = f" ({number} of {number + len(found.left_out)} drilled)" if found.left_out else ""
     text = f"{found.verdict.value}{part}, {found.issued:%Y-%m-%d}"
     return template.render(label="swarm restore", text=text, colour=_COLOURS[found.verdict])
-
-
-def _stored(text: str) -> Message:
-    """A sentence that was stored as text; one without arguments is its own key in the catalogue."""
-    return quoted(text) if {"{", "}"} & set(text) else Message(text, {})
 
 
 def _heading(found: Certificate) -> Iterator[Message]:
@@ -116,7 +111,7 @@ def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
         number: each.phases for number, each in enumerate(result.each_trial, 1)
     } or {result.trials: result.phases}
     for number, phases in trials.items():
-        spans = tuple(Span(shown(_stored(each.name)), each.began, each.ended) for each in phases)
+        spans = tuple(Span(shown(recalled(each.name)), each.began, each.ended) for each in phases)
         if spans:
             title = _of_trial(said("from the first step of the restore"), number, result)
             yield timeline.svg(Timed(at=0, step=0, title=shown(title), spans=spans))

@@ -131,7 +131,7 @@ def unserved(course: Course) -> str:
         course.wait_good()
         cluster.wait(said("every service runs"), partial(all_run, led_first(cluster)), seconds=RUNNING_SECONDS)
     except ConditionNotMet as problem:
-        return str(first_line_of(problem))
+        return first_line_of(problem)
     return ""
 
 
@@ -139,9 +139,9 @@ def undiscovered(course: Course) -> str:
     """Wait until every machine finds each task by name; why they do not, empty where they do."""
     there = active(course.cast.cluster)
     if not there.machines:
-        return str(said("no machine takes tasks"))
+        return said("no machine takes tasks")
     try:
         course.service.wait_found(there)
     except ConditionNotMet as problem:
-        return str(first_line_of(problem))
+        return first_line_of(problem)
     return ""

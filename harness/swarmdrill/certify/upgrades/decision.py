@@ -91,7 +91,7 @@ def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> Up
         elections=sum(step.leaderless is not None for step in done.steps),
         requests=done.requests,
         compared=done.compared,
-        changes=[str(each.text) for each in done.changes],
+        changes=[each.text for each in done.changes],
         crowded=list(done.crowded),
         way_back=done.way_back,
         interruptions=done.interruptions,
@@ -103,7 +103,7 @@ def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> Up
 
 
 def _texts(messages: Sequence[Message]) -> list[str]:
-    return [str(each) for each in messages]
+    return [*messages]
 
 
 def _not_covered(done: DrilledUpgrade) -> Iterator[Message]:

@@ -56,7 +56,7 @@ class Fairness:
         text = said("{problems:;}", problems=[each.text for each in found])
         if all(each.waited for each in found) and (doubt := self._busy(since)):
             raise LabBroken(said("{problems:;}", problems=[doubt, text]))
-        return str(text)
+        return text
 
     def _busy(self, since: float) -> Message | None:
         late = max(self.late, load.requests(self.course.pulse, self.course.expected, since, time.time()).late)

@@ -91,7 +91,7 @@ class Interrupter:
                 problems = [Harm(first_line_of(problem), waited=True)]
             words = self.fairness.words(problems, began)
         seconds = round(time.time() - began, 1)
-        return Interruption(str(case.name), self.machine.name, str(left), str(case.advice), words, seconds)
+        return Interruption(case.name, self.machine.name, left, case.advice, words, seconds)
 
     def _of_others(self) -> Message:
         leader = leader_of(self.administrator.cluster)

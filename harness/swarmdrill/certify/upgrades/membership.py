@@ -43,7 +43,7 @@ class Membership:
                 wrong.append(said("{machine} is no member of the swarm", machine=name))
             elif now != [name]:
                 wrong.append(said("the id of {machine} is listed for {others:,}", machine=name, others=now))
-        return str(said("{problems:;}", problems=wrong)) if wrong else ""
+        return said("{problems:;}", problems=wrong) if wrong else ""
 
     def without_ingress(self, machines: Sequence[Machine]) -> str | None:
         """Which of these do not join the ingress network again (moby#35941); empty where all do.

@@ -114,9 +114,9 @@ def _tried(what: str, through: Machine, deed: Callable[[], object]) -> Call:
     try:
         deed()
     except EngineError as problem:
-        return Call(what, through.name, " ".join(problem.stderr.split()) or str(first_line_of(problem)))
+        return Call(what, through.name, " ".join(problem.stderr.split()) or first_line_of(problem))
     except ConditionNotMet as problem:
-        return Call(what, through.name, str(first_line_of(problem)))
+        return Call(what, through.name, first_line_of(problem))
     return Call(what, through.name)
 
 

@@ -34,7 +34,7 @@ class StoredCheck:
     @classmethod
     def stored(cls, check: Check) -> "StoredCheck":
         """The same as it is stored."""
-        return cls(check.id, check.result, str(check.found), str(check.advice), check.of)
+        return cls(check.id, check.result, check.found, check.advice, check.of)
 
 
 @dataclass(frozen=True, config=_CLOSED)

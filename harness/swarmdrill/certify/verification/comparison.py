@@ -115,7 +115,7 @@ def compared(objects: Sequence[StoredObject], seen: Mapping[str, ManagerListing]
             problem = said("{kind} {name} came back changed: {changes:;}", kind=kind, name=name, changes=changes)
         else:
             state, short, problem = RestoredAs.SAME, UNSAID, UNSAID
-        yield Restored(kind, name, each.id, state, str(short)), problem
+        yield Restored(kind, name, each.id, state, short), problem
 
 
 def _changes(stored: StoredObject, row: Row) -> Iterator[Message]:

@@ -92,7 +92,7 @@ class BackedUpNodes:
 def lacking(needs: ServiceNeeds, here: Equipment, nodes: BackedUpNodes, drivers: Mapping[str, str]) -> list[Lack]:
     """All that keeps every task of a service from starting here; `drivers` are those of the networks, by id."""
     found = (*_of_placement(needs, here, nodes), *_of_plugins(needs, here, drivers), *_of_machine(needs, here))
-    return [Lack(kind, str(what)) for kind, what in dict.fromkeys(found)]
+    return [Lack(kind, what) for kind, what in dict.fromkeys(found)]
 
 
 def _of_placement(needs: ServiceNeeds, here: Equipment, known: BackedUpNodes) -> Iterator[tuple[LackKind, Message]]:

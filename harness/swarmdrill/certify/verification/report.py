@@ -8,6 +8,8 @@ from pydantic import ConfigDict, TypeAdapter, computed_field
 from pydantic.dataclasses import dataclass
 
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.stored import Text
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
@@ -50,15 +52,24 @@ class LookedAt:
 
     def describe(self) -> Iterator[str]:
         """Lines for people."""
-        address = f" at {self.address}" if self.address else ""
-        copy = "hot copy" if self.hot else "cold copy"
-        held = f"{self.objects} objects" if self.objects is not None else "nothing that can be read"
-        held = "locked" if self.locked and self.objects is None else held
-        yield f"{self.backup}: {self.node}{address}, {copy} of {self.written:%Y-%m-%d %H:%M}, {held}"
+        node = said("{node_id} at {address}", node_id=self.node, address=self.address) if self.address else self.node
+        day = f"{self.written:%Y-%m-%d %H:%M}"
+        copy = said("hot copy of {day}", day=day) if self.hot else said("cold copy of {day}", day=day)
+        held = (
+            said("{objects} objects", objects=self.objects)
+            if self.objects is not None
+            else said("nothing that can be read")
+        )
+        held = said("locked") if self.locked and self.objects is None else held
+        yield said("{backup}: {what:,}", backup=self.backup, what=(node, copy, held))
         if self.certificate_from and self.certificate_until:
-            engine = f", Docker {self.engine}" if self.engine else ""
-            valid = f"from {self.certificate_from:%Y-%m-%d} until {self.certificate_until:%Y-%m-%d}"
-            yield f"  swarm {self.cluster}{engine}, certificate {valid}"
+            swarm = [self.cluster, f"Docker {self.engine}"] if self.engine else [self.cluster]
+            yield said(
+                "  swarm {swarm:,}, certificate from {first} until {last}",
+                swarm=swarm,
+                first=f"{self.certificate_from:%Y-%m-%d}",
+                last=f"{self.certificate_until:%Y-%m-%d}",
+            )
 
 
 class LackKind(StrEnum):
@@ -153,22 +164,32 @@ STORED: TypeAdapter[Verification] = TypeAdapter(Verification)
 
 def lines(found: Verification) -> Iterator[str]:
     """For a terminal."""
-    yield from (f"  {line}" for each in found.backups for line in each.describe())
+    yield from (f"  {localized(line)}" for each in found.backups for line in each.describe())
     if found.engine:
-        yield f"Docker {found.engine}" + ("" if not found.offline else ", where it is restored")
+        yield (
+            said("Docker {engine}, where it is restored", engine=found.engine)
+            if found.offline
+            else f"Docker {found.engine}"
+        )
     if found.objects:
         kinds: dict[str, list[str]] = {}
         for each in found.objects:
-            kinds.setdefault(each.kind, []).append(f"{each.name} ({each.problem})" if each.problem else each.name)
-        yield "what came back:"
+            kinds.setdefault(each.kind, []).append(
+                f"{each.name} ({localized(each.problem)})" if each.problem else each.name
+            )
+        yield said("what came back:")
         yield from (f"  {kind:8} {', '.join(names)}" for kind, names in kinds.items())
     if idle := [each for each in found.objects if each.runs is False]:
-        yield "what came back and cannot run here:"
-        yield from (f"  {each.name}: {lack.kind}: {lack.what}" for each in idle for lack in each.lacks)
+        yield said("what came back and cannot run here:")
+        yield from (f"  {each.name}: {lack.kind}: {localized(lack.what)}" for each in idle for lack in each.lacks)
     if not found.offline:
-        tried = f"; tried: {', '.join(found.tried)}" if found.tried else ""
-        yield f"packets that left the lab: {found.passed}{tried}"
-    yield from (f"· {note}" for note in found.notes)
-    yield from (f"✗ {problem}" for problem in found.problems)
+        left = said("packets that left the lab: {passed}", passed=found.passed)
+        yield said("{left}; tried: {tried:,}", left=left, tried=found.tried) if found.tried else left
+    yield from (said("· {note}", note=note) for note in found.notes)
+    yield from (f"✗ {localized(problem)}" for problem in found.problems)
     if found.good:
-        yield "✓ the files are good; without --offline they are restored too" if found.offline else "✓ it restores"
+        yield (
+            said("✓ the files are good; without --offline they are restored too")
+            if found.offline
+            else said("✓ it restores")
+        )

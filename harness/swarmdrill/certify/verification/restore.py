@@ -178,7 +178,7 @@ class RestoredBackup:
 def _image_lacks(service: StoredObject, images: ImagesHere) -> list[Lack]:
     name = image_name(service)
     missing = service.details["image"] not in images.exact and name in (*images.stand_ins, *images.absent)
-    return [Lack(LackKind.IMAGE, str(said("the image {name} is not here", name=name)))] if missing else []
+    return [Lack(LackKind.IMAGE, said("the image {name} is not here", name=name))] if missing else []
 
 
 def _has_tasks(service: StoredObject) -> bool:

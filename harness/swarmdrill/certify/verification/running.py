@@ -154,9 +154,9 @@ class TriedServices:
         if service in self.stand_ins and any(task["CurrentState"] == "Starting" for task in tasks):
             return _of_stand_in("starting")
         error = next((task["Error"] for task in tasks if task["Error"]), "")
-        return Lack(LackKind.OTHER, error or str(said("no task started in time, and Docker names no reason")))
+        return Lack(LackKind.OTHER, error or said("no task started in time, and Docker names no reason"))
 
 
 def _of_stand_in(words: str) -> Lack:
     what = said("the stand-in does not fit the service's command, user or health check: {words}", words=words)
-    return Lack(LackKind.STAND_IN, str(what))
+    return Lack(LackKind.STAND_IN, what)

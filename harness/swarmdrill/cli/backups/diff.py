@@ -11,6 +11,7 @@ from swarmdrill.backup.inspector.several import differences
 from swarmdrill.backup.inspector.source import read_backup
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.backups import unlock, words
@@ -18,11 +19,11 @@ from swarmdrill.cli.backups import unlock, words
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """The two backups."""
-    parser.add_argument("before", metavar="OLDER", type=places.at_home, help="the backup of one manager")
+    parser.add_argument("before", metavar="OLDER", type=places.at_home, help=said("the backup of one manager"))
     parser.add_argument(
-        "after", metavar="NEWER", type=places.at_home, help="another one, of the same or another manager"
+        "after", metavar="NEWER", type=places.at_home, help=said("another one, of the same or another manager")
     )
-    parser.add_argument("--json", action="store_true", help="print the objects that differ as JSON")
+    parser.add_argument("--json", action="store_true", help=said("print the objects that differ as JSON"))
     unlock.add_arguments(parser)
 
 
@@ -36,7 +37,16 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
 
         print(stored.difference_as_json(before.index, after.index, found))
     else:
-        print(f"entry {before.index} to entry {after.index}: {len(found)} objects differ")
+        print(
+            localized(
+                said(
+                    "entry {before} to entry {after}: {found} objects differ",
+                    before=before.index,
+                    after=after.index,
+                    found=len(found),
+                )
+            )
+        )
         for difference in found:
             words.show(words.of_difference(difference))
     return ExitStatus.FAILED if found else ExitStatus.GOOD

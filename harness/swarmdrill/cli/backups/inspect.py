@@ -16,6 +16,7 @@ from swarmdrill.backup.inspector.several import together
 from swarmdrill.backup.inspector.state_files import StateFiles
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, quoted, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.backups import unlock, words
@@ -32,22 +33,25 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="BACKUP",
         nargs="+",
         type=places.at_home,
-        help="a copy of /var/lib/docker/swarm, or an archive of one; of several managers, one each or all in one",
+        help=said("a copy of /var/lib/docker/swarm, or an archive of one; of several managers, one each or all in one"),
     )
     unlock.add_arguments(parser)
     parser.add_argument(
-        "--at", metavar="ENTRY", type=int, help="show the state at this entry of the log, not at the last"
+        "--at", metavar="ENTRY", type=int, help=said("show the state at this entry of the log, not at the last")
     )
     parser.add_argument(
-        "--policy", metavar="FILE", type=places.at_home, help="what is demanded of the backups, as TOML"
+        "--policy", metavar="FILE", type=places.at_home, help=said("what is demanded of the backups, as TOML")
     )
     parser.add_argument(
-        "--compare", metavar="FILE", type=places.at_home, help="say whether they are still what --status printed then"
+        "--compare",
+        metavar="FILE",
+        type=places.at_home,
+        help=said("say whether they are still what --status printed then"),
     )
-    parser.add_argument("--json", action="store_true", help="print everything that is known of them, as JSON")
+    parser.add_argument("--json", action="store_true", help=said("print everything that is known of them, as JSON"))
     shown = parser.add_mutually_exclusive_group()
-    shown.add_argument("--status", action="store_true", help="print by what they are known again, for --compare")
-    shown.add_argument("--history", action="store_true", help="list every change that their logs still hold")
+    shown.add_argument("--status", action="store_true", help=said("print by what they are known again, for --compare"))
+    shown.add_argument("--history", action="store_true", help=said("list every change that their logs still hold"))
 
 
 def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
@@ -76,7 +80,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
             words.show(words.of_all(all_, sum(backup.is_good for backup in backups)))
     if arguments.json or arguments.status or arguments.history:
         problems += [said("{backup}: {what}", backup=each.name, what=what) for each in backups for what in each.fatal]
-    words.show((f"✗ {problem}" for problem in problems), sys.stderr)
+    words.show((f"✗ {localized(problem)}" for problem in problems), sys.stderr)
     return ExitStatus.BAD_REQUEST if unread else ExitStatus.GOOD if good else ExitStatus.FAILED
 
 

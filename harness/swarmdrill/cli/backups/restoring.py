@@ -60,17 +60,17 @@ def restore(
 
 
 def _unknown(found: Verification, why: Message) -> Verification:
-    return dataclasses.replace(found, verdict=BackupVerdict.UNKNOWN, problems=(*found.problems, str(why)))
+    return dataclasses.replace(found, verdict=BackupVerdict.UNKNOWN, problems=(*found.problems, why))
 
 
 def _with_restored(offline: Verification, done: RestoredBackup) -> Verification:
-    problems = (*offline.problems, *map(str, done.problems))
+    problems = (*offline.problems, *done.problems)
     found = dataclasses.replace(
         offline,
         verdict=BackupVerdict.FAILED if problems else BackupVerdict.GOOD,
         offline=False,
         problems=problems,
-        notes=(*offline.notes, *map(str, done.notes)),
+        notes=(*offline.notes, *done.notes),
         objects=tuple(done.objects),
         tried=tuple(sorted({address for each in done.traffic.tried.values() for address in each})),
         passed=sum(map(len, done.traffic.passed.values())),

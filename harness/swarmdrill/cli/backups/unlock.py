@@ -23,9 +23,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--unlock-key-file",
         metavar="FILE",
         type=places.at_home,
-        help=f"a file with the unlock key of a locked swarm, or several (default {VARIABLE} in the environment)",
+        help=said(
+            "a file with the unlock key of a locked swarm, or several (default {variable} in the environment)",
+            variable=VARIABLE,
+        ),
     )
-    parser.add_argument("--ask-unlock-key", action="store_true", help="ask for the unlock key on the terminal")
+    parser.add_argument("--ask-unlock-key", action="store_true", help=said("ask for the unlock key on the terminal"))
 
 
 def opening(given: str, files: StateFiles) -> str:

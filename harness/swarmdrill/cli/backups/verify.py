@@ -32,24 +32,30 @@ from swarmdrill.cli.backups.reading import read_all
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments: the backup to verify, and the requirements for it."""
-    parser.usage = f"{parser.prog} [options] BACKUP ..."
+    parser.usage = said("{prog} [options] BACKUP ...", prog=parser.prog)
     parser.add_argument(
         "backups",
         metavar="BACKUP",
         nargs="+",
         type=places.at_home,
-        help="as for `swarmdrill inspect`: one, or one each",
+        help=said("as for `swarmdrill inspect`: one, or one each"),
     )
     unlock.add_arguments(parser)
-    parser.add_argument("--offline", action="store_true", help="only look at the files, and boot nothing")
-    parser.add_argument("--images", metavar="DIR", type=places.at_home, help="archives of the services' images")
-    parser.add_argument("--max-age", metavar="TIME", help="fail where one is older than that: 26h, 7d")
+    parser.add_argument("--offline", action="store_true", help=said("only look at the files, and boot nothing"))
+    parser.add_argument("--images", metavar="DIR", type=places.at_home, help=said("archives of the services' images"))
+    parser.add_argument("--max-age", metavar="TIME", help=said("fail where one is older than that: 26h, 7d"))
     parser.add_argument(
-        "--expect", metavar="KIND=NAME", action="append", default=[], help="fail without it: stack=web, secret=tls"
+        "--expect",
+        metavar="KIND=NAME",
+        action="append",
+        default=[],
+        help=said("fail without it: stack=web, secret=tls"),
     )
-    parser.add_argument("--policy", metavar="FILE", type=places.at_home, help="what is demanded, as for `inspect`")
-    parser.add_argument("--json", action="store_true", help="print what was found as JSON, and nothing else")
-    parser.add_argument("--metrics", metavar="FILE", type=places.at_home, help="write the verdict for Prometheus")
+    parser.add_argument(
+        "--policy", metavar="FILE", type=places.at_home, help=said("what is demanded, as for `inspect`")
+    )
+    parser.add_argument("--json", action="store_true", help=said("print what was found as JSON, and nothing else"))
+    parser.add_argument("--metrics", metavar="FILE", type=places.at_home, help=said("write the verdict for Prometheus"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -89,15 +95,15 @@ def _verified(arguments: argparse.Namespace, settings: Settings, now: datetime) 
     except Unrestorable as problem:
         chosen, problems = None, [of_error(problem), *problems]
     if chosen is None:
-        return dataclasses.replace(failed, problems=tuple(map(str, problems))), ExitStatus.FAILED
+        return dataclasses.replace(failed, problems=tuple(problems)), ExitStatus.FAILED
     problems += _demanded(arguments, looked, chosen, now)
     engine = _engine(arguments, settings, chosen)
     found = dataclasses.replace(
         failed,
         verdict=BackupVerdict.FAILED if problems else BackupVerdict.GOOD,
         engine=engine,
-        problems=tuple(map(str, problems)),
-        notes=tuple(map(str, _noted(chosen, looked, engine, now))),
+        problems=tuple(problems),
+        notes=tuple(_noted(chosen, looked, engine, now)),
     )
     if arguments.offline:
         return found, found.verdict.status

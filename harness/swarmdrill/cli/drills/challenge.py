@@ -9,7 +9,7 @@ from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
-from swarmdrill.base.languages import LANGUAGES, chosen, translated
+from swarmdrill.base.languages import chosen, translated
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings
@@ -46,7 +46,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "which", nargs="?", help="for start and try: its name, or a folder with a challenge.yaml; for check: a step"
     )
-    parser.add_argument("--lang", help=f"{' or '.join(LANGUAGES)} (default: the locale's)")
 
 
 class Teller:

@@ -8,7 +8,7 @@ from pathlib import Path
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.events import Event
-from swarmdrill.base.languages import LANGUAGES, chosen, translated
+from swarmdrill.base.languages import chosen, translated
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.demo import cast, player, recorded
@@ -46,7 +46,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=places.at_home,
         help="with --replay: write the run as a recording for asciinema, and its captions beside that as .vtt",
     )
-    parser.add_argument("--lang", help=f"{' or '.join(LANGUAGES)} (default: the locale's)")
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

@@ -6,6 +6,7 @@ import pytest
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.drills.arguments import named_files, pytest_arguments
 from swarmdrill.cli.host.others import add_hosts
@@ -17,9 +18,13 @@ REPORTING = "swarmdrill-reporting"
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Which scenarios; everything else is pytest's."""
-    parser.usage = f"{parser.prog} [options] [FILE[::TEST] ...] [options of pytest]"
+    parser.usage = said("{prog} [options] [FILE[::TEST] ...] [options of pytest]", prog=parser.prog)
     parser.add_argument(
-        "--scenario", metavar="ID", action="append", default=[], help="run only this one, by its id; may be repeated"
+        "--scenario",
+        metavar="ID",
+        action="append",
+        default=[],
+        help=said("run only this one, by its id; may be repeated"),
     )
     add_hosts(parser)
 

@@ -14,6 +14,7 @@ import pytest
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.programs import Ended
 from swarmdrill.cli.drills import host_side, on_host
@@ -236,7 +237,7 @@ class Workers:
 
     def _say(self, what: Message) -> None:
         assert self._config is not None
-        self._config.get_terminal_writer().line(f"\n{what}")
+        self._config.get_terminal_writer().line(f"\n{localized(what)}")
 
     def is_lost(self, node: object) -> bool:
         """Whether the worker went with its host."""

@@ -7,7 +7,7 @@ import sys
 import time
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
-from swarmdrill.base.languages import LANGUAGES, chosen, translated
+from swarmdrill.base.languages import chosen, translated
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings
@@ -29,7 +29,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """How long, and which fault."""
     parser.add_argument("--seed", type=int, help="the same fault at the same moment as another day had")
     parser.add_argument("--minutes", type=float, default=MINUTES, help=f"how long it lasts (default {MINUTES:g})")
-    parser.add_argument("--lang", help=f"{' or '.join(LANGUAGES)} (default: the locale's)")
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

@@ -14,6 +14,7 @@ from swarmdrill.base import places, programs, trace
 from swarmdrill.base.directories import claim_state
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.events import Event, Outcome, VerdictGiven
+from swarmdrill.base.languages import speak
 from swarmdrill.base.messages import UNSAID, Message
 from swarmdrill.base.settings import Settings, forget_settings
 from swarmdrill.cli.drills import arguments
@@ -34,6 +35,7 @@ def work(channel: Any) -> None:
     told, _, _, _ = channel.receive()
     order = told[ORDER]
     forget_settings()
+    speak(order["language"])
     settings = _settings(told)
     claim_state(settings.state_dir)
     places.keep_state_in(settings.state_dir)

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import spoken
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.drills import arguments
@@ -26,7 +27,12 @@ class DrillOrder:
 
     def as_sent(self) -> dict[str, Any]:
         """Of what execnet can send."""
-        return {"settings": dict(self.settings), "given": list(self.given), "wanted": dict(self.wanted)}
+        return {
+            "settings": dict(self.settings),
+            "given": list(self.given),
+            "wanted": dict(self.wanted),
+            "language": spoken(),
+        }
 
 
 def ordered(settings: Settings, given: Sequence[str], wanted: Mapping[str, str], named: Sequence[Path]) -> DrillOrder:

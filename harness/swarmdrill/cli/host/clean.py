@@ -7,8 +7,9 @@ from contextlib import AbstractContextManager
 
 from swarmdrill.base import places, trace
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.locks import Purpose
-from swarmdrill.base.messages import Message
+from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.host import state_removal
 from swarmdrill.host import address, engine
@@ -23,9 +24,9 @@ from swarmdrill.setup import engine as host_engine, libvirt
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What `clean` can be told."""
-    parser.add_argument("--labs", action="store_true", help="only labs: keep the node images and the engine")
-    parser.add_argument("--everybody", action="store_true", help="labs that other checkouts keep, too")
-    parser.add_argument("--lab", metavar="ID", help="only what says that it is of this lab, and no directory")
+    parser.add_argument("--labs", action="store_true", help=said("only labs: keep the node images and the engine"))
+    parser.add_argument("--everybody", action="store_true", help=said("labs that other checkouts keep, too"))
+    parser.add_argument("--lab", metavar="ID", help=said("only what says that it is of this lab, and no directory"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -44,11 +45,17 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     left = _clean_labs(host, everybody=arguments.everybody)
     sandbox.tidy()
     for _, line in left:
-        print(line, file=sys.stderr)
+        print(localized(line), file=sys.stderr)
     stay = any(directory.startswith(f"{labs_dir()}/") for directory, _ in left)
     if left and not arguments.labs:
         print(
-            f"the node images, the engine and {places.state()} stay: what was left alone may need them", file=sys.stderr
+            localized(
+                said(
+                    "the node images, the engine and {state} stay: what was left alone may need them",
+                    state=places.state(),
+                )
+            ),
+            file=sys.stderr,
         )
     elif not arguments.labs:
         stay = not _remove_built(host)
@@ -62,8 +69,13 @@ def _remove_built(host: Host) -> bool:
     for other in hosts.used():
         if engine.ask(other).error:
             print(
-                f"the engine at {other.engine} does not answer: what was made on it stays; "
-                f"where it comes back, `swarmdrill clean --docker-host={other.engine}` removes that",
+                localized(
+                    said(
+                        "the engine at {engine} does not answer: what was made on it stays; where it comes back, "
+                        "`swarmdrill clean --docker-host={engine}` removes that",
+                        engine=other.engine,
+                    )
+                ),
                 file=sys.stderr,
             )
     hosts.forget()
@@ -76,12 +88,18 @@ def _remove_built(host: Host) -> bool:
         left = state_removal.remove()
     _say(left)
     if keys := state_removal.keys_that_stay():
-        print(keys)
+        print(localized(keys))
     usual = places.project() / places.STATE_NAME
     if usual.is_dir() and usual.resolve() != places.state().resolve():
         print(
-            f"{usual} stays: the state is kept in {places.state()}; "
-            f"`swarmdrill clean --state-dir={places.STATE_NAME}` cleans it",
+            localized(
+                said(
+                    "{usual} stays: the state is kept in {state}; `swarmdrill clean --state-dir={state_name}` cleans it",
+                    usual=usual,
+                    state=places.state(),
+                    state_name=places.STATE_NAME,
+                )
+            ),
             file=sys.stderr,
         )
     return not left
@@ -92,7 +110,10 @@ def _stop_engine() -> None:
     own = this_host(address.USUAL)
     if not engine.ask(own).error and (running := engine.containers(own)):
         print(
-            f"left alone: the Docker Engine that set-up started runs containers: {', '.join(running)}", file=sys.stderr
+            localized(
+                said("left alone: the Docker Engine that set-up started runs containers: {running:,}", running=running)
+            ),
+            file=sys.stderr,
         )
         return
     with trace.phase("stop the Docker Engine that set-up started"):
@@ -101,7 +122,7 @@ def _stop_engine() -> None:
 
 def _say(lines: Iterable[Message]) -> None:
     for line in lines:
-        print(line, file=sys.stderr)
+        print(localized(line), file=sys.stderr)
 
 
 def _clean_labs(host: Host, *, everybody: bool) -> list[tuple[str, str]]:
@@ -120,13 +141,16 @@ def _clean_lab(lab: Lab, *, everybody: bool) -> str:
     try:
         with lab.lock(Purpose.REMOVAL):
             if lab.kept and not everybody and lab.directory.parent != labs_dir():
-                return f"left alone: {lab.directory} is kept: `swarmdrill clean --everybody` removes it too"
+                return said(
+                    "left alone: {directory} is kept: `swarmdrill clean --everybody` removes it too",
+                    directory=lab.directory,
+                )
             if reason := removal.unreachable(lab):
-                return f"left alone: {lab.directory}: {reason}"
+                return said("left alone: {directory}: {reason}", directory=lab.directory, reason=reason)
             with _removing(lab):
                 removal.remove(lab)
     except UsageProblem:
-        return f"left alone: {lab.directory} is in use"
+        return said("left alone: {directory} is in use", directory=lab.directory)
     return ""
 
 

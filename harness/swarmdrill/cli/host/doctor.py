@@ -4,6 +4,8 @@ import argparse
 from collections.abc import Callable, Mapping, Sequence
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings, how_to
 from swarmdrill.base.text import aligned
 from swarmdrill.faults import loading as faults
@@ -11,7 +13,7 @@ from swarmdrill.host.host import Host
 from swarmdrill.host.tools import ToolFinding
 from swarmdrill.machines import hosts, registry
 from swarmdrill.machines.build import releases
-from swarmdrill.machines.capabilities import ProviderReport
+from swarmdrill.machines.capabilities import NEED_WORDS, ProviderReport
 from swarmdrill.procedures import loading as procedures
 from swarmdrill.setup import doctor as setup_doctor, requirements
 from swarmdrill.setup.doctor import MARKS, requirements_table
@@ -36,32 +38,32 @@ def report(
             requirements_table(table, findings, remedy),
             providers_table(providers),
             *named,
-            f"Docker Engine versions for the machines: {', '.join(engines) or 'none'}",
+            localized(said("Docker Engine versions for the machines: {engines:,}", engines=engines)),
         )
     )
 
 
 def providers_table(providers: Sequence[ProviderReport]) -> str:
     """One line per provider and one per capability of it, each with its reason."""
-    rows = [("", "provider", "")]
+    rows: list[tuple[str, str, str]] = [("", said("provider"), "")]
     for provider in providers:
         rows.append((MARKS[provider.usable], provider.name, provider.reason))
         for name, (able, reason) in provider.capabilities.items():
-            rows.append(("", f"{MARKS[able]} {name}", reason))
-    return "\n".join(aligned(rows))
+            rows.append(("", f"{MARKS[able]} {localized(NEED_WORDS.get(name, name))}", reason))
+    return "\n".join(aligned([*map(localized, row)] for row in rows))
 
 
 def by_name(kind: str, names: Sequence[str], named: Callable[[str], object]) -> str:
     """One line per procedure or fault, with the reason of one that cannot be loaded."""
-    rows = [("", kind, "")]
+    rows: list[tuple[str, str, str]] = [("", kind, "")]
     for name in names:
         try:
             named(name)
         except UsageProblem as problem:
-            rows.append((MARKS[False], name, str(problem)))
+            rows.append((MARKS[False], name, of_error(problem)))
         else:
             rows.append((MARKS[True], name, ""))
-    return "\n".join(aligned(rows))
+    return "\n".join(aligned([*map(localized, row)] for row in rows))
 
 
 def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -70,8 +72,8 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     findings = requirements.examine(table)
     remedy = how_to("setup", settings.provider)
     named = (
-        by_name("procedure", procedures.names(), procedures.named),
-        by_name("fault", faults.names(), faults.named),
+        by_name(said("procedure"), procedures.names(), procedures.named),
+        by_name(said("fault"), faults.names(), faults.named),
     )
     reports = _reports(hosts.asked_for(settings))
     print(report(table, findings, reports, list(releases.releases()), remedy=remedy, named=named))
@@ -87,4 +89,4 @@ def _report(name: str, host: Host) -> ProviderReport:
     try:
         return registry.named(name, host).report()
     except UsageProblem as problem:
-        return ProviderReport(name, usable=False, reason=str(problem))
+        return ProviderReport(name, usable=False, reason=of_error(problem))

@@ -6,6 +6,7 @@ from functools import partial
 
 from swarmdrill.base import places, trace
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.fleet.remote import preparing
@@ -16,10 +17,10 @@ from swarmdrill.report.console import Console
 def add_hosts(parser: argparse.ArgumentParser) -> None:
     """How the hosts are named, here and for `drill`."""
     parser.add_argument(
-        "--hosts", metavar="FILE", type=places.at_home, help="the file of the hosts: see docs/many-runs.md"
+        "--hosts", metavar="FILE", type=places.at_home, help=said("the file of the hosts: see docs/many-runs.md")
     )
     parser.add_argument(
-        "--host", metavar="ADDRESS", action="append", default=[], help="one more, as ssh knows it: user@host"
+        "--host", metavar="ADDRESS", action="append", default=[], help=said("one more, as ssh knows it: user@host")
     )
 
 
@@ -28,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "action",
         choices=("setup", "doctor", "clean"),
-        help="setup: install there what drills need; doctor: say whether all is there; clean: remove it again",
+        help=said("setup: install there what drills need; doctor: say whether all is there; clean: remove it again"),
     )
     add_hosts(parser)
 
@@ -47,8 +48,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
             preparing.on_each(hosts, preparing.clean)
             return ExitStatus.GOOD
     found = preparing.on_each(hosts, partial(preparing.examine, settings=settings))
+    ready = said("ready")
     for name, condition in found.items():
-        print(f"{name}: {condition.lacking or 'ready'}")
+        print(f"{name}: {localized(condition.lacking or ready)}")
         if condition.lacking and condition.told:
             print(condition.told)
     return ExitStatus.FAILED if any(condition.lacking for condition in found.values()) else ExitStatus.GOOD

@@ -3,6 +3,7 @@
 import argparse
 
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.languages import localized
 from swarmdrill.base.settings import Settings
 from swarmdrill.machines import hosts, removal
 
@@ -10,5 +11,5 @@ from swarmdrill.machines import hosts, removal
 def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Remove them, and say of each that has to stay why."""
     for stranger in removal.reap(hosts.asked_for(settings)):
-        print(stranger.describe())
+        print(localized(stranger.describe()))
     return ExitStatus.GOOD

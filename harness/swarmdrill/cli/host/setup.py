@@ -3,13 +3,14 @@
 import argparse
 
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.setup import __main__ as setup
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """The option that only this verb has."""
-    parser.add_argument("--check", action="store_true", help="change nothing; only say what is missing")
+    parser.add_argument("--check", action="store_true", help=said("change nothing; only say what is missing"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

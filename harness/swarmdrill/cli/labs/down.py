@@ -4,6 +4,8 @@ import argparse
 import sys
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.waiting import Clock
 from swarmdrill.cli.progress import announce, reap
@@ -24,6 +26,6 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
             with lab.lock():
                 removal.take_down(lab, Clock(settings.timeout_scale))
         except UsageProblem as problem:
-            print(f"left alone: {problem}", file=sys.stderr)
+            print(localized(said("left alone: {problem}", problem=problem)), file=sys.stderr)
             status = ExitStatus.FAILED
     return status

@@ -11,8 +11,8 @@ from swarmdrill.machines.lab import running_lab
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Which machine, and what to run there."""
-    parser.usage = f"{parser.prog} [options] [MACHINE] [-- COMMAND ...]"
-    parser.add_argument("machine", nargs="?", default="manager1", help="which one (default manager1)")
+    parser.usage = said("{prog} [options] [MACHINE] [-- COMMAND ...]", prog=parser.prog)
+    parser.add_argument("machine", nargs="?", default="manager1", help=said("which one (default manager1)"))
 
 
 def run(arguments: argparse.Namespace, _: Settings) -> None:

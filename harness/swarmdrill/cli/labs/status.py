@@ -3,6 +3,8 @@
 import argparse
 
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.waiting import Clock
@@ -22,7 +24,7 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     reap(settings)
     labs = [lab for lab in labs_here() if lab.ssh_config.exists()]
     if not labs:
-        print("no lab is up here; `swarmdrill up` boots one")
+        print(localized(said("no lab is up here; `swarmdrill up` boots one")))
     # Every lab is shown, also when another one is only booting or ending and cannot be asked.
     found = {_show(lab, Clock(settings.timeout_scale)) for lab in labs}
     return next((each for each in (ExitStatus.FAILED, ExitStatus.LAB_BROKE) if each in found), ExitStatus.GOOD)
@@ -33,21 +35,33 @@ def _show(lab: Lab, clock: Clock) -> ExitStatus:
     name = lab.directory.name
     try:
         shape = lab.plan()
-        state = "in use" if lab.in_use() else "kept" if lab.kept else "idle"
-        others = "".join(f", {each}" for each in lab.other_engines)
-        provider = registry.of_lab(lab)
-        where = "" if provider.host.is_usual or provider.service != provider.host.engine else f" on {provider.service}"
-        print(f"lab {name}: {shape.provider}{where}, Docker {shape.engine}{others}, {shape.subnet}, {state}")
+        state = said("in use") if lab.in_use() else said("kept") if lab.kept else said("idle")
+        engines = (shape.engine, *lab.other_engines)
+        provider, where = registry.of_lab(lab), shape.provider
+        if not provider.host.is_usual and provider.service == provider.host.engine:
+            where = said("{provider} on {service}", provider=shape.provider, service=provider.service)
+        print(
+            localized(
+                said(
+                    "lab {name}: {where}, Docker {engines:,}, {subnet}, {state}",
+                    name=name,
+                    where=where,
+                    engines=engines,
+                    subnet=shape.subnet,
+                    state=state,
+                )
+            )
+        )
         cluster = Cluster.of(lab, clock)
         try:
             views = cluster.views().values()
         finally:
             cluster.close()
     except (LabBroken, UsageProblem) as problem:
-        print(f"  lab {name} cannot be asked: {redact(str(problem))}")
+        print(redact(localized(said("  lab {name} cannot be asked: {problem}", name=name, problem=problem))))
         return ExitStatus.LAB_BROKE
     for view in views:
-        print(f"  {view.describe()}")
+        print(f"  {localized(view.describe())}")
         for node in view.nodes:
             role = "leader" if node.leader else node.reachability or "worker"
             print(f"    {node.hostname:<10} {node.state:<8} {node.availability:<8} {role:<11} {node.id}")

@@ -2,6 +2,8 @@
 
 import argparse
 
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.waiting import Clock
 from swarmdrill.cli.progress import announce, reap
@@ -21,4 +23,4 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     with lab.lock():
         boot.boot(lab, settings, clock).close()
         lab.keep()
-    print("look: swarmdrill status    enter: swarmdrill ssh manager1    end: swarmdrill down")
+    print(localized(said("look: swarmdrill status    enter: swarmdrill ssh manager1    end: swarmdrill down")))

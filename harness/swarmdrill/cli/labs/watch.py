@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from swarmdrill.base import places, programs
 from swarmdrill.base.errors import ExitStatus, UsageProblem
-from swarmdrill.base.languages import LANGUAGES, chosen, translated
+from swarmdrill.base.languages import chosen, translated
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.waiting import Clock
@@ -34,7 +34,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     # How `--serve` starts it again for each browser.
     parser.add_argument("--served", action="store_true", help=argparse.SUPPRESS)
-    parser.add_argument("--lang", help=f"{' or '.join(LANGUAGES)} (default: the locale's)")
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

@@ -5,6 +5,8 @@ from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files, metrics, signature
 from swarmdrill.cli.ages import read_age
@@ -12,15 +14,18 @@ from swarmdrill.cli.ages import read_age
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What is demanded of them."""
-    parser.add_argument("--reports-dir", metavar="DIR", help="where `certify` wrote them (default reports)")
+    parser.add_argument("--reports-dir", metavar="DIR", help=said("where `certify` wrote them (default reports)"))
     parser.add_argument(
-        "--max-age", metavar="TIME", help="fail where the last good drill is older than that: 26h, 7d, 2w"
+        "--max-age", metavar="TIME", help=said("fail where the last good drill is older than that: 26h, 7d, 2w")
     )
     parser.add_argument(
-        "--key", metavar="FILE", type=places.at_home, help="the public key (default: that of this directory's own key)"
+        "--key",
+        metavar="FILE",
+        type=places.at_home,
+        help=said("the public key (default: that of this directory's own key)"),
     )
     parser.add_argument(
-        "--metrics", metavar="FILE", help="write them for the textfile collector of Prometheus's node exporter"
+        "--metrics", metavar="FILE", help=said("write them for the textfile collector of Prometheus's node exporter")
     )
 
 
@@ -33,11 +38,11 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         disasters = ", ".join(f"{one.disaster.value} {one.verdict.value}" for one in each.disasters)
         print(f"{each.issued:%Y-%m-%d %H:%M}  {each.verdict.value:20}  {each.name}: {disasters}")
     for other in others:
-        print(f"- not counted: {other}")
+        print(localized(said("- not counted: {other}", other=other)))
     for problem in refused:
-        print(f"✗ {problem}")
+        print(f"✗ {localized(problem)}")
     if not found:
-        print(f"there is no certificate in {settings.reports_dir / files.EARLIER}")
+        print(localized(said("there is no certificate in {path}", path=settings.reports_dir / files.EARLIER)))
     last_good = files.last_good(found)
     if arguments.metrics:
         metrics.write(found, last_good, Path(arguments.metrics), problems=len(refused))
@@ -46,9 +51,21 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     status = ExitStatus.GOOD if found and not refused else ExitStatus.FAILED
     for name, good in last_good.items():
         if good is not None and files.age(good) <= limit:
-            print(f"✓ {name}: the last good drill was on {good.issued:%Y-%m-%d %H:%M}")
+            print(
+                localized(
+                    said(
+                        "✓ {name}: the last good drill was on {issued}",
+                        name=name,
+                        issued=f"{good.issued:%Y-%m-%d %H:%M}",
+                    )
+                )
+            )
             continue
         status = ExitStatus.FAILED
-        when = f"the last good drill was {files.age(good).days} days ago" if good else "no drill was ever good"
-        print(f"✗ {name}: {when}")
+        when = (
+            said("the last good drill was {days} days ago", days=files.age(good).days)
+            if good
+            else said("no drill was ever good")
+        )
+        print(f"✗ {name}: {localized(when)}")
     return status

@@ -1,6 +1,7 @@
 """`swarmdrill certify`: does this procedure bring this swarm back? The answer is a certificate."""
 
 import argparse
+import json
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
@@ -13,10 +14,11 @@ from swarmdrill.base import languages, places
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import Settings, variables
+from swarmdrill.base.stored import with_sentences
 from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files, private_files
 from swarmdrill.certify.judging.reasons import DrillVerdict
-from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
+from swarmdrill.certify.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome
 from swarmdrill.certify.request.coded import coded_in, files_of, needs_of
 from swarmdrill.certify.request.compose_file import ComposeFile
 from swarmdrill.certify.request.drill_file import Disaster, ReadDrill, read_drill
@@ -46,20 +48,28 @@ STATUSES = {
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What is drilled, and how often."""
-    parser.usage = f"{parser.prog} [options] [{DRILL}]"
-    parser.add_argument("drill", nargs="?", default=DRILL, type=places.at_home, help=f"the drill (default {DRILL})")
+    parser.usage = said("{prog} [options] [{drill}]", prog=parser.prog, drill=DRILL)
     parser.add_argument(
-        "--disaster", metavar="NAME", action="append", default=[], help="only this one; may be repeated"
+        "drill", nargs="?", default=DRILL, type=places.at_home, help=said("the drill (default {drill})", drill=DRILL)
     )
-    parser.add_argument("--trials", metavar="N", type=int, default=1, help="drill each disaster this often (default 1)")
-    parser.add_argument("--side-by-side", metavar="N", default="auto", help="labs at the same time (default: auto)")
+    parser.add_argument(
+        "--disaster", metavar="NAME", action="append", default=[], help=said("only this one; may be repeated")
+    )
+    parser.add_argument(
+        "--trials", metavar="N", type=int, default=1, help=said("drill each disaster this often (default 1)")
+    )
+    parser.add_argument(
+        "--side-by-side", metavar="N", default="auto", help=said("labs at the same time (default: auto)")
+    )
     parser.add_argument(
         "--publish-as-host",
         action="store_true",
-        help="publish every port of the stack in host mode, where machines have no ingress mesh",
+        help=said("publish every port of the stack in host mode, where machines have no ingress mesh"),
     )
 
-    parser.add_argument("--key", metavar="FILE", type=places.at_home, help="the private key that signs (see `keygen`)")
+    parser.add_argument(
+        "--key", metavar="FILE", type=places.at_home, help=said("the private key that signs (see `keygen`)")
+    )
 
 
 def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
@@ -116,7 +126,8 @@ class Outcomes:
         """Called for each phase of each drill, wherever it ran."""
         for name, value in report.user_properties if report.when == "call" else ():
             if name == PROPERTY:
-                self.outcomes.append(STORED_OUTCOME.validate_json(str(value)))
+                sentences = json.loads(str(dict(report.user_properties).get(SENTENCES, "[]")))
+                self.outcomes.append(STORED_OUTCOME.validate_python(with_sentences(json.loads(str(value)), sentences)))
 
 
 def _tell(found: Certificate, dropped: Sequence[Disaster], reports: Path) -> None:

@@ -11,7 +11,8 @@ import yaml
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify import schema
 from swarmdrill.certify.live import LiveNode, LiveSwarm, read_live
@@ -78,10 +79,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--from-context",
         metavar="NAME",
-        help="make the lab like the swarm of this docker context: it is asked, and nothing on it is changed",
+        help=said("make the lab like the swarm of this docker context: it is asked, and nothing on it is changed"),
     )
     parser.add_argument(
-        "compose", nargs="?", type=places.at_home, help=f"the compose file (default: {', '.join(NAMES)})"
+        "compose", nargs="?", type=places.at_home, help=said("the compose file (default: {names:,})", names=NAMES)
     )
 
 
@@ -94,17 +95,37 @@ def run(arguments: argparse.Namespace, _: Settings) -> None:
         files = _files(live, arguments.compose)
         shape, ports = "\n".join([*_of_live(live, files), ""]), list(live.ports)
         missing = [file for file in files.values() if not Path(file).exists()]
-        then = f"put the compose files of your stacks there: {', '.join(missing)}; then " if missing else ""
-        drills = f"the stacks of {arguments.from_context}"
+        drills = said("the stacks of {from_context}", from_context=arguments.from_context)
     else:
         compose = _compose(arguments.compose)
-        drills, then = str(compose.file.path), ""
+        drills, missing = quoted(str(compose.file.path)), []
         shape, ports = f"stack: {json.dumps(drills)}\n{_LAB}\n", [port.first for port in compose.ports()]
     name = yaml.safe_dump(f"the backup of {Path.cwd().name}", default_style='"').strip()
     text = _TEMPLATE.substitute(schema=SCHEMA, name=name, shape=shape, probes=_probes(ports))
     Path(FILE).write_text(text, encoding="utf-8")
     Path(SCHEMA).write_text(schema.text(), encoding="utf-8")
-    print(f"{FILE} drills {drills}: {then}put your own backup and restore into it, then run `swarmdrill certify`")
+    if missing:
+        print(
+            localized(
+                said(
+                    "{file} drills {drills}: put the compose files of your stacks there: {missing:,}; then put your "
+                    "own backup and restore into it, then run `swarmdrill certify`",
+                    file=FILE,
+                    drills=drills,
+                    missing=missing,
+                )
+            )
+        )
+    else:
+        print(
+            localized(
+                said(
+                    "{file} drills {drills}: put your own backup and restore into it, then run `swarmdrill certify`",
+                    file=FILE,
+                    drills=drills,
+                )
+            )
+        )
 
 
 def _files(live: LiveSwarm, named: str | None) -> dict[str, str]:

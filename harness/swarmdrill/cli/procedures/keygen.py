@@ -5,6 +5,8 @@ from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.directories import claim_state
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files, signature
 
@@ -15,7 +17,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "file",
         nargs="?",
         type=places.at_home,
-        help=f"the private key (default: {files.KEY} in the state directory, which `certify` signs with)",
+        help=said("the private key (default: {key} in the state directory, which `certify` signs with)", key=files.KEY),
     )
 
 
@@ -25,6 +27,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         claim_state(settings.state_dir)
     private = Path(arguments.file) if arguments.file else settings.state_dir / files.KEY
     public = signature.make_key(private)
-    print(f"{private}: signs; keep it to yourself, and give it to `swarmdrill certify --key`")
-    print(f"{public}: verifies; give it to whoever reads your certificates")
-    print(f"key id {signature.key_id(signature.read_public_key(public))}")
+    print(
+        localized(
+            said("{private}: signs; keep it to yourself, and give it to `swarmdrill certify --key`", private=private)
+        )
+    )
+    print(localized(said("{public}: verifies; give it to whoever reads your certificates", public=public)))
+    print(localized(said("key id {key_id}", key_id=signature.key_id(signature.read_public_key(public)))))

@@ -6,22 +6,29 @@ from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files, signature
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Which certificate, and whose key."""
-    parser.add_argument("--reports-dir", metavar="DIR", help="where `certify` wrote them (default reports)")
+    parser.add_argument("--reports-dir", metavar="DIR", help=said("where `certify` wrote them (default reports)"))
     parser.add_argument(
         "envelope",
         nargs="?",
         type=places.at_home,
-        help=f"the signed certificate, or the directory that it is in (default: {files.ENVELOPE} in the reports)",
+        help=said(
+            "the signed certificate, or the directory that it is in (default: {envelope} in the reports)",
+            envelope=files.ENVELOPE,
+        ),
     )
     parser.add_argument(
-        "--key", metavar="FILE", type=places.at_home, help="the public key (default: that of this directory's own key)"
+        "--key",
+        metavar="FILE",
+        type=places.at_home,
+        help=said("the public key (default: that of this directory's own key)"),
     )
 
 
@@ -38,15 +45,24 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         statement = signature.opened(content, key)
         beside = _beside(envelope, statement)
     except signature.NotAuthentic as problem:
-        print(f"✗ {envelope}: {problem}")
+        print(f"✗ {envelope}: {localized(of_error(problem))}")
         return ExitStatus.FAILED
     found = statement.certificate
-    print(f"✓ {envelope}: signed with key {statement.key_id[:16]}")
+    print(localized(said("✓ {envelope}: signed with key {key_id}", envelope=envelope, key_id=statement.key_id[:16])))
     if beside:
-        print(f"  beside it, as they were signed: {', '.join(beside)}")
-    print(f"  {found['name']}: {found['verdict']}, drilled {found['issued']}")
+        print(localized(said("  beside it, as they were signed: {beside:,}", beside=beside)))
+    print(
+        localized(
+            said(
+                "  {name}: {verdict}, drilled {issued}",
+                name=found["name"],
+                verdict=found["verdict"],
+                issued=found["issued"],
+            )
+        )
+    )
     if found["previous"]:
-        print(f"  the certificate before it has the SHA-256 {found['previous']}")
+        print(localized(said("  the certificate before it has the SHA-256 {previous}", previous=found["previous"])))
     return ExitStatus.GOOD
 
 

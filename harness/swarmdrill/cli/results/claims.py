@@ -22,16 +22,23 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="DIR",
         type=places.at_home,
         action="append",
-        help="directory of stored runs, may be repeated (default docs/results and results in the reports directory)",
+        help=said(
+            "directory of stored runs, may be repeated (default docs/results and results in the reports directory)"
+        ),
     )
     parser.add_argument(
-        "--out", metavar="DIR", type=places.at_home, help="where to write (default claims in the reports directory)"
+        "--out",
+        metavar="DIR",
+        type=places.at_home,
+        help=said("where to write (default claims in the reports directory)"),
     )
     parser.add_argument(
         "--docs",
         action="store_true",
-        help="also rewrite what this project says of docs/results alone: docs/claims.md, docs/track-record.md, and how "
-        "long scenarios take",
+        help=said(
+            "also rewrite what this project says of docs/results alone: docs/claims.md, docs/track-record.md, "
+            "and how long scenarios take"
+        ),
     )
 
 

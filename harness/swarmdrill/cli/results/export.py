@@ -3,15 +3,20 @@
 import argparse
 
 from swarmdrill.base import places
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.report.export import archives
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """The options that only this verb has."""
-    parser.add_argument("--all", action="store_true", help="also of those that passed")
+    parser.add_argument("--all", action="store_true", help=said("also of those that passed"))
     parser.add_argument(
-        "--out", metavar="DIR", type=places.at_home, help="where to write (default export in the reports directory)"
+        "--out",
+        metavar="DIR",
+        type=places.at_home,
+        help=said("where to write (default export in the reports directory)"),
     )
 
 
@@ -29,7 +34,12 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     ]
     if not found:
         print(
-            f"run {', '.join(stored.run.id for stored in runs)}: no scenario failed or broke; --all takes all that ran"
+            localized(
+                said(
+                    "run {names:,}: no scenario failed or broke; --all takes all that ran",
+                    names=(stored.run.id for stored in runs),
+                )
+            )
         )
     for each in found:
         print(each)

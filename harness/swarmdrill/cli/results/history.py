@@ -7,7 +7,8 @@ from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import recalled, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.fleet.history import document, grid, html, index
 from swarmdrill.report import last_run
@@ -23,11 +24,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="DIR",
         type=places.at_home,
         action="append",
-        help="directory of stored runs, may be repeated (default results in the reports directory)",
+        help=said("directory of stored runs, may be repeated (default results in the reports directory)"),
     )
-    parser.add_argument("--last", metavar="N", type=int, default=30, help="how many runs, the newest (default 30)")
     parser.add_argument(
-        "--out", metavar="DIR", type=places.at_home, help="where to write (default history in the reports directory)"
+        "--last", metavar="N", type=int, default=30, help=said("how many runs, the newest (default 30)")
+    )
+    parser.add_argument(
+        "--out",
+        metavar="DIR",
+        type=places.at_home,
+        help=said("where to write (default history in the reports directory)"),
     )
 
 
@@ -61,12 +67,31 @@ def _looked(file: Path, directories: list[Path], most: int) -> grid.Grid:
 
 
 def _say(found: grid.Grid) -> None:
-    print(f"{found.stored} stored runs, {len(found.columns)} shown")
+    print(localized(said("{stored} stored runs, {columns} shown", stored=found.stored, columns=len(found.columns))))
     changes = found.changes
     for change in changes[:SHOWN]:
         was, became = change.before, change.after
-        print(f"changed: {change.row.name} {was.outcome} {was.share}, now {became.outcome} {became.share}")
+        print(
+            localized(
+                said(
+                    "changed: {name} {was} {old_share}, now {now} {share}",
+                    name=change.row.name,
+                    was=recalled(was.outcome),
+                    old_share=was.share,
+                    now=recalled(became.outcome),
+                    share=became.share,
+                )
+            )
+        )
     if len(changes) > SHOWN:
-        print(f"changed: {len(changes) - SHOWN} more")
+        print(localized(said("changed: {number} more", number=len(changes) - SHOWN)))
     for reason in found.broken[:SHOWN]:
-        print(f"broken {reason.times} times: {reason.example or 'no reason is known'}")
+        print(
+            localized(
+                said(
+                    "broken {times} times: {example}",
+                    times=reason.times,
+                    example=reason.example or said("no reason is known"),
+                )
+            )
+        )

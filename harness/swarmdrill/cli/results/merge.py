@@ -6,6 +6,8 @@ from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.fleet import merged_files, merging
 from swarmdrill.report import summary
@@ -15,7 +17,11 @@ from swarmdrill.report.allure import page as allure_page
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """The options that only this verb has."""
     parser.add_argument(
-        "parts", metavar="DIR", nargs="+", type=places.at_home, help="the reports directory of a shard, one for each"
+        "parts",
+        metavar="DIR",
+        nargs="+",
+        type=places.at_home,
+        help=said("the reports directory of a shard, one for each"),
     )
 
 
@@ -27,7 +33,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     print(summary.as_text(merged.records, report), end="")
     summary.write_page(merged.records, report)
     for problem in (*merged.missing, *merged.lacking):
-        print(f"  {problem}", file=sys.stderr)
+        print(f"  {localized(problem)}", file=sys.stderr)
     return merged.status
 
 
@@ -35,4 +41,4 @@ def _report(results: Path, settings: Settings) -> Path | str:
     try:
         return allure_page.generate(results, settings.reports_dir / "html", settings.state_dir / "history.jsonl")
     except allure_page.ReportError as problem:
-        return str(problem)
+        return of_error(problem)

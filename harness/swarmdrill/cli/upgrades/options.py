@@ -40,31 +40,65 @@ Choice = TypeVar("Choice", MemberOrder, Depth)
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """From where to where, how, and with which stack."""
-    parser.usage = f"{parser.prog} --from=ENGINE --to=ENGINE [options]"
+    parser.usage = said("{prog} --from=ENGINE --to=ENGINE [options]", prog=parser.prog)
     add = parser.add_argument
     add_file = partial(add, metavar="FILE", type=places.at_home)
-    add("--from", dest="before", metavar="ENGINE", help="the Docker that is there: a version, or the path of its files")
-    add("--to", dest="after", metavar="ENGINE", help="the one that is wanted")
-    add("--via", metavar="ENGINE", action="append", default=[], help="one between; may be repeated")
-    add_file("--stack", help="your compose file")
-    add("--http-port", metavar="PORT", type=int, action="append", help="one that has a page (default: every TCP port)")
-    add_file("--drill", help="your drill.yaml: its stack, probes, backup and restore")
-    add_file("--daemon-json", help="your configuration of the engines")
-    add("--publish-as-host", action="store_true", help="publish every port in host mode, where machines have no mesh")
-    add_file("--key", help="the private key that signs (see `keygen`)")
-    add = parser.add_argument_group("the plan").add_argument
-    add("--order", help=f"{', '.join(MemberOrder)} (default {MemberOrder.FOLLOWERS_FIRST})")
-    add("--seed", type=int, default=0, metavar="N", help="draws the moves of --order=random")
-    add("--trials", type=int, metavar="N", help="drill so many seeds from that one on, and shrink the first no-go")
-    add("--moves", help="the moves themselves, as a plan names them")
-    add("--depth", default=Depth.QUICK.value, help="quick, or full: every way back from every step, and interruptions")
-    add("--plan", action="store_true", help="print what will be done, and do nothing")
-    add("--max-outage", metavar="TIME", help="no-go where nobody answers for longer: 5s")
-    add("--max-failed", metavar="N", type=int, help="no-go where more requests fail")
-    add = parser.add_argument_group("checks of your own swarm; without --from nothing else is done").add_argument
-    add("--check-context", metavar="NAME", help="look at the swarm of this docker context, which changes nothing")
-    add("--backup", metavar="PATH", action="append", default=[], type=places.at_home, help="look into this backup")
-    add("--api-client", metavar="NAME=API", action="append", default=[], help="a client that you use: traefik=1.24")
+    add(
+        "--from",
+        dest="before",
+        metavar="ENGINE",
+        help=said("the Docker that is there: a version, or the path of its files"),
+    )
+    add("--to", dest="after", metavar="ENGINE", help=said("the one that is wanted"))
+    add("--via", metavar="ENGINE", action="append", default=[], help=said("one between; may be repeated"))
+    add_file("--stack", help=said("your compose file"))
+    add(
+        "--http-port",
+        metavar="PORT",
+        type=int,
+        action="append",
+        help=said("one that has a page (default: every TCP port)"),
+    )
+    add_file("--drill", help=said("your drill.yaml: its stack, probes, backup and restore"))
+    add_file("--daemon-json", help=said("your configuration of the engines"))
+    add(
+        "--publish-as-host",
+        action="store_true",
+        help=said("publish every port in host mode, where machines have no mesh"),
+    )
+    add_file("--key", help=said("the private key that signs (see `keygen`)"))
+    add = parser.add_argument_group(said("the plan")).add_argument
+    add(
+        "--order",
+        help=said(
+            "{orders:,} (default {default})", orders=map(str, MemberOrder), default=MemberOrder.FOLLOWERS_FIRST.value
+        ),
+    )
+    add("--seed", type=int, default=0, metavar="N", help=said("draws the moves of --order=random"))
+    add(
+        "--trials", type=int, metavar="N", help=said("drill so many seeds from that one on, and shrink the first no-go")
+    )
+    add("--moves", help=said("the moves themselves, as a plan names them"))
+    add(
+        "--depth",
+        default=Depth.QUICK.value,
+        help=said("quick, or full: every way back from every step, and interruptions"),
+    )
+    add("--plan", action="store_true", help=said("print what will be done, and do nothing"))
+    add("--max-outage", metavar="TIME", help=said("no-go where nobody answers for longer: 5s"))
+    add("--max-failed", metavar="N", type=int, help=said("no-go where more requests fail"))
+    add = parser.add_argument_group(said("checks of your own swarm; without --from nothing else is done")).add_argument
+    add("--check-context", metavar="NAME", help=said("look at the swarm of this docker context, which changes nothing"))
+    add(
+        "--backup", metavar="PATH", action="append", default=[], type=places.at_home, help=said("look into this backup")
+    )
+    add(
+        "--api-client",
+        metavar="NAME=API",
+        action="append",
+        default=[],
+        help=said("a client that you use: traefik=1.24"),
+    )
     unlock.add_arguments(parser)
 
 

@@ -74,18 +74,21 @@ class Containers:
             return self._own_disk()
         ipvs = IPVS.exists()
         return {
-            SERVICE_VIPS: (ipvs, "kernel has IPVS" if ipvs else f"no {IPVS}: the kernel has no IPVS"),
-            SNAPSHOTS: (False, "Vagrant's docker provider has none"),
-            OWN_CLOCK: (False, "containers share the host's"),
-            ENGINE_CHANGE: (True, "a container from another image, with the volume of the one before"),
+            SERVICE_VIPS: (
+                ipvs,
+                said("kernel has IPVS") if ipvs else said("no {ipvs}: the kernel has no IPVS", ipvs=IPVS),
+            ),
+            SNAPSHOTS: (False, said("Vagrant's docker provider has none")),
+            OWN_CLOCK: (False, said("containers share the host's")),
+            ENGINE_CHANGE: (True, said("a container from another image, with the volume of the one before")),
         }.get(need, (False, UNKNOWN))
 
     def _own_disk(self) -> tuple[bool, str]:
         """Known once a container was tried; before that, a device says as much as it can."""
         known = abilities.remembered(self.host)
         if known.own_disk if known else LOOP.exists():
-            return True, "a file of the host's, which a full machine cannot outgrow"
-        return False, "a container gets no loop device here, so a full machine would fill the host's disk"
+            return True, said("a file of the host's, which a full machine cannot outgrow")
+        return False, said("a container gets no loop device here, so a full machine would fill the host's disk")
 
     def report(self) -> ProviderReport:
         """Usable where there is Vagrant, a client and an engine that answers."""

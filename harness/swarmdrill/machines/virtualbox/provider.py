@@ -66,7 +66,7 @@ class VirtualBox:
     def report(self) -> ProviderReport:
         """Usable where VirtualBox can run machines."""
         found = setup.examine()
-        unverified = "not verified by its makers, see docs/virtualbox.md"
+        unverified = said("not verified by its makers, see docs/virtualbox.md")
         return ProviderReport(
             self.name,
             usable=found.ok,

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 import pytest
 
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.pytestplugin.collecting import catalogue
 from swarmdrill.pytestplugin.items import about_of, name_of
@@ -73,10 +74,12 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         # Pytest ends the collection after an error too: a drill would begin there with what is left.
         items.clear()
         raise pytest.UsageError(
-            said(
-                "{option} {id!r}: there is none of that id among what was collected",
-                option=flag_of(config, SCENARIO),
-                id=missing[0],
+            localized(
+                said(
+                    "{option} {id!r}: there is none of that id among what was collected",
+                    option=flag_of(config, SCENARIO),
+                    id=missing[0],
+                )
             )
         )
     config.hook.pytest_deselected(items=left)

@@ -17,6 +17,8 @@ from _pytest.pathlib import fnmatch_ex
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error
 from swarmdrill.base.settings import OPTIONS
 from swarmdrill.pytestplugin.collecting import catalogue
 from swarmdrill.pytestplugin.options import SCENARIO, SCENARIO_NAMES
@@ -97,7 +99,7 @@ def _require_claims() -> None:
     try:
         all_claims()
     except UsageProblem as problem:
-        raise pytest.UsageError(str(problem)) from None
+        raise pytest.UsageError(localized(of_error(problem))) from None
 
 
 def _require_other_ids(files: Iterable[Path]) -> None:
@@ -106,7 +108,7 @@ def _require_other_ids(files: Iterable[Path]) -> None:
         for file in files:
             catalogue.require_others(file)
     except UsageProblem as problem:
-        raise pytest.UsageError(str(problem)) from None
+        raise pytest.UsageError(localized(of_error(problem))) from None
 
 
 def announces(file: Path) -> bool:

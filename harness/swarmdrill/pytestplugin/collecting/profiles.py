@@ -3,7 +3,8 @@
 import pytest
 
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error, said
 from swarmdrill.pytestplugin.items import about_of, needs_cluster
 from swarmdrill.pytestplugin.session import settings_of
 
@@ -18,17 +19,19 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     try:
         wanted = read_profile(file).scenarios
     except UsageProblem as problem:
-        raise pytest.UsageError(str(problem)) from None
+        raise pytest.UsageError(localized(of_error(problem))) from None
     found = {about.id for item in items if (about := about_of(item))}
     if missing := [id_ for id_ in wanted if id_ not in found]:
         # Pytest ends the collection after an error too: a drill would begin there with what is left.
         items.clear()
         raise pytest.UsageError(
-            said(
-                "{origin} {file}: there is no scenario {missing:,} among what was collected",
-                origin=settings_of(config).origin["profile"],
-                file=file,
-                missing=missing,
+            localized(
+                said(
+                    "{origin} {file}: there is no scenario {missing:,} among what was collected",
+                    origin=settings_of(config).origin["profile"],
+                    file=file,
+                    missing=missing,
+                )
             )
         )
     chosen = [item for item in items if (about := about_of(item)) and about.id in wanted]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
 from swarmdrill.pytestplugin.items import LAB_SECONDS, needs_cluster, trial_of
 from swarmdrill.pytestplugin.session import settings_of
@@ -26,11 +27,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         return
     if len(items) < shard.of:
         raise pytest.UsageError(
-            said(
-                "{origin} {shard}: of {count} scenarios there are at most {count} parts",
-                origin=settings_of(config).origin["shard"],
-                shard=str(shard),
-                count=len(items),
+            localized(
+                said(
+                    "{origin} {shard}: of {count} scenarios there are at most {count} parts",
+                    origin=settings_of(config).origin["shard"],
+                    shard=str(shard),
+                    count=len(items),
+                )
             )
         )
     record, parts = _partition(config, items, shard.number, shard.of)

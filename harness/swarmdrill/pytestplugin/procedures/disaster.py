@@ -1,5 +1,6 @@
 """Each disaster of a user's drill as a scenario on machines of its own, so that several run side by side."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -7,10 +8,11 @@ import pytest
 from swarmdrill.base.errors import ClaimRefuted, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import variables
+from swarmdrill.base.stored import sentences_in
 from swarmdrill.certify.carry_out import carry_out
 from swarmdrill.certify.course import Order
 from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
-from swarmdrill.certify.outcome import PROPERTY, STORED_OUTCOME, DrillOutcome
+from swarmdrill.certify.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome
 from swarmdrill.certify.request.coded import coded_in
 from swarmdrill.certify.request.compose_file import read_compose
 from swarmdrill.certify.request.drill_file import Disaster, read_drill
@@ -47,6 +49,7 @@ def test_disaster(
     except UsageProblem as problem:
         outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, remarks=(str(problem),), bad_request=str(problem))
     request.node.user_properties.append((PROPERTY, STORED_OUTCOME.dump_json(outcome).decode()))
+    request.node.user_properties.append((SENTENCES, json.dumps(sentences_in(outcome))))
     if outcome.bad_request:
         raise UsageProblem(quoted(outcome.bad_request))
     if outcome.verdict is DrillVerdict.UNKNOWN:

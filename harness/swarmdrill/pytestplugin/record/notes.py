@@ -11,7 +11,7 @@ from swarmdrill.base.events import Event, Timed, TrialObserved, VerdictGiven
 from swarmdrill.base.messages import said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.statistics import Trial
-from swarmdrill.base.stored import writable
+from swarmdrill.base.stored import sentences_in, with_sentences, writable
 from swarmdrill.base.trace import first_line, status_of
 from swarmdrill.pytestplugin.items import (
     about_of,
@@ -35,6 +35,8 @@ from swarmdrill.results.records import ScenarioRecord, ScenarioStatus, Timing, V
 NOTES = "swarmdrill"
 
 
+# Another attribute: the keys of the sentences among them, by which the controller translates its summary.
+_SENTENCES = "swarmdrill_sentences"
 # What a scenario that ended before its call did not say.
 _UNSAID: Mapping[str, Any] = {"verdicts": (), "trial_outcome": None, "claims": (), "times": ()}
 # What it can add to until its tear-down has ended.
@@ -65,7 +67,7 @@ class Notes:
                 factors = {str(name): str(value) for name, value in event.factors.items()}
                 self._trial = Trial(event.outcome, factors, event.details)
             case Timed():
-                parts = {str(span.what): round(span.seconds, 3) for span in event.whole}
+                parts: dict[str, float] = {span.what: round(span.seconds, 3) for span in event.whole}
                 self._times.append(Timing(event.title, parts))
 
     def put_on(self, report: pytest.TestReport, item: pytest.Item, call: pytest.CallInfo[None]) -> None:
@@ -94,6 +96,7 @@ class Notes:
         if report.when == "teardown":
             self._verdicts, self._trial, self._times = [], None, []
         setattr(report, NOTES, writable(notes))
+        setattr(report, _SENTENCES, sentences_in(notes))
 
 
 def _reason(problem: BaseException) -> str:
@@ -116,7 +119,7 @@ def record_of(phases: Mapping[str, Any], collected: Callable[[str], str | None])
     notes: dict[str, Any] = {}
     for report in phases.values():
         # What was said first stays: a tear-down that fails as well is a consequence.
-        found = _notes(report, collected)
+        found = with_sentences(_notes(report, collected), getattr(report, _SENTENCES, ()))
         notes = {**found, **notes, **{name: found[name] for name in _GROWING if name in found}}
     call = phases.get("call")
     told = {

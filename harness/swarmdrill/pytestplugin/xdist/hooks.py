@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from swarmdrill.base.languages import localized
 from swarmdrill.base.settings import variables
 from swarmdrill.fleet.units import Expected
 from swarmdrill.pytestplugin.collecting import foresight, last_junit, sharding
@@ -89,7 +90,7 @@ def pytest_xdist_node_collection_finished(node: Any, ids: Sequence[str]) -> None
     if not ids:
         last_junit.keep_where_a_drill_was_asked_for(node.config)
     if node.gateway.id == "gw0" and (shard := shard_of(node.config)):
-        node.config.get_terminal_writer().line(str(sharding.told(shard)))
+        node.config.get_terminal_writer().line(localized(sharding.told(shard)))
 
 
 @pytest.hookimpl(optionalhook=True, tryfirst=True)

@@ -9,6 +9,7 @@ from typing import Any
 
 from swarmdrill.base import places, programs
 from swarmdrill.base.errors import Told
+from swarmdrill.base.languages import spoken
 from swarmdrill.base.messages import Message, quoted, said
 from swarmdrill.base.settings import how_to
 from swarmdrill.report.allure.session import categories
@@ -81,7 +82,7 @@ def configuration(results: Path, history: Path | None) -> dict[str, Any]:
             "awesome": {
                 "options": {
                     "singleFile": True,
-                    "reportLanguage": "en",
+                    "reportLanguage": spoken(),
                     # Not by claim: a scenario would count once for each, and a refuted claim would look green.
                     "groupBy": ["suite"],
                     "stepTreeExpansion": "expand_failed_only",

@@ -35,7 +35,9 @@ from swarmdrill.base.events import (
     TrialObserved,
     VerdictGiven,
 )
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
+from swarmdrill.base.text import padded
 from swarmdrill.report import timeline
 from swarmdrill.report.allure.fixtures import tidy_fixtures
 from swarmdrill.report.allure.interrupted import mark_interrupted
@@ -93,7 +95,7 @@ class AllureReport:
             case CommandFinished():
                 self._command(event)
             case Observation():
-                name = f"{event.machine}: {event.title}" if event.machine else event.title
+                name = f"{event.machine}: {localized(event.title)}" if event.machine else event.title
                 if (parent := self._parent(event.step)) is not None:
                     _attach(parent, name, event.text)
             case VerdictGiven():
@@ -140,7 +142,7 @@ class AllureReport:
             return
         result.stop = _milliseconds(event.at)
         result.status = _command_status(event.exit_status)
-        _attach(result, "command and output", _command_text(event))
+        _attach(result, said("command and output"), _command_text(event))
         if around:
             around.commands.append(result)
             around.last_command[event.machine] = _Repeated(answer, result)
@@ -163,7 +165,11 @@ class AllureReport:
         if result is None:
             return
         if event.factors:
-            _attach(result, "factors", "".join(f"{name}: {value}\n" for name, value in event.factors.items()))
+            _attach(
+                result,
+                said("factors"),
+                "".join(f"{localized(name)}: {localized(value)}\n" for name, value in event.factors.items()),
+            )
         if (test := self._opened(TestResult)) is not None:
             test.labels.append(Label(name=LabelType.TAG, value=_printable(event.outcome)))
 
@@ -172,7 +178,7 @@ class AllureReport:
         result = self._add(event.step, said("{title}: {s:.1f} s", title=event.title, s=event.seconds), event.at)
         if result is not None:
             _attach(result, said("timeline"), timeline.svg(event), AttachmentType.SVG)
-            _attach(result, said("table"), "\n".join(timeline.table(event)))
+            _attach(result, said("table"), "\n".join(timeline.table(event, localized)))
 
     def _add(self, step: int, name: str, at: float) -> Any:
         """Add a step result under `step` and return it, or None where nothing is open."""
@@ -237,10 +243,10 @@ def _command_text(event: CommandFinished) -> str:
         said("began"): said("{time} UTC", time=began),
         said("duration"): said("{seconds:.2f} s", seconds=event.duration),
     }
-    lines = [f"{name + ':':13}{value}" for name, value in head.items() if value]
+    lines = [padded(f"{localized(name)}: ", 13) + localized(value) for name, value in head.items() if value]
     for stream, text in (("stdout", event.stdout), ("stderr", event.stderr)):
         empty = said("{stream}: empty", stream=stream)
-        lines += ["", f"{stream}:", text.rstrip("\n")] if text.strip() else ["", empty]
+        lines += ["", f"{stream}:", text.rstrip("\n")] if text.strip() else ["", localized(empty)]
     return "\n".join(lines) + "\n"
 
 
@@ -253,7 +259,7 @@ def _command_status(exit_status: int | None) -> str:
 def _command_name(event: CommandFinished, times: int) -> str:
     """`manager1 $ docker node ls (exit 1, 6 times)`: shortened, but never by what tells how it ended."""
     name = _printable(f"{event.machine} $ {' ⏎ '.join(event.command.strip().splitlines())}")
-    name = name if len(name) <= LONGEST_NAME else name[: LONGEST_NAME - 1] + "…"
+    name = name if len(name) <= LONGEST_NAME else name[: LONGEST_NAME - 1] + localized("…")
     notes = []
     if event.exit_status != 0:
         ended = said("no exit status")
@@ -262,12 +268,12 @@ def _command_name(event: CommandFinished, times: int) -> str:
         notes.append(ended)
     if times > 1:
         notes.append(said("{number} times", number=times))
-    return f"{name} ({', '.join(notes)})" if notes else name
+    return f"{name} ({', '.join(map(localized, notes))})" if notes else name
 
 
 def _printable(text: str) -> str:
     """`text` as allure-pytest can write it: undecodable bytes, kept as surrogates, become escapes."""
-    return text.encode("utf-8", errors="backslashreplace").decode("utf-8")
+    return localized(text).encode("utf-8", errors="backslashreplace").decode("utf-8")
 
 
 def _milliseconds(seconds: float) -> int:

@@ -1,0 +1,82 @@
+"""`--help` and argparse's complaints in the language that is spoken, in lines as wide as a terminal draws them."""
+
+import argparse
+import re
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import said
+from swarmdrill.base.text import columns, oneline
+
+_USAGE = said("usage: ")
+# What argparse asks gettext for, as far as a user of these commands can come to see it.
+ARGPARSE_WORDS = (
+    _USAGE,
+    said("options"),
+    said("positional arguments"),
+    said("show this help message and exit"),
+    said("%(prog)s: error: %(message)s\n"),
+    said("argument %(argument_name)s: %(message)s"),
+    said("the following arguments are required: %s"),
+    said("expected one argument"),
+    said("expected at least one argument"),
+    said("ignored explicit argument %r"),
+    said("not allowed with argument %s"),
+    said("invalid %(type)s value: %(value)r"),
+    said("invalid choice: %(value)r (choose from %(choices)s)"),
+)
+# A line may end after any Japanese letter, but none begins with a closing mark or a small kana (JIS X 4051).
+_UNBROKEN = r" ?[(「]*(?:[!-~]+|.)[、。」):ーァィゥェォッャュョっゃゅょ]*"
+
+
+@contextmanager
+def argparse_translated() -> Iterator[None]:
+    """Have argparse take its own words from this product's catalogue: Python comes with none for them."""
+    known, module = {each.key: each for each in ARGPARSE_WORDS}, vars(argparse)
+    before = module["_"]
+    module["_"] = lambda text: localized(known[text]) if text in known else text
+    try:
+        yield
+    finally:
+        module["_"] = before
+
+
+class HelpPage(argparse.HelpFormatter):
+    """Translates each Message of a parser when it is shown, so a command that shows no help pays nothing."""
+
+    def start_section(self, heading: str | None) -> None:
+        """Begin a group of options."""
+        super().start_section(_localized(heading))
+
+    def add_text(self, text: str | None) -> None:
+        """Add a description."""
+        super().add_text(_localized(text))
+
+    def _get_help_string(self, action: argparse.Action) -> str | None:
+        return _localized(action.help)
+
+    def _format_usage(self, usage: str | None, actions: Any, groups: Any, prefix: str | None) -> str:
+        prefix = localized(_USAGE) if prefix is None else prefix
+        # argparse indents by the number of characters.
+        as_wide = "#" * columns(prefix)
+        return super()._format_usage(_localized(usage), actions, groups, as_wide).replace(as_wide, prefix, 1)
+
+    def _split_lines(self, text: str, width: int) -> list[str]:
+        if columns(text) == len(text):
+            return super()._split_lines(text, width)
+        lines = [""]
+        for piece in re.findall(_UNBROKEN, oneline(text)):
+            if lines[-1] and columns(lines[-1] + piece) > width:
+                lines.append(piece.lstrip())
+            else:
+                lines[-1] += piece
+        return lines
+
+    def _fill_text(self, text: str, width: int, indent: str) -> str:
+        return "\n".join(indent + line for line in self._split_lines(text, width - len(indent)))
+
+
+def _localized(text: str | None) -> str | None:
+    return text and localized(text)
