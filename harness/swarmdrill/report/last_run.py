@@ -8,6 +8,7 @@ from itertools import islice
 from pathlib import Path
 
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import LANGUAGES, translated
 from swarmdrill.base.messages import Message, said
 
 # The id of a run (`results.records.new_id`), as it is in names of files.
@@ -31,7 +32,7 @@ _REPORT = re.compile(r"<title>\s*swarmdrill\s*</title>")
 # The suite in a drill's JUnit file (pytest's `junit_suite_name`). A merge adds the number of the part.
 SUITE = "swarmdrill"
 _JUNIT = re.compile(rf'<testsuite name="{SUITE}( \d+)*"')
-_CLAIMS_PAGE = re.compile("<title>Docker Swarm backups: which advice holds\\?</title>")
+_CLAIMS_TITLE = said("Docker Swarm backups: which advice holds?")
 _HISTORY = re.compile(r'\A{\s*"schema": \d+,\s*"stored": \d+,\s*"runs": ')
 _CLAIMS = re.compile(r'\A{\s*"schema": \d+,\s*"columns": ')
 # What certificates and decisions have in them, by how their files end, the longest ending first.
@@ -72,15 +73,20 @@ def junit(reports: Path) -> Path:
     return path
 
 
+def _titled(title: str) -> re.Pattern[str]:
+    """A page of that title, in whichever language it was written."""
+    return re.compile("|".join(f"<title>{re.escape(translated(title, each))}</title>" for each in LANGUAGES))
+
+
 def require_claims(out: Path) -> None:
     """Raise UsageProblem where the claims that are written into `out` would replace something else."""
-    _require(out / "index.html", _CLAIMS_PAGE, "--out", out)
+    _require(out / "index.html", _titled(_CLAIMS_TITLE), "--out", out)
     _require(out / "claims.json", _CLAIMS, "--out", out)
 
 
 def require_history(out: Path, title: str) -> None:
     """Raise UsageProblem where the history that is written into `out`, a page of that title, would replace another."""
-    _require(out / "index.html", re.compile(f"<title>{re.escape(title)}</title>"), "--out", out)
+    _require(out / "index.html", _titled(title), "--out", out)
     _require(out / "history.json", _HISTORY, "--out", out)
 
 

@@ -124,7 +124,7 @@ def _overhead(records: Sequence[ScenarioRecord]) -> str:
     """What the harness adds to Docker's own time: see `swarmdrill.results.overhead`."""
     share, seconds = overhead(records)
     return (
-        localized(said("harness overhead {number:.0f} % of {seconds:.0f} s", number=100 * share, seconds=seconds))
+        localized(said("harness overhead {share} of {seconds:.0f} s", share=f"{100 * share:.0f} %", seconds=seconds))
         if seconds
         else ""
     )

@@ -15,6 +15,7 @@ from enum import StrEnum
 from functools import cached_property
 from pathlib import Path
 
+from swarmdrill.base.messages import said
 from swarmdrill.results.names import id_of
 from swarmdrill.results.records import RunRecord, ScenarioRecord, StoredRun
 
@@ -25,9 +26,9 @@ COMMITS = "sources"
 class Standing(StrEnum):
     """What a stored record is evidence of."""
 
-    TODAY = "today's"
-    OUTDATED = "outdated"
-    UNKNOWN = "of unknown sources"
+    TODAY = said("today's")
+    OUTDATED = said("outdated")
+    UNKNOWN = said("of unknown sources")
 
 
 @dataclass(frozen=True)

@@ -7,6 +7,7 @@ from babel.messages.extract import extract_from_file
 
 # What makes a Message of its first argument, which is the key.
 MAKERS = ("said", "phase", "step")
+_READERS = {".py": "python", ".html": "jinja2.ext:babel_extract"}
 
 
 def keys_of(paths: Iterable[Path]) -> set[str]:
@@ -15,6 +16,6 @@ def keys_of(paths: Iterable[Path]) -> set[str]:
     return {
         text
         for path in paths
-        for _, text, _, _ in extract_from_file("python", str(path), keywords=keywords)  # type: ignore[arg-type]
+        for _, text, _, _ in extract_from_file(_READERS[path.suffix], str(path), keywords=keywords)  # type: ignore[arg-type]
         if isinstance(text, str)
     }

@@ -15,6 +15,7 @@ from swarmdrill.demo import recorded
 from swarmdrill.results.claims import all_claims
 
 SOURCES = [path for folder in ("harness/swarmdrill", "scenarios") for path in sorted((ROOT / folder).rglob("*.py"))]
+SOURCES += sorted((ROOT / "harness/swarmdrill").rglob("*.html"))
 
 
 @pytest.fixture(scope="module")

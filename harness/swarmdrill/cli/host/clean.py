@@ -94,7 +94,8 @@ def _remove_built(host: Host) -> bool:
         print(
             localized(
                 said(
-                    "{usual} stays: the state is kept in {state}; `swarmdrill clean --state-dir={state_name}` cleans it",
+                    "{usual} stays: the state is kept in {state}; `swarmdrill clean --state-dir={state_name}` "
+                    "cleans it",
                     usual=usual,
                     state=places.state(),
                     state_name=places.STATE_NAME,

@@ -6,10 +6,12 @@ from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import PROCEDURES, Settings
 from swarmdrill.report import last_run
 from swarmdrill.report.claims import changes, html, json, markdown, runs, track_record, words
+from swarmdrill.report.claims.amounts import amount
 from swarmdrill.results import seconds, store
 from swarmdrill.results.matrix import Matrix
 from swarmdrill.results.store import collect
@@ -66,9 +68,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
             _write(seconds.KNOWN, seconds.as_json(store.KEPT)),
         ]
     if settings.procedure != PROCEDURES[0]:
-        print(f"of what was drilled with the procedure {settings.procedure}")
+        print(localized(said("of what was drilled with the procedure {procedure}", procedure=settings.procedure)))
     if left_out := runs.left_out(matrix.ledger, matrix.procedure):
-        print(f"left out: {left_out}")
+        print(localized(said("left out: {left_out}", left_out=left_out)))
     _say(matrix)
     print(*written, sep="\n")
 
@@ -82,14 +84,16 @@ def _write(path: Path, text: str) -> Path:
 
 def _say(matrix: Matrix) -> None:
     """What it comes down to, on the terminal."""
-    stored = words.amount(len(matrix.ledger), "stored run")
-    print(stored if len(matrix.runs) == len(matrix.ledger) else f"{stored}, {len(matrix.runs)} with evidence of today")
+    stored = amount(len(matrix.ledger), "stored run")
+    if len(matrix.runs) != len(matrix.ledger):
+        stored = said("{stored}, {runs} with evidence of today", stored=stored, runs=len(matrix.runs))
+    print(localized(stored))
     for kind, heading in words.HEADINGS.items():
         rows = matrix.of_kind(kind)
-        print(f"{heading.lower()}: {words.sentence(rows, kind) or 'none'}")
+        print(f"{localized(heading).lower()}:", localized(words.sentence(rows, kind) or said("none")))
     for row in matrix.rows:
         where = [words.column_name(cell.column) for cell in row.cells if cell.unexpected]
         if where:
-            print(f"unexpected: {row.claim.id} on {'; '.join(where)}")
+            print(localized(said("unexpected: {id} on {where:;}", id=row.claim.id, where=where)))
     if matrix.strays:
-        print(f"left out, in no registry: {', '.join(matrix.strays)}", file=sys.stderr)
+        print(localized(said("left out, in no registry: {strays:,}", strays=matrix.strays)), file=sys.stderr)

@@ -10,7 +10,8 @@ from pathlib import Path
 
 from swarmdrill.base import programs
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.upgrades.moves import Moves, Roster, written
 from swarmdrill.certify.upgrades.outcome import STORED, Decision, UpgradeOutcome
@@ -40,12 +41,37 @@ def run(words: Sequence[str], roster: Roster, seeds: range, settings: Settings) 
             again = _Again(others, settings.reports_dir / f"seed-{seed}-shrunk", found.causes)
             shortest = roster.shrunk(roster.read(found.moves), again)
             print(
-                f"the shortest moves that failed so: {shlex.join(['swarmdrill', *others])} --moves={written(shortest)}"
+                localized(
+                    said(
+                        "the shortest moves that failed so: {command} --moves={moves}",
+                        command=shlex.join(["swarmdrill", *others]),
+                        moves=written(shortest),
+                    )
+                )
             )
-            print(f"  {again.drills} other plans were drilled, each once; of {again.undecided} nobody knows")
+            print(
+                localized(
+                    said(
+                        "  {drills} other plans were drilled, each once; of {undecided} nobody knows",
+                        drills=again.drills,
+                        undecided=again.undecided,
+                    )
+                )
+            )
             break
     print(
-        ", ".join(f"{page.SIGNS[each]} {verdicts[each]} of {verdicts.total()}" for each in Decision if verdicts[each])
+        ", ".join(
+            localized(
+                said(
+                    "{verdict} {number} of {total}",
+                    verdict=page.SIGNS[each],
+                    number=verdicts[each],
+                    total=verdicts.total(),
+                )
+            )
+            for each in Decision
+            if verdicts[each]
+        )
     )
     return STATUSES[next(each for each in (Decision.NO_GO, Decision.UNKNOWN, Decision.GO) if verdicts[each])]
 
@@ -65,7 +91,7 @@ class _Again:
         try:
             found = _drilled([*self.words, f"--moves={written(moves)}"], self.reports / str(self.drills))
         except (LabBroken, UsageProblem) as problem:  # the no-go that is shrunk stays one
-            print(f"{page.SIGNS[Decision.UNKNOWN]} {problem}", flush=True)
+            print(f"{page.SIGNS[Decision.UNKNOWN]} {localized(of_error(problem))}", flush=True)
             self.undecided += 1
             return False
         self.undecided += len(found.steps) < len(moves) and not found.causes

@@ -12,6 +12,7 @@ import pytest
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files
@@ -57,7 +58,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         raise drill.file.problem((), said("an upgrade needs a page to ask for: a probe with http"))
     if arguments.trials and not arguments.plan:
         return trials.run(sys.argv[1:], roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
-    print(*plan.lines(done.request, roster, pages), sep="\n", flush=True)
+    print(*map(localized, plan.lines(done.request, roster, pages)), sep="\n", flush=True)
     if arguments.plan:
         return ExitStatus.GOOD
     done.checks = [
@@ -87,7 +88,7 @@ def _drill(asked: AskedUpgrade, shape: Settings, key: Path, previous: str) -> Ex
     around = Circumstances(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
     found = outcome(done, decide(done, broke), around)
     page.write(found, shape.reports_dir, key)
-    print(*page.lines(found, shape.reports_dir), sep="\n")
+    print(*map(localized, page.lines(found, shape.reports_dir)), sep="\n")
     return STATUSES[found.verdict]
 
 

@@ -1,7 +1,10 @@
 """The grid as one HTML page, without a script and without a network."""
 
+from swarmdrill.base.languages import spoken
+from swarmdrill.base.messages import said
 from swarmdrill.fleet.history.grid import Grid, RowKind
 from swarmdrill.report import templates
+from swarmdrill.results.cases import recalled_title
 
 # Each outcome has a sign as well: colours alone say nothing to everybody.
 SIGNS = {
@@ -10,16 +13,16 @@ SIGNS = {
     "refuted": "✗",
     "failed": "✗",
     "varied": "~",
-    "reproduced": "●",
-    "not reproduced": "○",
+    "reproduced": said("●"),
+    "not reproduced": said("○"),
     "unknown": "?",
     "broken": "!",
-    "skipped": "–",  # noqa: RUF001  (a dash, as the claims page has it)
+    "skipped": said("\N{EN DASH}"),
 }
-TITLE = "swarmdrill: what each run found"
+TITLE = said("swarmdrill: what each run found")
 
 
 def as_html(grid: Grid) -> str:
     """The page: the same runs give the same bytes."""
-    page = templates.environment("swarmdrill.fleet.history", "page").get_template("history.html")
-    return page.render(grid=grid, kinds=list(RowKind), signs=SIGNS, title=TITLE)
+    page = templates.environment("swarmdrill.fleet.history", "page", spoken()).get_template("history.html")
+    return page.render(grid=grid, kinds=list(RowKind), signs=SIGNS, title=TITLE, recalled_title=recalled_title)

@@ -67,17 +67,9 @@ class Libvirt:
             return ProviderReport(self.name, usable=False, reason=f"missing: {', '.join(missing)}: {remedy}")
         answer = libvirt.ask()
         if answer.error:
-            return ProviderReport(
-                self.name,
-                usable=False,
-                reason=said("libvirt does not answer ({error}): {remedy}", error=answer.error, remedy=remedy),
-            )
+            return ProviderReport(self.name, usable=False, reason=f"libvirt does not answer ({answer.error}): {remedy}")
         found = of_this_host()
-        speed = said(
-            "{reason}; expect {boot_seconds:.0f} s for three machines to boot",
-            reason=found.reason,
-            boot_seconds=found.boot_seconds,
-        )
+        speed = f"{found.reason}; expect {found.boot_seconds:.0f} s for three machines to boot"
         return ProviderReport(
             self.name,
             usable=True,

@@ -2,16 +2,19 @@
 
 import base64
 import hashlib
-import re
 from dataclasses import dataclass
 from functools import cache
 
 from jinja2 import Environment
 from markupsafe import Markup
 
+from swarmdrill.base.languages import spoken
+from swarmdrill.base.messages import recalled, said
 from swarmdrill.report import templates
 from swarmdrill.report.claims import runs, words
+from swarmdrill.report.claims.amounts import amount
 from swarmdrill.report.claims.words import slug
+from swarmdrill.results.cases import recalled_title
 from swarmdrill.results.cells import Cell, CellFinding, ClaimRow
 from swarmdrill.results.evidence import ScenarioEvidence
 from swarmdrill.results.matrix import Matrix
@@ -20,17 +23,21 @@ NOUNS = {"claim": "claim", "trouble": "known trouble"}
 # What the legend says of each finding.
 LEGEND = {
     "claim": {
-        CellFinding.HELD: "every trial saw what the claim says",
-        CellFinding.REFUTED: "every trial saw something else",
-        CellFinding.VARIED: "some trials saw it and some did not. The interval is where the share lies, at 95 % "
-        "confidence; by scenario: different scenarios saw different things, and the evidence says which",
-        CellFinding.NOT_CHECKED: "no trial is evidence of today; the reason is with it. Outdated: found by sources "
-        "that changed since",
+        CellFinding.HELD: said("every trial saw what the claim says"),
+        CellFinding.REFUTED: said("every trial saw something else"),
+        CellFinding.VARIED: said(
+            "some trials saw it and some did not. The interval is where the share lies, at {level} confidence; by "
+            "scenario: different scenarios saw different things, and the evidence says which",
+            level="95 %",
+        ),
+        CellFinding.NOT_CHECKED: said(
+            "no trial is evidence of today; the reason is with it. Outdated: found by sources that changed since"
+        ),
     },
     "trouble": {
-        CellFinding.HELD: "every trial saw the trouble that the thread reports",
-        CellFinding.REFUTED: "no trial saw it",
-        CellFinding.VARIED: "some trials saw it",
+        CellFinding.HELD: said("every trial saw the trouble that the thread reports"),
+        CellFinding.REFUTED: said("no trial saw it"),
+        CellFinding.VARIED: said("some trials saw it"),
     },
 }
 
@@ -46,7 +53,7 @@ class Pill:
 
 def as_html(matrix: Matrix) -> str:
     """The page: the same runs give the same bytes."""
-    pages = _pages()
+    pages = _pages(spoken())
     style, script = _part(pages, "style.css"), _part(pages, "filter.js")
     # No source but these two texts: nothing is fetched, and no text that a run recorded can become a program.
     policy = f"default-src 'none'; style-src {_hash(style)}; script-src {_hash(script)}"
@@ -56,18 +63,19 @@ def as_html(matrix: Matrix) -> str:
 
 
 @cache
-def _pages() -> Environment:
-    pages = templates.environment("swarmdrill.report.claims", "page")
+def _pages(language: str) -> Environment:
+    pages = templates.environment("swarmdrill.report.claims", "page", language)
     pages.filters["slug"] = slug
     pages.globals |= {
         "words": words,
+        "amount": amount,
         "slug": slug,
         "NOUNS": NOUNS,
         "LEGEND": LEGEND,
         "FAILURES": runs.FAILURES,
         "NOT_CHECKED": CellFinding.NOT_CHECKED,
         "anchor_of": anchor_of,
-        "marked": marked,
+        "recalled_title": recalled_title,
         "why": why,
         "amount_of_evidence": amount_of_evidence,
         "at_engine": at_engine,
@@ -91,24 +99,19 @@ def _hash(text: str) -> str:
 
 
 def _pills() -> list[Pill]:
-    pills = [Pill("", "all", "")]
+    pills = [Pill("", said("all"), "")]
     for kind in words.HEADINGS:
         for finding in CellFinding:
             if finding is not CellFinding.NOT_CHECKED:
-                text = str(words.sign(kind, finding))
+                text = words.sign(kind, finding).text
                 pills.append(Pill(f"{kind}-{finding.value}", text, f"{kind} {finding.value}"))
     nothing = slug(CellFinding.NOT_CHECKED.value)
-    return [*pills, Pill(nothing, str(words.sign("claim", CellFinding.NOT_CHECKED)), nothing)]
+    return [*pills, Pill(nothing, words.sign("claim", CellFinding.NOT_CHECKED).text, nothing)]
 
 
 def anchor_of(row: ClaimRow, cell: Cell) -> str:
     """Where the evidence of one cell is on the page."""
     return slug(row.claim.id, cell.column.engine, cell.column.provider)
-
-
-def marked(text: str) -> list[str]:
-    """Text of the registry, which marks code with backquotes: what stands at odd places is code."""
-    return re.split("`([^`]+)`", text)
 
 
 def why(row: ClaimRow) -> str:
@@ -122,7 +125,15 @@ def amount_of_evidence(row: ClaimRow) -> str:
     """`12 trials of 3 scenarios`, or "none yet"."""
     scenarios = {scenario.name for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen}
     trials = sum(cell.counts.seen for cell in row.cells)
-    return f"{words.amount(trials, 'trial')} of {words.amount(len(scenarios), 'scenario')}" if trials else "none yet"
+    return (
+        said(
+            "{trials} of {scenarios}",
+            trials=amount(trials, "trial"),
+            scenarios=amount(len(scenarios), "scenario"),
+        )
+        if trials
+        else said("none yet")
+    )
 
 
 def at_engine(row: ClaimRow, engine: str) -> list[Cell]:
@@ -143,4 +154,4 @@ def silent(scenario: ScenarioEvidence) -> list[str]:
     """How many trials of the scenario are no evidence, and why: `2 broken`."""
     counts = scenario.counts
     kinds = {"unknown": counts.unknown, "broken": counts.broken, "skipped": counts.skipped}
-    return [f"{count} {what}" for what, count in kinds.items() if count]
+    return [said("{number} {status}", number=count, status=recalled(what)) for what, count in kinds.items() if count]

@@ -3,6 +3,7 @@
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.settings import PROCEDURES
 from swarmdrill.report.claims import changes, runs, words
+from swarmdrill.report.claims.amounts import amount
 from swarmdrill.report.claims.escaping import GENERATED, claim_link, code, link, plain, prose, table
 from swarmdrill.report.claims.words import slug
 from swarmdrill.results.cells import Cell, ClaimRow, Column
@@ -78,7 +79,7 @@ def _summary(matrix: Matrix) -> list[str]:
     elif left_out:
         lines.append("- **No evidence is of today's sources and of this procedure.** [All runs](#runs).")
     elif matrix.ledger:
-        number = words.amount(len(matrix.ledger), "stored run")
+        number = amount(len(matrix.ledger), "stored run")
         lines.append(f"- **No evidence is of today's sources**: what [{number}](#runs) found is outdated.")
     else:
         lines.append("- **Runs: none** is stored yet.")

@@ -3,7 +3,8 @@
 from collections import Counter
 from collections.abc import Iterable
 
-from swarmdrill.report.claims import words
+from swarmdrill.base.messages import said
+from swarmdrill.report.claims.amounts import amount
 from swarmdrill.report.claims.escaping import code, plain, table
 from swarmdrill.results.ledger import LedgerEntry, Standing
 from swarmdrill.results.matrix import Matrix
@@ -15,10 +16,10 @@ RULE = (
     "claim, apart, and no evidence of today. The first runs did not keep a digest; where their commit is not known "
     "either, they are **of unknown sources**, and count as outdated. How a scenario ended has no part in the rule."
 )
-FAILURES = (
-    "A trial can fail without refuting a claim: what its scenario relies on was not so. Its claims are unknown then, "
-    "and nothing is unexpected. In a trial that broke, the lab or the harness failed. Only a refutation or a trouble "
-    "that it had found before counts."
+FAILURES = said(
+    "A trial can fail without refuting a claim: what its scenario relies on was not so. Its claims are "
+    "unknown then, and nothing is unexpected. In a trial that broke, the lab or the harness failed. "
+    "Only a refutation or a trouble that it had found before counts."
 )
 _HEAD = ["run", "commit", "load at start", "scenarios", "failed", "broken", "evidence of today"]
 
@@ -39,30 +40,45 @@ def failures(matrix: Matrix) -> list[str]:
 def standing(entry: LedgerEntry) -> str:
     """`all`, or how many of its scenarios are what: `80 today's, 8 outdated`."""
     if entry.counts.get(Standing.TODAY) == len(entry.standings):
-        return "all"
+        return said("all")
     if len(entry.counts) == 1:
-        return f"none: {entry.standings[0]}"
-    return ", ".join(f"{entry.counts[each]} {each}" for each in Standing if entry.counts.get(each))
+        return said("none: {standing}", standing=entry.standings[0])
+    return (
+        said(
+            "{each:,}",
+            each=[
+                said("{number} {status}", number=entry.counts[each], status=each)
+                for each in Standing
+                if entry.counts.get(each)
+            ],
+        )
+        if entry.counts
+        else ""
+    )
 
 
 def left_out(entries: Iterable[LedgerEntry], procedure: str) -> str:
     """What was drilled with another procedure: "3 scenarios of procedure hot"; or nothing."""
     numbers = sum((entry.left_out(procedure) for entry in entries), Counter[str]())
-    return ", ".join(f"{words.amount(numbers[name], 'scenario')} of procedure {name}" for name in sorted(numbers))
+    each = [
+        said("{amount} of procedure {name}", amount=amount(numbers[name], "scenario"), name=name)
+        for name in sorted(numbers)
+    ]
+    return said("{each:,}", each=each) if each else ""
 
 
 def commit(entry: LedgerEntry) -> str:
     """The commit that the run was of, in short, and whether its checkout differed from it."""
     run = entry.found.run
     if not run.commit:
-        return "not known"
-    return run.commit[:7] + ("" if run.clean else ", changed")
+        return said("not known")
+    return run.commit[:7] if run.clean else said("{commit}, changed", commit=run.commit[:7])
 
 
 def _row(entry: LedgerEntry, procedure: str) -> list[str]:
     run, scenarios = entry.found.run, entry.found.scenarios
     others = left_out([entry], procedure)
-    load = "not known" if run.load is None else f"{run.load:g}"
+    load = said("not known") if run.load is None else f"{run.load:g}"
     return [
         code(run.id) + (f" (left out: {plain(others)})" if others else ""),
         plain(commit(entry)),

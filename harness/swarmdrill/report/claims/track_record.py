@@ -1,6 +1,7 @@
 """The track record: which known troubles the drills reproduce, which shows that they see; `docs/track-record.md`."""
 
 from swarmdrill.report.claims import words
+from swarmdrill.report.claims.amounts import amount
 from swarmdrill.report.claims.escaping import GENERATED, claim_link, code, link, plain, prose, table
 from swarmdrill.results.cells import Cell, ClaimRow, finding_of
 from swarmdrill.results.evidence import Counts
@@ -80,9 +81,7 @@ def _looked_for(cells: list[tuple[Cell, Counts]]) -> list[str]:
     """Where it was seen and how often, and where it was not."""
     seen = [f"{_where(cell)} ({counts.held} of {counts.seen})" for cell, counts in cells if counts.held]
     in_vain = [
-        f"{_where(cell)} ({words.amount(counts.seen, 'trial')})"
-        for cell, counts in cells
-        if counts.seen and not counts.held
+        f"{_where(cell)} ({amount(counts.seen, 'trial')})" for cell, counts in cells if counts.seen and not counts.held
     ]
     found = {"**reproduced**": seen, "**not reproduced**": in_vain}
     return [f"{what} on {'; '.join(where)}" for what, where in found.items() if where]

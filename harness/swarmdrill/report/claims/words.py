@@ -3,16 +3,19 @@
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from functools import reduce
 
 from swarmdrill.base.events import Outcome
+from swarmdrill.base.messages import UNSAID, Message, in_turn, said
 from swarmdrill.base.settings import PROCEDURES
+from swarmdrill.report.claims.amounts import amount
 from swarmdrill.results.cells import EXCHANGED, Cell, CellFinding, ClaimRow, Column, finding_of
 from swarmdrill.results.evidence import Counts
 from swarmdrill.results.matrix import Matrix
 from swarmdrill.results.records import RunRecord, StoredRun
 
-HEADINGS = {"claim": "Claims", "trouble": "Known troubles"}
-MACHINES = {"docker": "containers", "libvirt": "libvirt VMs", "virtualbox": "VirtualBox VMs"}
+HEADINGS = {"claim": said("Claims"), "trouble": said("Known troubles")}
+MACHINES = {"docker": said("containers"), "libvirt": said("libvirt VMs"), "virtualbox": said("VirtualBox VMs")}
 
 
 @dataclass(frozen=True)
@@ -23,22 +26,26 @@ class FindingSign:
     word: str
 
     def __str__(self) -> str:
-        return f"{self.symbol} {self.word}"
+        return str(self.text)
+
+    @property
+    def text(self) -> Message:
+        return said("{symbol} {word}", symbol=self.symbol, word=self.word)
 
 
 # A trouble that is there again is no success: it gets words of its own instead of a tick.
 _SIGNS = {
     "claim": {
-        CellFinding.HELD: FindingSign("✓", "held"),
-        CellFinding.REFUTED: FindingSign("✗", "refuted"),
-        CellFinding.VARIED: FindingSign("~", "varies"),
-        CellFinding.NOT_CHECKED: FindingSign("\N{EN DASH}", "not checked"),
+        CellFinding.HELD: FindingSign("✓", said("held")),
+        CellFinding.REFUTED: FindingSign("✗", said("refuted")),
+        CellFinding.VARIED: FindingSign("~", said("varies")),
+        CellFinding.NOT_CHECKED: FindingSign(said("\N{EN DASH}"), said("not checked")),
     },
     "trouble": {
-        CellFinding.HELD: FindingSign("●", "reproduced"),
-        CellFinding.REFUTED: FindingSign("○", "not reproduced"),
-        CellFinding.VARIED: FindingSign("◐", "sometimes"),
-        CellFinding.NOT_CHECKED: FindingSign("\N{EN DASH}", "not checked"),
+        CellFinding.HELD: FindingSign(said("●"), said("reproduced")),
+        CellFinding.REFUTED: FindingSign(said("○"), said("not reproduced")),
+        CellFinding.VARIED: FindingSign(said("◐"), said("sometimes")),
+        CellFinding.NOT_CHECKED: FindingSign(said("\N{EN DASH}"), said("not checked")),
     },
 }
 
@@ -50,49 +57,66 @@ def sign(kind: str, finding: CellFinding) -> FindingSign:
 
 def outcome_word(kind: str, outcome: Outcome) -> str:
     """The word for what one trial said."""
-    return "unknown" if outcome is Outcome.UNKNOWN else sign(kind, CellFinding(outcome.value)).word
+    return said("unknown") if outcome is Outcome.UNKNOWN else sign(kind, CellFinding(outcome.value)).word
 
 
 def tally(kind: str, counts: Counts) -> str:
     """How often, in a few words: "12 of 12", or where it varies "held in 7 of 12"."""
     if counts.unanimous or not counts.seen:
         held = counts.refuted if kind == "claim" and counts.refuted else counts.held
-        return f"{held} of {counts.seen}"
-    return f"{'held' if kind == 'claim' else 'seen'} in {counts.held} of {counts.seen}"
+        return said("{held} of {seen}", held=held, seen=counts.seen)
+    if kind == "claim":
+        return said("held in {held} of {seen}", held=counts.held, seen=counts.seen)
+    return said("seen in {held} of {seen}", held=counts.held, seen=counts.seen)
 
 
 def interval(share: tuple[float, float]) -> str:
     """Where a share of trials lies, at 95 % confidence: "95 %:", from and to, which no line breaks."""
     low, high = (round(100 * end) for end in share)
-    return f"95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}{low}\N{EN DASH}{high}\N{NO-BREAK SPACE}%"
+    return said("95\N{NO-BREAK SPACE}%:\N{NO-BREAK SPACE}{low}\N{EN DASH}{high}\N{NO-BREAK SPACE}%", low=low, high=high)
 
 
 def spread(cell: Cell) -> str:
     """Where the share of trials lies: one trial says little. Or that each scenario has a share of its own."""
     if not cell.counts.seen:
         return ""
-    return interval(cell.interval) if cell.interval else "by scenario"
+    return interval(cell.interval) if cell.interval else said("by scenario")
 
 
 def outdated(kind: str, cell: Cell) -> str:
     """What sources found that changed since, where today's have not found the same: "outdated: held, 6 of 6"."""
     counts = cell.outdated
-    return f"outdated: {sign(kind, finding_of(counts)).word}, {tally(kind, counts)}" if cell.has_changed else ""
+    return (
+        said("outdated: {word}, {tally}", word=sign(kind, finding_of(counts)).word, tally=tally(kind, counts))
+        if cell.has_changed
+        else ""
+    )
 
 
 def mended(troubles: Mapping[str, int]) -> str:
     """That a claim did not hold by itself in some trials: "in 2 of them after help: libnetwork#1765"; or nothing."""
-    return "; ".join(f"in {number} of them after help: {trouble}" for trouble, number in troubles.items())
+    return in_turn(
+        (
+            said("in {number} of them after help: {trouble}", number=number, trouble=trouble)
+            for trouble, number in troubles.items()
+        ),
+        none=UNSAID,
+    )
 
 
 def found(kind: str, counts: Counts) -> str:
     """What trials of one scenario found: "held, 12 of 12", or "varies, held in 7 of 12", with the interval."""
-    return f"{sign(kind, finding_of(counts)).word}, {tally(kind, counts)} ({interval(counts.interval)})"
+    return said(
+        "{word}, {tally} ({interval})",
+        word=sign(kind, finding_of(counts)).word,
+        tally=tally(kind, counts),
+        interval=interval(counts.interval),
+    )
 
 
 def unknown(counts: Counts) -> str:
     """How many trials came to no verdict beside those that did: "1 unknown", or nothing."""
-    return f"{counts.unknown} unknown" if counts.seen and counts.unknown else ""
+    return said("{unknown} unknown", unknown=counts.unknown) if counts.seen and counts.unknown else ""
 
 
 def failures(matrix: Matrix) -> str:
@@ -100,13 +124,24 @@ def failures(matrix: Matrix) -> str:
 
     A failure is often followed by a change that outdates it, so today's alone look better than the drills were.
     """
-    today = _ended(matrix.runs, "of today")
-    return f"Of {today}; of {_ended(matrix.former, 'of older sources')}" if matrix.former else f"Of {today}"
+    today = said("Of {trials} of today, {ended}", trials=_trials(matrix.runs), ended=_ended(matrix.runs))
+    if not matrix.former:
+        return today
+    return said(
+        "{today}; of {trials} of older sources, {ended}",
+        today=today,
+        trials=_trials(matrix.former),
+        ended=_ended(matrix.former),
+    )
 
 
-def _ended(runs: Iterable[StoredRun], which: str) -> str:
-    ended = [record.status for found in runs for record in found.scenarios if record.status != "skipped"]
-    return f"{amount(len(ended), 'trial')} {which}, {ended.count('failed')} failed and {ended.count('broken')} broke"
+def _trials(runs: Iterable[StoredRun]) -> Message:
+    return amount(sum(record.status != "skipped" for found in runs for record in found.scenarios), "trial")
+
+
+def _ended(runs: Iterable[StoredRun]) -> Message:
+    ended = [record.status for found in runs for record in found.scenarios]
+    return said("{failed} failed and {broken} broke", failed=ended.count("failed"), broken=ended.count("broken"))
 
 
 def uncompared(matrix: Matrix) -> str:
@@ -117,9 +152,11 @@ def uncompared(matrix: Matrix) -> str:
     number = sum(cell.uncompared for cell in varying)
     if not number:
         return ""
-    return (
-        f"Of {amount(len(varying), 'cell')} expected to vary, {number} cannot be unexpected: "
-        "too few trials are stored for another share to show, or they are the reference for later ones."
+    return said(
+        "Of {amount} expected to vary, {number} cannot be unexpected: too few trials are stored for "
+        "another share to show, or they are the reference for later ones.",
+        amount=amount(len(varying), "cell"),
+        number=number,
     )
 
 
@@ -135,17 +172,25 @@ def machines(provider: str) -> str:
 
 def column_name(column: Column) -> str:
     """An engine version, its machines, and the procedure if not the document's: "Debian's 26.1.5, containers"."""
-    return f"{build(column.engine)}, {machines(column.provider)}{drilled(column.procedure)}"
+    return drilled(_all(build(column.engine), machines(column.provider)), column.procedure)
 
 
-def drilled(procedure: str) -> str:
-    """What a column's name ends with: ", procedure hot", or nothing where it is the document's."""
-    return f", procedure {procedure}" if procedure not in ("", PROCEDURES[0]) else ""
+def drilled(where: str, procedure: str) -> str:
+    """An engine or a column with its procedure, unless that is the document's."""
+    return (
+        said("{where}, procedure {procedure}", where=where, procedure=procedure)
+        if procedure not in ("", PROCEDURES[0])
+        else where
+    )
+
+
+def _all(*parts: str) -> Message:
+    return said("{each:,}", each=filter(None, parts)) if any(parts) else UNSAID
 
 
 def build(engine: str) -> str:
     """Whose build of Docker it is: every engine here is Debian's `docker.io`, which has Debian's own libraries."""
-    return "engines exchanged" if engine == EXCHANGED else f"Debian's {engine}"
+    return said("engines exchanged") if engine == EXCHANGED else said("Debian's {engine}", engine=engine)
 
 
 def within(column: Column) -> str:
@@ -161,8 +206,8 @@ def expectation(row: ClaimRow, engines: Iterable[str]) -> str:
     for outcome in dict.fromkeys(by_engine.values()):
         if outcome != usual:
             where = ", ".join(engine for engine, expected in by_engine.items() if expected == outcome)
-            parts.append(f"{_expected(row, outcome)} on {where}")
-    return "; ".join(parts)
+            parts.append(said("{expected} on {where}", expected=_expected(row, outcome), where=where))
+    return in_turn(parts)
 
 
 def written(row: ClaimRow) -> str:
@@ -170,22 +215,26 @@ def written(row: ClaimRow) -> str:
     when = row.claim.written
     parts = []
     if when.since:
-        commit = f" (commit {when.commit})" if when.commit else ""
-        parts.append(f"Written on {when.since}{commit}" + (", after it had been observed." if when.hindsight else "."))
+        day = said("{since} (commit {commit})", since=when.since, commit=when.commit) if when.commit else when.since
+        parts.append(
+            said("Written on {day}, after it had been observed.", day=day)
+            if when.hindsight
+            else said("Written on {day}.", day=day)
+        )
     if when.runs:
-        parts.append(f"It rests on {', '.join(when.runs)}.")
+        parts.append(said("It rests on {runs:,}.", runs=when.runs))
     elif when.hindsight:
-        parts.append("No stored run has that observation.")
+        parts.append(said("No stored run has that observation."))
     if row.never_varied:
-        parts.append("Never seen to vary: no stored run has the other face.")
+        parts.append(said("Never seen to vary: no stored run has the other face."))
         if row.faces.seen:
-            parts.append(f"All stored trials, outdated ones too: {found(row.claim.kind, row.faces)}.")
-        parts.append("That it varies is an assumption, not a finding.")
-    return " ".join(parts)
+            parts.append(said("All stored trials, outdated ones too: {found}.", found=found(row.claim.kind, row.faces)))
+        parts.append(said("That it varies is an assumption, not a finding."))
+    return reduce(lambda first, then: said("{first} {then}", first=first, then=then), parts) if parts else ""
 
 
 def _expected(row: ClaimRow, outcome: Outcome | None) -> str:
-    return outcome_word(row.claim.kind, outcome) if outcome else "nothing"
+    return outcome_word(row.claim.kind, outcome) if outcome else said("nothing")
 
 
 def date(run: RunRecord) -> str:
@@ -195,7 +244,7 @@ def date(run: RunRecord) -> str:
 
 def shape(run: RunRecord) -> str:
     """How many machines of which role: "3 managers, 1 worker"."""
-    return amount(run.managers, "manager") + (f", {amount(run.workers, 'worker')}" if run.workers else "")
+    return _all(amount(run.managers, "manager"), amount(run.workers, "worker") if run.workers else "")
 
 
 def managers(run: RunRecord) -> str:
@@ -206,8 +255,13 @@ def managers(run: RunRecord) -> str:
 def host(run: RunRecord) -> str:
     """The machine that a run was on, as far as it is known."""
     host = run.host
-    parts = (host.system, f"{host.cores} cores", f"{host.memory_gib:g} GiB", host.kernel and f"kernel {host.kernel}")
-    return ", ".join(part for part in (*parts, host.engine and f"Docker {host.engine}") if part)
+    parts = (
+        host.system,
+        said("{cores} cores", cores=host.cores),
+        f"{host.memory_gib:g} GiB",
+        host.kernel and said("kernel {kernel}", kernel=host.kernel),
+    )
+    return _all(*parts, host.engine and f"Docker {host.engine}")
 
 
 def sentence(rows: tuple[ClaimRow, ...], kind: str) -> str:
@@ -217,13 +271,9 @@ def sentence(rows: tuple[ClaimRow, ...], kind: str) -> str:
     for finding in CellFinding:
         if number := numbers.count(finding):
             word = sign(kind, finding).word
-            parts.append(f"{number} {'vary' if word == 'varies' and number > 1 else word}")
-    return ", ".join(parts)
-
-
-def amount(number: int, noun: str) -> str:
-    """A number of things: "1 trial", "2 trials"."""
-    return f"{number} {noun}" if number == 1 else f"{number} {noun}s"
+            word = said("vary") if word == "varies" and number > 1 else word
+            parts.append(said("{number} {status}", number=number, status=word))
+    return _all(*parts)
 
 
 def slug(*parts: str) -> str:

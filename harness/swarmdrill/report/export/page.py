@@ -7,7 +7,9 @@ from dataclasses import dataclass
 from markupsafe import Markup
 
 from swarmdrill.base.events import Event, Observation, StepFinished, StepStarted, Timed
+from swarmdrill.base.languages import spoken
 from swarmdrill.report import templates, timeline
+from swarmdrill.results.cases import recalled_title
 from swarmdrill.results.names import id_of
 from swarmdrill.results.records import RunRecord, ScenarioRecord
 
@@ -35,10 +37,11 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> 
     seen = [event for event in events if isinstance(event, Observation)]
     machines = sorted({event.machine for event in seen if event.machine})
     return (
-        templates.environment("swarmdrill.report.export", "page")
+        templates.environment("swarmdrill.report.export", "page", spoken())
         .get_template("scenario.html")
         .render(
             record=record,
+            title=recalled_title(record.title, record.name),
             run=run,
             again=shlex.join(again(record, run)),
             phases=phases(events),

@@ -1,11 +1,15 @@
 """The plan of an upgrade as a tree, before any machine is there."""
 
 from collections.abc import Iterator, Sequence
+from functools import reduce
 
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.upgrades.moves import LEADER, Move, Roster, written
 from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
 
+# Japanese has them in ASCII: its terminals draw these as wide as they like.
+_TREE = (said("├── "), said("└── "), said("│   "))
 _INTERRUPTIONS = (
     said("daemon.json is refused"),
     said("packages are half installed"),
@@ -34,13 +38,21 @@ def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iter
     ]
     if is_full:
         parts.append((said("an upgrade that is interrupted"), _INTERRUPTIONS))
+    way = reduce(lambda old, new: said("{old} to {new}", old=old, new=new), request.versions)
     swarm = said("{managers} managers, {workers} workers", managers=roster.managers, workers=roster.workers)
-    yield f"Docker {' to '.join(request.versions)}: {swarm}, {request.order}, seed {request.seed}"
+    yield said(
+        "Docker {way}: {swarm}, {order}, seed {seed}",
+        way=way,
+        swarm=swarm,
+        order=request.order.value,
+        seed=request.seed,
+    )
+    branch, last, trunk = map(localized, _TREE)
     for number, (text, below) in enumerate(parts, 1):
-        sign, stem = ("└── ", "    ") if number == len(parts) else ("├── ", "│   ")
-        yield f"{sign}{text}"
-        yield from (f"{stem}{'└── ' if n == len(below) else '├── '}{each}" for n, each in enumerate(below, 1))
-    yield f"the same moves again: --moves={written(request.moves)}"
+        sign, stem = (last, "    ") if number == len(parts) else (branch, trunk)
+        yield f"{sign}{localized(text)}"
+        yield from (f"{stem}{last if n == len(below) else branch}{localized(each)}" for n, each in enumerate(below, 1))
+    yield said("the same moves again: --moves={moves}", moves=written(request.moves))
 
 
 def _moves(request: UpgradeRequest, roster: Roster) -> Iterator[Message]:

@@ -52,7 +52,7 @@
     for (const section of document.querySelectorAll("section.kind"))
       section.hidden = !section.querySelector("tbody.claim:not([hidden])");
     document.getElementById("none").hidden = visible > 0;
-    shown.textContent = visible === claims.length ? "" : `${visible} of ${claims.length} shown`;
+    shown.textContent = visible === claims.length ? "" : shown.dataset.text.replace("VISIBLE", visible).replace("ALL", claims.length);
   };
 
   const reveal = () => {
