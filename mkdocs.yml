@@ -70,6 +70,7 @@ nav:
       - certify.md
       - upgrade.md
       - upgrade-matrix.md
+      - languages.md
       - demo.md
       - challenges.md
       - training/course.md

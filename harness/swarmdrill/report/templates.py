@@ -39,4 +39,4 @@ def environment(package: str, folder: str, language: str = "en") -> "Environment
 def _prose(text: str, language: str) -> str:
     from markupsafe import Markup, escape  # noqa: PLC0415  (pages need it alone)
 
-    return Markup(re.sub("`([^`]+)`", r"<code>\1</code>", escape(translated(text, language))))
+    return Markup(re.sub("`([^`]+)`", r"<code>\1</code>", str(escape(translated(text, language)))))

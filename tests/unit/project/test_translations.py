@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 from collections.abc import Iterator
 from typing import Any
 
@@ -10,7 +11,9 @@ from babel.messages.pofile import read_po
 
 from pretended import ROOT
 from pretended.reported.sentences import keys_of
+from swarmdrill.base import languages
 from swarmdrill.base.languages import DOMAIN, LOCALE
+from swarmdrill.cli.help_page import ARGPARSE_WORDS
 from swarmdrill.demo import recorded
 from swarmdrill.results.claims import all_claims
 
@@ -46,3 +49,10 @@ def _keys(value: Any) -> Iterator[str]:
         yield from _keys([*value.values()])
     elif isinstance(value, list):
         yield from (key for each in value for key in _keys(each))
+
+
+def test_the_placeholders_of_argparse_are_kept() -> None:
+    """It fills them in with `%`, which the test of all other placeholders does not see."""
+    placeholder = re.compile(r"%(?:\(\w+\))?.")
+    for each in ARGPARSE_WORDS:
+        assert sorted(placeholder.findall(languages.translated(each, "ja"))) == sorted(placeholder.findall(each))

@@ -12,7 +12,7 @@ from typing import ClassVar
 
 from swarmdrill.base import places, trace
 from swarmdrill.base.errors import LabBroken, UsageProblem
-from swarmdrill.base.messages import Message, said
+from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.programs import ClientFailed
 from swarmdrill.host import resources, virtualbox as setup
 from swarmdrill.host.host import Host
@@ -70,7 +70,7 @@ class VirtualBox:
         return ProviderReport(
             self.name,
             usable=found.ok,
-            reason=f"{f'VirtualBox {found.version}' if found.ok else found.problem}; {unverified}",
+            reason=in_turn([f"VirtualBox {found.version}" if found.ok else found.problem, unverified]),
             capabilities=abilities(self) if found.ok else {},
         )
 

@@ -9,6 +9,7 @@ import pytest
 
 from pretended.drilled.upgrades import MOVES, VERSIONS, decided, done, step
 from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.languages import speaking
 from swarmdrill.base.messages import said
 from swarmdrill.base.places import STATE_VARIABLE
 from swarmdrill.certify.certificate import signature
@@ -37,6 +38,15 @@ def write(found: UpgradeOutcome, directory: Path) -> None:
     key = directory.with_name(f"{directory.name}.key")
     signature.make_key(key)
     page.write(found, directory, key)
+
+
+def test_the_page_is_japanese_and_its_json_english(tmp_path: Path) -> None:
+    found = decided(done(steps=[step(problem=said("{program} is missing", program="dockerd"))]))
+    with speaking("ja"):
+        write(found, tmp_path)
+    for name in (page.HTML, page.MARKDOWN):
+        assert "dockerdがありません" in (tmp_path / name).read_text(encoding="utf-8")
+    assert (tmp_path / page.JSON).read_bytes().isascii()
 
 
 class TestDecision:

@@ -44,7 +44,7 @@ def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iter
         "Docker {way}: {swarm}, {order}, seed {seed}",
         way=way,
         swarm=swarm,
-        order=request.order.value,
+        order=str(request.order),
         seed=request.seed,
     )
     branch, last, trunk = map(localized, _TREE)

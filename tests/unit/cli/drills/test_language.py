@@ -1,0 +1,41 @@
+"""A drill in Japanese: what people read is translated, also by workers, and what programs read is not."""
+
+from pathlib import Path
+
+import pytest
+
+from pretended.reported.command import drill
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.languages import translated
+from swarmdrill.base.messages import said
+
+pytestmark = [pytest.mark.session, pytest.mark.nightly]
+
+SCENARIO = """
+from swarmdrill.base.messages import said
+from swarmdrill.observe.verdicts import expect
+from swarmdrill.pytestplugin.markers import scenario
+
+@scenario(id="told", title=said("start all managers"), claims=("D1",))
+def test_told():
+    expect(("D1",), said("leader"), holds=False, observed=said("{machine}'s engine does not run", machine="manager2"))
+"""
+OBSERVED = said("{machine}'s engine does not run", machine="manager2")
+
+
+def test_people_read_japanese_and_programs_english(project: Path) -> None:
+    (project.parent / "scenarios" / "test_it.py").write_text(SCENARIO, encoding="utf-8")
+    done = drill(project, "-n1", "--lang", "ja")
+    assert done.returncode == ExitStatus.FAILED, done.stdout
+    japanese = translated(OBSERVED, "ja")
+    progress, _, summary = done.stdout.partition("\nswarmdrill\n")
+    assert any("gw0" in line and japanese in line for line in progress.splitlines())
+    assert f"D1 反証: {japanese}" in summary
+
+    def text(pattern: str) -> str:
+        return "".join(path.read_text(encoding="utf-8") for path in (project / "reports").rglob(pattern))
+
+    assert japanese in text("*-result.json")
+    for pattern in ("results/*.json", "*.xml", "*.jsonl"):
+        assert "engine does not run" in text(pattern)
+        assert text(pattern).isascii()

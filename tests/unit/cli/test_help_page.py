@@ -1,0 +1,108 @@
+"""`--lang` of every command, and the help in Japanese."""
+
+import argparse
+import inspect
+import unicodedata
+from importlib import import_module
+
+import pytest
+
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.languages import VARIABLE
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.text import columns
+from swarmdrill.cli.help_page import ARGPARSE_WORDS, HelpPage
+from swarmdrill.cli.main import VERBS, _parser, main
+
+LISTED = [name for name, verb in VERBS.items() if verb.help]
+
+
+def plain_texts(parser: argparse.ArgumentParser) -> list[str]:
+    """The texts of a parser and its commands that have no key."""
+    texts = [parser.usage, parser.description, parser.epilog, *(action.help for action in parser._actions)]
+    texts += [text for group in parser._action_groups for text in (group.title, group.description)]
+    for action in parser._actions:
+        if isinstance(action, argparse._SubParsersAction):
+            texts += [text for each in action.choices.values() for text in plain_texts(each)]
+    own = (argparse.SUPPRESS, *ARGPARSE_WORDS)
+    return [text for text in texts if text and not isinstance(text, Message) and text not in own]
+
+
+@pytest.mark.parametrize("name", LISTED)
+def test_every_text_of_the_help_has_a_key(name: str) -> None:
+    assert plain_texts(_parser(name, import_module(f"swarmdrill.cli.{VERBS[name].module}"))) == []
+
+
+def test_a_plain_text_and_one_of_pieces_are_found() -> None:
+    parser = argparse.ArgumentParser()
+    group = parser.add_subparsers().add_parser("it").add_argument_group("plain")
+    group.add_argument("--pieces", help=said("how long") + " (default 3)")
+    group.add_argument("--whole", help=said("how long"))
+    assert plain_texts(parser) == ["how long (default 3)", "plain"]
+
+
+@pytest.mark.parametrize("name", ["", *LISTED])
+def test_japanese_help_fits_the_terminal(
+    name: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("COLUMNS", "80")
+    with pytest.raises(SystemExit):
+        main([*name.split(), "--help", "--lang=ja"])
+    usage, _, text = capsys.readouterr().out.partition("\n\n")
+    assert usage.startswith("使い方: swarmdrill")
+    assert "このヘルプを表示して終了する" in text
+    assert "--lang" in text
+    assert [line for line in text.splitlines() if columns(line) > 80] == []
+    assert {each for each in text if unicodedata.east_asian_width(each) == "A"} == set()
+
+
+def test_no_line_begins_with_a_full_stop_or_within_an_option() -> None:
+    assert HelpPage("it")._split_lines("あいうえお。--max-ageを使う", 10) == ["あいうえ", "お。", "--max-age", "を使う"]
+
+
+def test_argparse_still_has_the_words_that_are_translated() -> None:
+    source = inspect.getsource(argparse)
+    assert [each for each in ARGPARSE_WORDS if repr(each.key) not in source] == []
+
+
+def test_argparse_complains_in_japanese_and_is_left_as_it_was(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        main(["--lang=ja", "inspect"])
+    assert "エラー: 次の引数が必要です: BACKUP" in capsys.readouterr().err
+    assert argparse.ArgumentParser().format_usage().startswith("usage: ")
+
+
+@pytest.mark.parametrize(
+    ("words", "variables", "is_english"),
+    [
+        ("--lang ja diff a b", {}, False),
+        ("diff a --lang=ja b", {}, False),
+        ("--lang=ja nothing", {}, False),
+        ("diff a b", {"LANG": "ja_JP.UTF-8"}, False),
+        ("diff a b", {"LANG": "ja_JP.UTF-8", VARIABLE: "en"}, True),
+        ("diff a b --lang en", {VARIABLE: "ja"}, True),
+        ("diff -- a --lang=ja", {}, True),
+    ],
+)
+def test_the_option_wins_then_the_variable_then_the_locale(
+    words: str,
+    variables: dict[str, str],
+    is_english: bool,
+    capsys: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value)
+    assert main(words.split()) == ExitStatus.BAD_REQUEST
+    assert capsys.readouterr().err.isascii() is is_english
+
+
+@pytest.mark.parametrize(
+    ("words", "named"), [("--lang=fr up", "--lang fr"), ("up --lang", "--lang"), ("up", f"{VARIABLE}=de")]
+)
+def test_an_unknown_language_is_one_line(
+    words: str, named: str, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(VARIABLE, "de")
+    assert main(words.split()) == ExitStatus.BAD_REQUEST
+    assert capsys.readouterr().err == f"swarmdrill: {named}: choose en, ja\n"
