@@ -1,6 +1,6 @@
 """`python -m nightly.recorded REPORTS`: make the runs that `swarmdrill demo --replay` tells of the reports of a drill.
 
-Each passed scenario becomes a small file of the package. What is in reports is redacted already.
+Drill with `--record-states`. Each passed scenario becomes a small file of the package; reports are redacted already.
 """
 
 import argparse
@@ -12,45 +12,33 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
-from swarmdrill.base.messages import Message, said
 from swarmdrill.demo import recorded
 
 
-def scenarios(reports: Path) -> Iterator[tuple[Mapping[str, Any], Path]]:
-    """Every scenario that passed, as Allure has it, with the events of the process that drilled it."""
-    results = [json.loads(path.read_bytes()) for path in sorted((reports / "allure-results").glob("*-result.json"))]
-    labels = [{each["name"]: each["value"] for each in result["labels"]} for result in results]
-    # Workers are started one after another, and so are numbered as their processes are.
-    processes = sorted({int(each["thread"].partition("-")[0]) for each in labels})
-    files = sorted(reports.glob("events*.jsonl"))
-    for result, label in zip(results, labels, strict=True):
-        if result["status"] == "passed":
-            yield result, files[processes.index(int(label["thread"].partition("-")[0]))]
-
-
-def title_of(name: str) -> Message:
-    """A scenario's title, and its case where it has one."""
-    title, _, case = name.partition(": ")
-    return said("{title}: {case}", title=Message(title, {}), case=Message(case, {})) if case else Message(title, {})
+def scenarios(reports: Path) -> Iterator[list[Mapping[str, Any]]]:
+    """The records of each scenario that passed, without the boot and the reset of its lab."""
+    for file in sorted(reports.glob("events*.jsonl")):
+        records = [json.loads(line) for line in file.read_bytes().splitlines()]
+        last: dict[str, int] = {}
+        for at, record in enumerate(records):
+            last[record["event"]] = at
+            if record["event"] == "ScenarioFinished" and record["status"] == "passed":
+                began, ended = last["LooksBegan"], max(last["Looked"], last["VerdictGiven"])
+                opened = {each["id"] for each in records[began:ended] if each["event"] == "StepStarted"}
+                closed = [each for each in records[ended + 1 : at] if each.get("id") in opened]
+                first = {**records[last["ScenarioStarted"]], "at": records[began]["at"]}
+                yield [first, *records[began : ended + 1], *closed, {**record, "at": records[ended]["at"]}]
 
 
 def main() -> int:
     """Write them all."""
     parser = argparse.ArgumentParser(prog="python -m nightly.recorded", description=__doc__)
     parser.add_argument("reports", type=Path)
-    reports = parser.parse_args().reports
-    for result, file in scenarios(reports):
-        began, ended = result["start"] / 1000, result["stop"] / 1000
-        with file.open(encoding="utf-8") as lines:
-            records = [record for line in lines if began <= (record := json.loads(line))["at"] <= ended]
-        facts = {each["name"]: each["value"].strip("'") for each in result["parameters"]}
-        name = re.sub(r"\W+", "-", result["name"].lower()).strip("-")
+    for records in scenarios(parser.parse_args().reports):
+        name = re.sub(r"\W+", "-", records[0]["title"].lower()).strip("-")
         about = {
-            "title": title_of(result["name"]).record(),
-            "engine": facts["engine"],
-            "managers": int(facts.get("managers", 3)),
-            "recorded": f"{datetime.fromtimestamp(began, UTC):%Y-%m-%d}",
-            "seconds": round(ended - began, 1),
+            "engine": next(each["engine"] for each in records if each["event"] == "VerdictGiven"),
+            "recorded": f"{datetime.fromtimestamp(records[0]['at'], UTC):%Y-%m-%d}",
         }
         recorded.write(recorded.RUNS / f"{name}{recorded.ENDING}", about, records)
         print(name)

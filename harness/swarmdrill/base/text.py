@@ -1,8 +1,12 @@
 """Text for people: lists, columns, single lines."""
 
+import re
 import unicodedata
 from collections.abc import Iterable, Sequence
 from itertools import accumulate
+
+# A line may end after any Japanese letter, but none begins with a closing mark or a small kana (JIS X 4051).
+_UNBROKEN = r" ?[(「]*(?:[!-~]+|.)[、。」):ーァィゥェォッャュョっゃゅょ]*"
 
 
 def aligned(rows: Iterable[Sequence[str]]) -> list[str]:
@@ -28,6 +32,17 @@ def padded(text: str, width: int) -> str:
 def cut(text: str, width: int) -> str:
     """As much of its beginning as fits into so many columns."""
     return text[: sum(end <= width for end in accumulate(map(columns, text)))]
+
+
+def wrapped(text: str, width: int) -> list[str]:
+    """The text in lines of so many columns at most; a longer word stays whole."""
+    lines = [""]
+    for piece in re.findall(_UNBROKEN, oneline(text)):
+        if lines[-1] and columns(lines[-1] + piece) > width:
+            lines.append(piece.lstrip())
+        else:
+            lines[-1] += piece
+    return lines
 
 
 def oneline(text: str) -> str:

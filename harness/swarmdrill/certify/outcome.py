@@ -6,6 +6,7 @@ from dataclasses import field
 from pydantic import ConfigDict, TypeAdapter
 from pydantic.dataclasses import dataclass
 
+from swarmdrill.base.events import Looked, LooksBegan
 from swarmdrill.base.stored import ShownText
 from swarmdrill.certify.judging.reasons import DrillVerdict, Reason, Severity
 from swarmdrill.certify.request.drill_file import Disaster
@@ -92,6 +93,15 @@ class StoredStep:
 
 
 @dataclass(frozen=True, config=_STRICT)
+class StoredTimeline:
+    """What the timeline of the machines is drawn from. `steps` are in seconds since the epoch, like all else in it."""
+
+    began: LooksBegan
+    looks: Sequence[Looked]
+    steps: Sequence[StoredPhase]
+
+
+@dataclass(frozen=True, config=_STRICT)
 class DrillOutcome:
     """What became of one disaster.
 
@@ -114,6 +124,7 @@ class DrillOutcome:
     seconds: float = 0.0
     bad_request: ShownText = ""
     images: dict[str, str] | None = None
+    timeline: StoredTimeline | None = None
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

@@ -1,14 +1,13 @@
 """`--help` and argparse's complaints in the language that is spoken, in lines as wide as a terminal draws them."""
 
 import argparse
-import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
-from swarmdrill.base.text import columns, oneline
+from swarmdrill.base.text import columns, wrapped
 
 _USAGE = said("usage: ")
 # What argparse asks gettext for, as far as a user of these commands can come to see it.
@@ -27,8 +26,6 @@ ARGPARSE_WORDS = (
     said("invalid %(type)s value: %(value)r"),
     said("invalid choice: %(value)r (choose from %(choices)s)"),
 )
-# A line may end after any Japanese letter, but none begins with a closing mark or a small kana (JIS X 4051).
-_UNBROKEN = r" ?[(「]*(?:[!-~]+|.)[、。」):ーァィゥェォッャュョっゃゅょ]*"
 
 
 @contextmanager
@@ -66,13 +63,7 @@ class HelpPage(argparse.HelpFormatter):
     def _split_lines(self, text: str, width: int) -> list[str]:
         if columns(text) == len(text):
             return super()._split_lines(text, width)
-        lines = [""]
-        for piece in re.findall(_UNBROKEN, oneline(text)):
-            if lines[-1] and columns(lines[-1] + piece) > width:
-                lines.append(piece.lstrip())
-            else:
-                lines[-1] += piece
-        return lines
+        return wrapped(text, width)
 
     def _fill_text(self, text: str, width: int, indent: str) -> str:
         return "\n".join(indent + line for line in self._split_lines(text, width - len(indent)))

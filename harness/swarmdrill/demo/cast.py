@@ -4,10 +4,11 @@ Formats: docs.asciinema.org/manual/asciicast/v2, and w3.org/TR/webvtt1.
 """
 
 import json
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Sequence
+from itertools import accumulate, pairwise
 
-from swarmdrill.demo.story import Page
+from swarmdrill.base.text import oneline
+from swarmdrill.demo.pages import Page, PageKind
 
 WIDTH, HEIGHT = 110, 32
 # Seconds that a page stays: to see that there is something new, and to read each line of it.
@@ -16,49 +17,32 @@ PAGE_SECONDS, LINE_SECONDS = 1.0, 0.6
 THINK_SECONDS = 4.0
 
 
-@dataclass(frozen=True)
-class Shot:
-    """What appears at a time; `chapter` is the step that begins with it, `caption` what is read to it."""
-
-    began: float
-    ended: float
-    lines: tuple[str, ...]
-    chapter: str = ""
-    caption: str = ""
-
-
-def shots(pages: Sequence[Page]) -> Iterator[Shot]:
-    """The pages at a pace at which they can be read, in seconds from the beginning."""
-    now = 0.0
-    for page in pages:
-        if page.question:
-            yield Shot(now, now + THINK_SECONDS, ("", f"? {page.question}"), caption=page.question)
-            now += THINK_SECONDS
-        lines = (*page.before, *page.lines, *page.answer)
-        ended = now + PAGE_SECONDS + LINE_SECONDS * len(lines)
-        caption = page.chapter or (" ".join(line.strip() for line in page.answer) if page.question else "")
-        yield Shot(now, ended, lines, page.chapter, caption)
-        now = ended
+def _times(pages: Sequence[Page]) -> list[float]:
+    """When each page appears, and when the last one has been read, in seconds from the beginning."""
+    stays = (
+        PAGE_SECONDS + LINE_SECONDS * len([*page.text(WIDTH)]) + THINK_SECONDS * bool(page.choices) for page in pages
+    )
+    return [round(each, 3) for each in accumulate(stays, initial=0.0)]
 
 
 def as_cast(title: str, pages: Sequence[Page]) -> str:
     """The recording, one JSON value a line."""
     rows: list[object] = [{"version": 2, "width": WIDTH, "height": HEIGHT, "title": title}]
-    for shot in shots(pages):
-        if shot.chapter:
-            rows.append([round(shot.began, 3), "m", shot.chapter])
-        rows.append([round(shot.began, 3), "o", "".join(f"{line}\r\n" for line in shot.lines)])
+    for at, page in zip(_times(pages), pages, strict=False):
+        if page.kind is PageKind.STEP:
+            rows.append([at, "m", page.heading])
+        rows.append([at, "o", "".join(f"{line}\r\n" for line in page.text(WIDTH))])
     return "".join(json.dumps(row, ensure_ascii=False) + "\n" for row in rows)
 
 
-def as_captions(pages: Sequence[Page]) -> str:
-    """What is read to it, with its times."""
-    cues = [
-        f"{_clock(shot.began)} --> {_clock(shot.ended)}\n{_escaped(shot.caption)}\n"
-        for shot in shots(pages)
-        if shot.caption
-    ]
-    return "\n".join(["WEBVTT\n", *cues])
+def as_captions(pages: Sequence[Page], recorded: Sequence[Page]) -> str:
+    """The headings of `pages`, at the times of the `recorded` ones: the same story, in this language or another."""
+    times = [each for each, page in zip(pairwise(_times(recorded)), recorded, strict=True) if page.heading]
+    cues = ["WEBVTT\n"]
+    for (began, ended), page in zip(times, (each for each in pages if each.heading), strict=True):
+        text = "\n".join(map(oneline, (page.heading, *page.prose[:1])))
+        cues.append(f"{_clock(began)} --> {_clock(ended)}\n{_escaped(text)}\n")
+    return "\n".join(cues)
 
 
 def _escaped(text: str) -> str:

@@ -1,54 +1,46 @@
 """A run as one HTML page to learn from: each step, a question before each verdict, a quiz, and what the words mean.
 
-It has no script, and needs no network and no other file.
+It needs no network and no other file. Its one script moves the scrubber; all else can be read without it.
 """
 
+from base64 import b64encode
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from textwrap import dedent
+from dataclasses import dataclass
+from hashlib import sha256
+from pathlib import Path
 
 from markupsafe import Markup
 
-from swarmdrill.base.events import Event, Outcome, Timed, VerdictGiven
+from swarmdrill.base.events import Event, Outcome, VerdictGiven
 from swarmdrill.base.languages import translated
-from swarmdrill.base.messages import Message, said
-from swarmdrill.demo.story import Storyteller
-from swarmdrill.report import templates, timeline
+from swarmdrill.base.messages import Message, recalled, said
+from swarmdrill.demo.narration import EXPLANATIONS
+from swarmdrill.demo.pages import Page
+from swarmdrill.demo.recorded import RecordedRun
+from swarmdrill.report import templates
+from swarmdrill.report.chronicle import lanes, logs
+from swarmdrill.report.chronicle.captions import captioned
+from swarmdrill.report.chronicle.scenes import Chronicle
 from swarmdrill.results.claims import Claim
 
+SCRIPT = Path(__file__).with_name("page") / "scrubber.js"
+# A lesson stays below 2 MB.
+PICTURE_BYTES = 1_300_000
 GLOSSARY: Mapping[Message, Message] = {
     said("manager"): said("A machine that holds the state of the swarm and may decide about it."),
     said("leader"): said(
         "The one manager that decides at the moment; the others follow it, and elect another when it is gone."
     ),
     said("quorum"): said("More than half of the managers. Without it nothing can be changed, while containers run on."),
-    said("log"): said("All changes of the state, one after the other. Each manager has a copy; the newest one wins."),
+    said("log"): said("All changes of the state, one after the other. Each manager has a copy of its own."),
     said("term"): said("The number of the election that made a leader. It grows with each election."),
+    said("last index"): said("The number of the last entry in a manager's log."),
+    said("committed"): said("The last entry of which a manager knows that a majority has it."),
+    said("state"): said("The services, networks, configs and secrets that a log comes to. Each set has a letter."),
     said("state directory"): said(
         "/var/lib/docker/swarm: the log, the certificates and the keys of one manager. A backup is a copy."
     ),
 }
-
-
-@dataclass(frozen=True)
-class LessonPart:
-    """A step of the lesson, or a question with its answer; `pictures` are SVG."""
-
-    title: str
-    lines: list[str] = field(default_factory=list)
-    question: str = ""
-    answer: tuple[str, ...] = ()
-    pictures: list[Markup] = field(default_factory=list)
-
-    @property
-    def is_empty(self) -> bool:
-        """Whether there is nothing in it yet."""
-        return not (self.title or self.question or self.lines or self.pictures)
-
-    @property
-    def text(self) -> str:
-        """The lines, as far to the left as they go."""
-        return dedent("\n".join(self.lines))
 
 
 @dataclass(frozen=True)
@@ -60,56 +52,43 @@ class QuizQuestion:
     because: str
 
 
-def as_html(title: Message, about: Message, events: Sequence[Event], claims: Mapping[str, Claim], language: str) -> str:
-    """The page, in that language; the same run gives the same bytes."""
+@dataclass(frozen=True)
+class LessonScene:
+    """A stop of the scrubber: its place on the timeline in pixels, and the managers' logs then, as SVG."""
 
-    def told(text: str, /) -> str:
-        return translated(text, language)
+    caption: Message
+    left: float
+    picture: Markup
+    is_restore: bool
 
+
+def as_html(run: RecordedRun, pages: Sequence[Page], claims: Mapping[str, Claim], language: str) -> str:
+    """The page, in the language of `pages`; the same run gives the same bytes."""
+    chronicle, script = Chronicle(run.events), SCRIPT.read_text(encoding="utf-8")
     return (
-        templates.environment("swarmdrill.demo", "page")
+        templates.environment("swarmdrill.demo", "page", language)
         .get_template("lesson.html")
         .render(
-            title=told(title),
-            about=told(about),
-            language=language,
-            parts=list(_parts(events, Storyteller(language, claims), language)),
-            quiz=list(_quiz(events, claims, language)),
-            glossary={told(word): told(meaning) for word, meaning in GLOSSARY.items()},
-            words={name: told(text) for name, text in _WORDS.items()},
+            run=run,
+            pages=pages,
+            timeline=Markup(lanes.as_svg(chronicle, run.title, language)) if chronicle.looks else "",
+            scenes=list(_scenes(chronicle, language)),
+            script=Markup(script),
+            script_digest=b64encode(sha256(script.encode()).digest()).decode(),
+            quiz=list(_quiz(run.events, claims, language)),
+            glossary=GLOSSARY,
         )
     )
 
 
-def _parts(events: Iterable[Event], teller: Storyteller, language: str) -> Iterator[LessonPart]:
-    """What belongs to a step is told under its title, up to the next step or question."""
-    part = LessonPart("")
-    for event in events:
-        if isinstance(event, Timed):
-            part.pictures.append(Markup(timeline.svg(_in_language(event, language))))
-            continue
-        page = teller.page(event)
-        if page is None:
-            continue
-        part.lines.extend(page.before)
-        if page.chapter or page.question:
-            if not part.is_empty:
-                yield part
-            part = LessonPart(page.chapter, question=page.question, answer=tuple(line.strip() for line in page.answer))
-        else:
-            part.lines.extend(page.lines)
-    if rest := teller.rest():
-        part.lines.extend(rest.lines)
-    if not part.is_empty:
-        yield part
-
-
-def _in_language(event: Timed, language: str) -> Timed:
-    def in_it(text: Message) -> Message:
-        return said("{text}", text=translated(text, language))
-
-    spans = tuple(replace(span, what=in_it(span.what)) for span in event.spans)
-    return replace(event, title=in_it(event.title), spans=spans)
+def _scenes(chronicle: Chronicle, language: str) -> Iterator[LessonScene]:
+    """Those beyond PICTURE_BYTES have their caption and their place, and no picture."""
+    room = PICTURE_BYTES
+    for scene, what in captioned(chronicle):
+        caption = said("{seconds:.0f} s, {what}", seconds=scene.at - chronicle.began.at, what=what)
+        picture = logs.as_svg(chronicle, scene, caption, language) if room > 0 else ""
+        room -= len(picture.encode())
+        yield LessonScene(caption, lanes.place_of(scene.at, chronicle), Markup(picture), scene.kind == "restore")
 
 
 def _quiz(events: Iterable[Event], claims: Mapping[str, Claim], language: str) -> Iterator[QuizQuestion]:
@@ -118,8 +97,8 @@ def _quiz(events: Iterable[Event], claims: Mapping[str, Claim], language: str) -
     for claim in (claims[id_] for id_ in named if id_ in claims):
         if claim.kind == "claim":
             answer = translated(_ANSWERS[claim.expected], language)
-            because = translated(Message(claim.because, {}), language) if claim.because else ""
-            yield QuizQuestion(translated(Message(claim.text, {}), language), answer, because)
+            because = translated(EXPLANATIONS.get(claim.id, recalled(claim.because)), language)
+            yield QuizQuestion(translated(recalled(claim.text), language), answer, because)
 
 
 _ANSWERS: Mapping[Outcome, Message] = {
@@ -127,12 +106,4 @@ _ANSWERS: Mapping[Outcome, Message] = {
     Outcome.REFUTED: said("False."),
     Outcome.VARIED: said("Sometimes: it differs from run to run."),
     Outcome.UNKNOWN: said("Nobody has shown it yet."),
-}
-_WORDS: Mapping[str, Message] = {
-    "steps": said("Steps"),
-    "think": said("Think first. Then look."),
-    "look": said("What happened"),
-    "quiz": said("True or false?"),
-    "answer": said("Answer"),
-    "glossary": said("What the words mean"),
 }

@@ -3,37 +3,52 @@
 import gzip
 import json
 import re
+import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
+from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.events import Event
-from swarmdrill.base.messages import Message, from_record, said
-from swarmdrill.report.event_stream import event_of
+from swarmdrill.base.events import Event, ScenarioStarted
+from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.report.event_stream import event_of, events_in
+from swarmdrill.results.names import id_of, label
 
 RUNS = Path(__file__).with_name("runs")
 ENDING = ".jsonl.gz"
-FORMAT = 1
+FORMAT = 2
 KEPT_LINES = 40
 # What the harness runs to know more, and nobody types.
-LOOKS = ("GET ", "cat /var/log/docker", "cd ", "others=")
+LOOKS = ("GET ", "cat /var/log/docker", "cd ", "others=", "test -d /var/lib/docker/swarm-bk/", "echo 'ended by")
 _OF_THE_RUN = re.compile(r"/tmp/(?:[^\s/]+/)*")
-_TOLD = ("Observation", "VerdictGiven", "TrialObserved", "Timed")
+_TOLD = (
+    "ScenarioStarted",
+    "ScenarioFinished",
+    "Observation",
+    "VerdictGiven",
+    "TrialObserved",
+    "Timed",
+    "LooksBegan",
+    "Looked",
+)
+_UNREADABLE = (OSError, EOFError, ValueError, LookupError, TypeError, AttributeError, zlib.error)
 
 
 @dataclass(frozen=True)
 class RecordedRun:
-    """A run with its events. `name` is that of its file, `seconds` how long it took."""
+    """One scenario of a run, with its events; `about` says where and when it was drilled, if that is known."""
 
-    name: str
     title: Message
-    engine: str
-    managers: int
-    recorded: str
-    seconds: float
     events: tuple[Event, ...]
+    about: Message = UNSAID
+
+    @property
+    def seconds(self) -> float:
+        """How long it took."""
+        return self.events[-1].at - self.events[0].at
 
 
 def names() -> list[str]:
@@ -41,19 +56,40 @@ def names() -> list[str]:
     return sorted(path.name.removesuffix(ENDING) for path in RUNS.glob(f"*{ENDING}"))
 
 
-def read(file: Path) -> RecordedRun:
-    """A recorded run. Raises UsageProblem where the file is none, or of a newer format."""
+def named(name: str, scenario: str | None = None) -> RecordedRun:
+    """A run of this package, a file of one, a reports directory, or a file of events.
+
+    `scenario` chooses among several, by id, by name, or as `full-flow, trial 2`. Raises UsageProblem where there is no
+    such run or not exactly one such scenario in it, and for a newer format.
+    """
+    path = RUNS / f"{name}{ENDING}" if name in names() else Path(places.at_home(name))
+    files = [path] if path.is_file() else sorted(path.glob("events*.jsonl"))
+    if not files:
+        raise UsageProblem(said("there is no run {name}; `--replay list` names those that there are", name=name))
+    runs = {called: run for file in files for called, run in _read(file)}
+    chosen = [run for called, run in runs.items() if scenario in (None, called, id_of(called))]
+    if len(chosen) != 1:
+        raise UsageProblem(said("{name}: say one of its scenarios too: {there:;}", name=name, there=sorted(runs)))
+    return chosen[0]
+
+
+def _read(file: Path) -> Iterator[tuple[str, RecordedRun]]:
     try:
-        with gzip.open(file, "rt", encoding="utf-8") as lines:
-            about, *records = map(json.loads, lines)
-        if about["format"] > FORMAT:
-            raise UsageProblem(said("{file} is of a newer swarmdrill", file=file))
-        events = tuple(event for record in records if (event := event_of(record)))
-        title = from_record(about["title"])
-        name, engine, seconds = file.name.removesuffix(ENDING), about["engine"], about["seconds"]
-        return RecordedRun(name, title, engine, about["managers"], about["recorded"], seconds, events)
-    except (OSError, EOFError, ValueError, KeyError, TypeError) as problem:
+        about, events = _unpacked(file) if file.name.endswith(ENDING) else (UNSAID, list(events_in(file)))
+    except _UNREADABLE as problem:
         raise UsageProblem(said("{file} is no recorded run: {problem}", file=file, problem=problem)) from None
+    starts = {at: event for at, event in enumerate(events) if isinstance(event, ScenarioStarted)}
+    for at, end in pairwise([*starts, len(events)]):
+        yield label(starts[at].name, starts[at].trial), RecordedRun(starts[at].title, tuple(events[at:end]), about)
+
+
+def _unpacked(file: Path) -> tuple[Message, list[Event]]:
+    with gzip.open(file, "rt", encoding="utf-8") as lines:
+        head, *records = map(json.loads, lines)
+    if head["format"] > FORMAT:
+        raise UsageProblem(said("{file} is of a newer swarmdrill", file=file))
+    about = said("Drilled with Docker {engine}, {day}.", engine=head["engine"], day=head["recorded"])
+    return about, [event for record in records if (event := event_of(record))]
 
 
 def write(file: Path, about: Mapping[str, Any], records: Iterable[Mapping[str, Any]]) -> None:

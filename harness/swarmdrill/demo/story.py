@@ -1,13 +1,15 @@
-"""A run as a story: what will be done, what was typed and came of it, and a question before each verdict."""
+"""A run as a story: what will be done and why, what was typed and came of it, and a question before each outcome."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import replace
+from functools import partial
 
 from swarmdrill.base.events import (
     CommandFinished,
     Event,
     Observation,
     Outcome,
+    ScenarioFinished,
     ScenarioStarted,
     StepFinished,
     StepStarted,
@@ -17,129 +19,197 @@ from swarmdrill.base.events import (
     VerdictGiven,
 )
 from swarmdrill.base.languages import translated
-from swarmdrill.base.messages import Message, said
+from swarmdrill.base.messages import Message, recalled, said
+from swarmdrill.base.text import aligned
+from swarmdrill.demo.narration import EXPLANATIONS, narration_of
+from swarmdrill.demo.pages import Page, PageKind, facts_of
 from swarmdrill.demo.recorded import LOOKS
+from swarmdrill.demo.shares import share_of
+from swarmdrill.report.chronicle.captions import captioned
+from swarmdrill.report.chronicle.scenes import Chronicle, EngineRole, leaders_of
 from swarmdrill.results.claims import Claim
 
 SHOWN_LINES = 8
 # What the harness adds to a command, so that it knows how that ended.
 _ADDED = (" && ! pgrep -x dockerd", " || systemctl is-failed --quiet docker")
-# Japanese terminals draw marks such as ✓ as wide as they like.
-_MARKS: Mapping[str, Mapping[StepStatus | None, str]] = {
-    "en": {None: "▸", StepStatus.OK: "✓", StepStatus.REFUSED: "✓", StepStatus.FAILED: "✗", StepStatus.BROKEN: "!"},
-    "ja": {None: ">>", StepStatus.OK: "OK", StepStatus.REFUSED: "OK", StepStatus.FAILED: "NG", StepStatus.BROKEN: "!!"},
+_OF_RAFT = ("candidate", "voted", "refused", "leader", "conflict", "panic")
+_YES_NO = {Outcome.HELD: said("yes, it does"), Outcome.REFUTED: said("no, it does not")}
+_NOBODY_TELLS = said("nobody can tell")
+_ENDINGS = {
+    "passed": said("The drill is over. All came about as this project expects it."),
+    "failed": said("The drill failed: the lab was well, and something did not come about as expected."),
+    "broken": said("The lab broke. What was not decided before that says nothing about Docker."),
+    "skipped": said("The drill was skipped: it cannot be done on these machines."),
 }
+_CUT_OFF = said("The run was cut off here. How it would have ended is not known.")
 
 
-@dataclass(frozen=True)
-class Page:
-    """What is told at a time. Where there is a `question`, `answer` is shown once somebody has thought about it.
-
-    `chapter` is the title of the step that begins with it. `before` is what was seen since the last page.
-    """
-
-    lines: tuple[str, ...]
-    question: str = ""
-    answer: tuple[str, ...] = ()
-    chapter: str = ""
-    before: tuple[str, ...] = ()
+def pages_of(events: Iterable[Event], claims: Mapping[str, Claim], language: str) -> Iterator[Page]:
+    """The pages of one scenario. An event is taken only when the next page is asked for, so a drill can wait."""
+    teller, is_open = _Storyteller(language, claims), False
+    for event in events:
+        is_open = not isinstance(event, ScenarioFinished) and (is_open or isinstance(event, ScenarioStarted))
+        yield from map(teller.placed, teller.tell(event))
+    if is_open:
+        yield from map(teller.placed, teller.end(_CUT_OFF))
 
 
-@dataclass
-class Storyteller:
-    """Makes pages of events, in a language; `claims` are those that verdicts are about, by id."""
+class _Storyteller:
+    def __init__(self, language: str, claims: Mapping[str, Claim]) -> None:
+        self._say, self._claims = partial(translated, language=language), claims
+        self._chronicle, self._scenario, self._step = Chronicle(), "", 0
+        self._phases: dict[int, list[CommandFinished]] = {}
+        self._explained: set[str] = set()
+        # What was seen, until it is known whether somebody is asked about it first.
+        self._seen: list[str] = []
+        # The states to choose from, by the step at whose end the answer is known.
+        self._asked: dict[int, list[str]] = {}
+        self._shown: object = []
+        self._told: set[object] = set()
 
-    language: str
-    claims: Mapping[str, Claim]
-    _phases: dict[int, list[CommandFinished]] = field(default_factory=dict)
-    _explained: set[str] = field(default_factory=set)
-    # What was seen, until it is known whether somebody is asked about it first.
-    _seen: list[str] = field(default_factory=list)
+    def placed(self, page: Page) -> Page:
+        return replace(page, step=self._step, machines=self._chronicle.machines, states=self._chronicle.states)
 
-    def pages(self, events: Iterable[Event]) -> Iterator[Page]:
-        """Every page of a run that is over."""
-        yield from (page for event in events if (page := self.page(event)))
-        if rest := self.rest():
-            yield rest
+    def tell(self, event: Event) -> Iterator[Page]:
+        """What an event adds to the story; nothing where it belongs to something that is told later."""
+        self._chronicle.take(event)
+        match event:
+            case ScenarioStarted():
+                self._scenario = event.name
+                yield Page(PageKind.TITLE, self._say(event.title))
+            case ScenarioFinished():
+                yield from self.end(_ENDINGS[event.status])
+            case StepStarted(phase=True):
+                yield from self._rest()
+                yield from self._began(event)
+            case StepFinished(phase=True):
+                page = self._who_won(event) if event.id in self._asked else Page(PageKind.RESULT)
+                yield replace(page, lines=(*self._ended(event), *self._machines()))
+            case CommandFinished() if event.step in self._phases and not event.command.startswith(LOOKS):
+                self._phases[event.step].append(event)
+            case Observation():
+                self._seen += [f"{self._say(event.title)}:", *self._quoted(event.text)]
+            case VerdictGiven():
+                question = said("Does it come about? {expected}", expected=event.expected)
+                yield Page(PageKind.QUESTION, self._say(question), choices=tuple(map(self._say, _YES_NO.values())))
+                yield self._judged(event)
+            case TrialObserved():
+                factors = [f"{self._say(name)}: {self._say(value)}" for name, value in event.factors.items()]
+                self._seen += [line for line in (*factors, self._say(event.outcome)) if self._is_new(line)]
+            case Timed():
+                spans = [f"{span.seconds:7.1f} s  {self._say(span.what)}" for span in event.whole]
+                self._seen += [f"{self._say(event.title)}:", *spans]
 
-    def rest(self) -> Page | None:
-        """What was seen after the last page, once nothing more happens."""
-        seen = self._taken()
-        return Page(seen) if seen else None
+    def end(self, how: Message) -> Iterator[Page]:
+        yield from self._rest()
+        yield Page(PageKind.ENDING, self._say(how))
+
+    def _rest(self) -> Iterator[Page]:
+        if seen := self._taken():
+            yield Page(PageKind.RESULT, lines=seen)
 
     def _taken(self) -> tuple[str, ...]:
         seen, self._seen = tuple(self._seen), []
         return seen
 
-    def page(self, event: Event) -> Page | None:
-        """What an event adds to the story; None where it only belongs to something that is told later."""
-        match event:
-            case ScenarioStarted():
-                return Page((f"== {self._say(event.title)} ==",), before=self._taken())
-            case StepStarted(phase=True):
-                self._phases[event.id] = []
-                title = self._say(event.title)
-                return Page((f"{self._mark(None)} {title}",), chapter=title, before=self._taken())
-            case StepFinished(phase=True):
-                return Page(tuple(self._ended(event)), before=self._taken())
-            case CommandFinished():
-                if event.step in self._phases and not event.command.startswith(LOOKS):
-                    self._phases[event.step].append(event)
-            case Observation():
-                self._seen += [f"   {self._say(event.title)}:", *self._quoted(self._say(event.text))]
-            case VerdictGiven():
-                return self._asked(event)
-            case TrialObserved():
-                factors = [f"   {self._say(name)}: {self._say(value)}" for name, value in event.factors.items()]
-                self._seen += [f"   {self._say(event.outcome)}", *factors]
-            case Timed():
-                spans = [f"   {span.seconds:7.1f} s  {self._say(span.what)}" for span in event.whole]
-                self._seen += [f"   {self._say(event.title)}:", *spans]
-        return None
+    def _is_new(self, what: object) -> bool:
+        is_new = what not in self._told
+        self._told.add(what)
+        return is_new
 
-    def _say(self, message: Message | str) -> str:
-        return translated(message, self.language)
+    def _began(self, event: StepStarted) -> Iterator[Page]:
+        """Before an election among managers that hold different states, the room is asked which one wins."""
+        self._phases[event.id] = []
+        self._step += 1
+        told = narration_of(event.title)
+        prose = (said("Why: {why}", why=told.why), said("Look: {look}", look=told.look)) if told else ()
+        yield Page(PageKind.STEP, self._say(event.title).strip(), tuple(map(self._say, prose)))
+        machines, states = self._chronicle.machines, self._chronicle.states
+        held = sorted({each.state for each in machines.values() if each.state})
+        if told and told.elects and len(held) > 1 and not self._asked:
+            self._asked[event.id] = held
+            choices = [
+                said(
+                    "state {letter}, now on {machines}: {objects}",
+                    letter=letter,
+                    machines=[name for name, each in machines.items() if each.state == letter],
+                    objects=states[letter],
+                )
+                for letter in held
+            ]
+            question = self._say(said("Which state will the leader hold after this step?"))
+            yield Page(PageKind.QUESTION, question, choices=tuple(map(self._say, [*choices, said("nobody will lead")])))
 
-    def _mark(self, status: StepStatus | None) -> str:
-        return _MARKS[self.language][status]
+    def _who_won(self, event: StepFinished) -> Page:
+        """Machines are looked at after a step that went well. After any other the last look may be an old one."""
+        held, machines = self._asked.pop(event.id), self._chronicle.machines
+        leaders = leaders_of(machines)
+        is_known = event.status is StepStatus.OK and all(m.role is not EngineRole.UNKNOWN for m in machines.values())
+        if is_known and not leaders:
+            return Page(PageKind.ANSWER, self._say(said("Nobody leads at this moment.")), solution=len(held) + 1)
+        if not is_known or len(leaders) > 1 or not (state := machines[leaders[0]].state):
+            return Page(PageKind.ANSWER, self._say(_NOBODY_TELLS))
+        answer = said("{leader} leads, and holds state {state}.", leader=leaders[0], state=state)
+        why = said("A follower answers with its leader's state, whatever its own log holds.")
+        solution = held.index(state) + 1 if state in held else 0
+        return Page(PageKind.ANSWER, self._say(answer), (self._say(why),), solution=solution)
 
     def _ended(self, event: StepFinished) -> Iterator[str]:
-        """What was typed, once where several machines got the same, with what the first of them said."""
-        typed: dict[str, list[CommandFinished]] = {}
+        """What was typed, once where several machines got the same, with the last answer of each that failed."""
+        typed: dict[str, dict[str, CommandFinished]] = {}
         for each in self._phases.pop(event.id, ()):
-            typed.setdefault(_typed(each.command), []).append(each)
+            typed.setdefault(_typed(each.command), {})[each.machine] = each
         for command, runs in typed.items():
-            machines = ", ".join(sorted({each.machine for each in runs}))
             first, *more = command.splitlines() or [""]
-            yield f"   {machines} $ {first}"
-            yield from (f"     > {line}" for line in more)
-            yield from self._quoted(runs[0].stdout or runs[0].stderr)
+            yield f"{', '.join(sorted(runs))} $ {first}"
+            yield from (f"  > {line}" for line in more)
+            answers = {name: runs[name].stdout + runs[name].stderr for name in sorted(runs)}
+            are_alike, loudest = len(set(answers.values())) == 1, max(answers, key=lambda name: len(answers[name]))
+            for name, answer in answers.items():
+                if name == loudest or (runs[name].exit_status != 0 and not are_alike):
+                    yield from [] if are_alike else [f"  ({name})"]
+                    yield from self._quoted(answer)
+        yield from self._taken()
         error = f": {self._say(event.error)}" if event.error else ""
-        yield f"   {self._mark(event.status)} {event.duration:.1f} s{error}"
+        yield self._say(said("[{status}] {seconds:.1f} s", status=event.status, seconds=event.duration)) + error
+
+    def _machines(self) -> Iterator[str]:
+        """What the engines said of Raft; and a table of the machines, where a role, a state or a backup has changed."""
+        machines = self._chronicle.machines
+        for scene, caption in captioned(self._chronicle, _OF_RAFT):
+            if self._is_new((scene.at, caption)):
+                yield f"* {self._say(caption)}"
+        before, self._shown = self._shown, [(each.role, each.state, each.copies) for each in machines.values()]
+        if before != self._shown:
+            facts = {name: facts_of(each) for name, each in machines.items()}
+            rows = [("", *next(iter(facts.values()))), *((name, *each.values()) for name, each in facts.items())]
+            yield from (f"| {line}" for line in aligned([*map(self._say, row)] for row in rows))
+            for letter, objects in self._chronicle.states.items():
+                if self._is_new(("state", letter)):
+                    yield f"| {self._say(said('state {letter}: {objects}', letter=letter, objects=objects))}"
 
     def _quoted(self, text: str) -> Sequence[str]:
         """The words of others as they are; of many lines the first."""
-        lines = text.strip("\n").splitlines()
-        more = [f"     ... (+{len(lines) - SHOWN_LINES})"] if len(lines) > SHOWN_LINES else []
-        return [*(f"     {line}" for line in lines[:SHOWN_LINES]), *more]
+        lines = self._say(text).strip("\n").splitlines()
+        more = [f"  ... (+{len(lines) - SHOWN_LINES})"] if len(lines) > SHOWN_LINES else []
+        return [*(f"  {line}" for line in lines[:SHOWN_LINES]), *more]
 
-    def _asked(self, event: VerdictGiven) -> Page:
-        """Show the expectation as a question. The answer is the observation and the known facts about the claim."""
-        question = said("Does it come about? {expected}", expected=event.expected)
-        outcome = said("seen: {observed}", observed=event.observed)
-        # Each is explained once.
-        known = [self.claims[id_] for id_ in event.claims if id_ in self.claims and id_ not in self._explained]
+    def _judged(self, event: VerdictGiven) -> Page:
+        """The observation, how often it is so, and what is known of each claim that was not explained yet."""
+        prose = [said("seen: {observed}", observed=event.observed)]
+        if share := share_of(self._scenario, event.expected):
+            came, runs = share
+            prose.append(said("This varies: it came about in {came} of {runs} stored runs.", came=came, runs=runs))
+        for claim in (self._claims[id_] for id_ in event.claims if id_ in self._claims.keys() - self._explained):
+            prose.append(said("This tests {id}: {text}", id=claim.id, text=recalled(claim.text)))
+            # An explanation is of what is expected, and would explain a surprise away.
+            is_expected = claim.expected_outcome(event.engine) in (event.outcome, Outcome.VARIED)
+            if is_expected and event.outcome in _YES_NO and (why := EXPLANATIONS.get(claim.id, claim.because)):
+                prose.append(said("Background: {why}", why=recalled(why)))
         self._explained.update(event.claims)
-        answer = [f"   {self._word(event.outcome)}", f"   {self._say(outcome)}", *self._taken()]
-        for claim in known:
-            answer.append(f"   {claim.id}: {self._say(Message(claim.text, {}))}")
-            if claim.because:
-                answer.append(f"   {self._say(Message(claim.because, {}))}")
-        return Page((), self._say(question), tuple(answer))
-
-    def _word(self, outcome: Outcome) -> str:
-        word = said("yes, it does") if outcome in (Outcome.HELD, Outcome.VARIED) else said("no, it does not")
-        return self._say(word if outcome is not Outcome.UNKNOWN else said("nobody can tell"))
+        solution = [*_YES_NO].index(event.outcome) + 1 if event.outcome in _YES_NO else 0
+        word = self._say(_YES_NO.get(event.outcome, _NOBODY_TELLS))
+        return Page(PageKind.ANSWER, word, tuple(map(self._say, prose)), self._taken(), solution=solution)
 
 
 def _typed(command: str) -> str:

@@ -22,7 +22,7 @@ from swarmdrill.observe.verdicts import Judgement, judged, not_of_the_scenario
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin import pause
 from swarmdrill.pytestplugin.collecting import last_junit
-from swarmdrill.pytestplugin.items import about_of, claims_of, engine_of
+from swarmdrill.pytestplugin.items import about_of, claims_of, engine_of, title_of
 from swarmdrill.pytestplugin.labels import Labels
 from swarmdrill.pytestplugin.preflight import check_host, require_writable
 from swarmdrill.pytestplugin.record.failure_words import reworded_failures
@@ -200,5 +200,5 @@ class Around:
         """Keep what the timeline needs. A project's own fixture may be called `cluster` too."""
         if not isinstance(cluster, Cluster):
             return nullcontext()
-        onlooker = item.stash[ONLOOKER] = Onlooker(cluster.machines)
+        onlooker = item.stash[ONLOOKER] = Onlooker(cluster.machines, title_of(item))
         return onlooker.all_the_while() if self._settings.record_states else onlooker.at_the_end()

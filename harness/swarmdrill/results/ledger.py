@@ -94,6 +94,11 @@ def ledger(stored: Iterable[StoredRun], digests: Digests) -> tuple[LedgerEntry, 
     )
 
 
+def todays_records(entries: Iterable[LedgerEntry]) -> list[ScenarioRecord]:
+    """The records of all these runs that are evidence today."""
+    return [record for each in entries for record in each.only(Standing.TODAY).scenarios]
+
+
 def newest_sources(stored: Iterable[StoredRun]) -> dict[str, str]:
     """Of each scenario the digest that its newest run has: today's, of one that is in another's repository."""
     in_time = sorted(stored, key=lambda found: found.run.started)

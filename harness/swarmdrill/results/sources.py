@@ -99,6 +99,12 @@ def todays() -> Mapping[str, str]:
     return _running().catalogue(file.read_text(encoding="utf-8") for file in files)
 
 
+def titles() -> dict[str, str]:
+    """The English title of every scenario that swarmdrill brings, by its id. None of them is imported."""
+    files = places.scenarios().rglob("test_*.py")
+    return {id_: title for file in files for id_, title in _ids(ast.parse(file.read_bytes())).items()}
+
+
 @cache
 def _running() -> Sources:
     return Sources(of_package)
@@ -119,13 +125,16 @@ def _arguments(tree: ast.AST) -> set[str]:
     return {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
 
 
-def _ids(tree: ast.AST) -> Iterator[str]:
-    """The ids of the scenarios in a module: `@scenario(id="restore-one", ...)`."""
+def _ids(tree: ast.AST) -> dict[str, str]:
+    """The ids of the scenarios in a module, each with its title: `@scenario(id="restore-one", title=said("..."))`."""
+    found = {}
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "scenario":
-            for given in node.keywords:
-                if given.arg == "id" and isinstance(given.value, ast.Constant):
-                    yield str(given.value.value)
+            given = {each.arg: each.value for each in node.keywords}
+            if isinstance(id_ := given.get("id"), ast.Constant):
+                texts = (each.value for each in ast.walk(given.get("title", id_)) if isinstance(each, ast.Constant))
+                found[str(id_.value)] = str(next(texts, ""))
+    return found
 
 
 def _essence(node: object) -> str:

@@ -102,7 +102,12 @@ OPTIONS: tuple[Option, ...] = (
         ),
     ),
     Option("reuse", "no", said("use the lab that `swarmdrill up` made, and leave it running"), is_flag=True),
-    Option("record_states", "no", said("read what each manager holds all the while, for the timeline; it slows steps"), is_flag=True),
+    Option(
+        "record_states",
+        "no",
+        said("read what each manager holds all the while, for the timeline; it slows steps"),
+        is_flag=True,
+    ),
     Option("repeat", "1", said("run every scenario this often, 1 to 1000 times")),
     Option("examples", "1", said("random sequences that the scenario of that name plays, 1 to 1000")),
     Option("timeout_scale", "1", said("multiply every time-out by this, for slow machines")),

@@ -15,7 +15,7 @@ from swarmdrill.base.statistics import wilson
 from swarmdrill.base.stored import Text
 from swarmdrill.certify.certificate.signature import FORMAT
 from swarmdrill.certify.judging.reasons import DrillVerdict, worst
-from swarmdrill.certify.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
+from swarmdrill.certify.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep, StoredTimeline
 from swarmdrill.certify.request.compose_file import ComposeFile
 from swarmdrill.certify.request.drill_file import Disaster, ReadDrill
 
@@ -54,6 +54,7 @@ class CertifiedTrial:
     phases: Sequence[StoredPhase]
     artifacts: dict[str, str]
     images: dict[str, str]
+    timeline: StoredTimeline | None = None
 
 
 @dataclass(frozen=True, config=_CLOSED)
@@ -172,7 +173,10 @@ def _result(disaster: Disaster, outcomes: Sequence[DrillOutcome], trials: int) -
         tuple(dict.fromkeys(line for each in (found or [last]) for line in each.remarks)),
         last.artifacts or {},
         sum(each.verdict is DrillVerdict.RESTORES for each in found),
-        tuple(CertifiedTrial(each.verdict, each.phases, each.artifacts or {}, each.images or {}) for each in found),
+        tuple(
+            CertifiedTrial(each.verdict, each.phases, each.artifacts or {}, each.images or {}, each.timeline)
+            for each in found
+        ),
     )
 
 

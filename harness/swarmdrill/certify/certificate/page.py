@@ -12,6 +12,8 @@ from swarmdrill.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.certify.outcome import Costs, StoredPhase
 from swarmdrill.report import templates, timeline
+from swarmdrill.report.chronicle import lanes
+from swarmdrill.report.chronicle.scenes import Chronicle
 
 # The template has no words of its own: the catalogue is made from Python's sources.
 _LABELS = {
@@ -101,7 +103,7 @@ def _cells(costs: Costs) -> Iterator[str]:
 
 
 def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
-    """The phases of each trial's recovery, as SVG; a trial that came to no restore has none."""
+    """The phases of each trial's recovery, if it came to a restore, and the timeline of its machines; as SVG."""
 
     def shown(text: Message) -> Message:
         return said("{text}", text=translated(text, language))
@@ -115,6 +117,11 @@ def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
         if spans:
             title = _of_trial(said("from the first step of the restore"), number, result)
             yield timeline.svg(Timed(at=0, step=0, title=shown(title), spans=spans))
+    for number, trial in enumerate(result.each_trial, 1):
+        if (stored := trial.timeline) and stored.looks:
+            chronicle = Chronicle([stored.began, *stored.looks])
+            chronicle.steps += [Span(recalled(each.name), each.began, each.ended) for each in stored.steps]
+            yield lanes.as_svg(chronicle, _of_trial(said("timeline of the machines"), number, result), language)
 
 
 def _artifacts(result: DisasterResult) -> list[tuple[Message, str]]:

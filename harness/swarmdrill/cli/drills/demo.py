@@ -1,160 +1,160 @@
 """`swarmdrill demo`: a scenario told as a story while it runs, or a run that was recorded told again."""
 
 import argparse
-import dataclasses
-from collections.abc import Iterator, Sequence
+import math
+import sys
 from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
-from swarmdrill.base.events import Event
-from swarmdrill.base.languages import chosen, translated
-from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.base.languages import LANGUAGES, localized, spoken
+from swarmdrill.base.messages import recalled, said
 from swarmdrill.base.settings import Settings
+from swarmdrill.base.text import aligned
+from swarmdrill.cli import screens
 from swarmdrill.demo import cast, player, recorded
-from swarmdrill.demo.player import Pace
-from swarmdrill.demo.story import Page, Storyteller
+from swarmdrill.demo.player import Reel, ShownLab
+from swarmdrill.demo.recorded import RecordedRun
+from swarmdrill.demo.story import pages_of
 from swarmdrill.report import last_run
-from swarmdrill.report.event_stream import events_in
+from swarmdrill.report.chronicle import lanes
+from swarmdrill.report.chronicle.scenes import Chronicle
 from swarmdrill.results.claims import all_claims
 from swarmdrill.results.names import id_of
 from swarmdrill.results.seconds import known_seconds
-from swarmdrill.results.sources import todays
+from swarmdrill.results.sources import titles
 
 LIST = "list"
+# What a run is written as: the ending of the file, and the help, by option.
+_WRITTEN = {
+    "lesson": (".html", said("with --replay: write a page to learn from, with questions and an animated timeline")),
+    "record": (
+        ".cast",
+        said("with --replay: write a recording for asciinema, and captions in both languages beside it"),
+    ),
+    "timeline": (".svg", said("with --replay: write the timeline")),
+}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """What is told, how fast, and in which language."""
-    parser.usage = f"{parser.prog} [SCENARIO | --replay RUN] [options]"
-    parser.add_argument(
-        "scenario", nargs="?", help="a scenario by its id, which runs in a lab; without one, all are listed"
-    )
-    parser.add_argument(
-        "--replay", metavar="RUN", help=f"tell a run again: `{LIST}`, a name of that list, or a reports directory"
-    )
-    parser.add_argument("--auto", metavar="SECONDS", type=float, help="go on by itself after so many; 0 for no pause")
-    parser.add_argument(
-        "--lesson",
-        metavar="FILE.html",
-        type=places.at_home,
-        help="with --replay: write the run as a page to learn from, with a question before each verdict",
-    )
-    parser.add_argument(
-        "--record",
-        metavar="FILE.cast",
-        type=places.at_home,
-        help="with --replay: write the run as a recording for asciinema, and its captions beside that as .vtt",
-    )
+    """What is told, how fast, and where."""
+    add = parser.add_argument
+    parser.usage = said("{command} [SCENARIO] [--replay RUN] [options]", command=parser.prog)
+    add("scenario", nargs="?", help=said("a scenario by its id, which runs in a lab; without one, all are listed"))
+    add("--replay", metavar="RUN", help=said("tell a run again: `list`, a name of that list, or a reports directory"))
+    pace = parser.add_mutually_exclusive_group().add_argument
+    pace("--pace", action="store_true", help=said("wait for Enter after each page (default on a terminal)"))
+    pace("--auto", metavar="SECONDS", type=float, help=said("go on by itself after so many; 0 for no pause"))
+    add("--from", dest="first", metavar="N", type=int, default=0, help=said("begin to tell at the step marked [sN]"))
+    add("--view", action="store_true", help=said("on a screen with a column for each machine, if there is a terminal"))
+    screens.add_serve(parser)
+    for option, (ending, text) in _WRITTEN.items():
+        add(f"--{option}", metavar=f"FILE{ending}", type=places.at_home, help=text)
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Tell it."""
-    language = chosen(arguments.lang)
-    pace = Pace(arguments.auto if arguments.auto is not None or player.is_watched() else 0.0, language)
-    if arguments.replay == LIST:
-        for name in recorded.names():
-            run_ = recorded.read(recorded.RUNS / f"{name}{recorded.ENDING}")
-            print(f"{name}  {translated(run_.title, language)} (Docker {run_.engine}, {run_.seconds:.0f} s)")
+    """Tell it. The exit status of a live demo is that of its drill; a replay has judged nothing."""
+    files = _files(arguments)
+    if arguments.auto is not None and not 0 <= arguments.auto < math.inf:
+        raise UsageProblem(said("--auto {seconds}: say how many seconds", seconds=arguments.auto))
+    if arguments.replay == LIST or not (arguments.replay or arguments.scenario):
+        print(*aligned(_recorded() if arguments.replay else _scenarios(settings.provider)), sep="\n")
         return ExitStatus.GOOD
-    for option in ("lesson", "record"):
-        if getattr(arguments, option) and not arguments.replay:
+    found = recorded.named(arguments.replay, arguments.scenario) if arguments.replay else None
+    if found is None and id_of(arguments.scenario) not in titles():
+        raise UsageProblem(said("there is no scenario {name}; `swarmdrill demo` lists them", name=arguments.scenario))
+    if found and files:
+        _write(found, files)
+        return ExitStatus.GOOD
+    if arguments.serve is not None and not arguments.served:
+        return screens.serve(arguments.serve, sys.argv[1:])
+    if _has_screen(arguments):
+        screens.require_screen()
+    if found is None:
+        return _live(arguments, settings)
+    return _show(Reel(pages_of(found.events, all_claims(), spoken())), arguments, None)
+
+
+def _files(arguments: argparse.Namespace) -> dict[str, Path]:
+    files = {option: Path(name) for option in _WRITTEN if (name := getattr(arguments, option))}
+    for option, file in files.items():
+        if arguments.replay in (None, LIST):
             raise UsageProblem(said("--{option} is of a run that is over: say --replay=RUN too", option=option))
-    if arguments.replay:
-        title, about, events = _named(arguments.replay)
-        told = tuple(events)
-        pages = list(Storyteller(language, all_claims()).pages(told))
-        files = _recording(arguments.record, translated(title, language), pages) if arguments.record else {}
-        if arguments.lesson:
-            _write_lesson(Path(arguments.lesson), title, about, told, language)
-        for path, text in files.items():
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text(text, encoding="utf-8", newline="")
-            print(path)
-        if arguments.lesson or arguments.record:
-            return ExitStatus.GOOD
-        player.play(title, pages, pace)
-        return ExitStatus.GOOD
-    if arguments.scenario is None:
-        for name, seconds in _lasting(settings.provider).items():
-            print(f"{name}  ({seconds:.0f} s)" if seconds else name)
-        return ExitStatus.GOOD
-    return _live(arguments.scenario, pace, settings)
+        if file.suffix != (ending := _WRITTEN[option][0]):
+            raise UsageProblem(
+                said("--{option} {file}: say a name that ends with {ending}", option=option, file=file, ending=ending)
+            )
+    return files
 
 
-def _lasting(provider: str) -> dict[str, float]:
-    """Every scenario by its id, with the seconds that its longest case takes; 0 where nobody knows."""
-    known = known_seconds(provider)
-    return {id_: max((known[name] for name in known if id_of(name) == id_), default=0.0) for id_ in sorted(todays())}
+def _recorded() -> list[tuple[str, ...]]:
+    runs = {name: recorded.named(name) for name in recorded.names()}
+    return [(name, f"{run_.seconds:4.0f} s", localized(run_.title)) for name, run_ in runs.items()]
 
 
-def _write_lesson(file: Path, title: Message, about: Message, events: Sequence[Event], language: str) -> None:
+def _scenarios(provider: str) -> list[tuple[str, ...]]:
+    """Each with the seconds that its longest case took in a stored run."""
+    known, rows = known_seconds(provider), list[tuple[str, ...]]()
+    for id_, title in sorted(titles().items()):
+        seconds = max((known[name] for name in known if id_of(name) == id_), default=0)
+        rows.append((id_, f"{seconds:4.0f} s" if seconds else "", localized(recalled(title))))
+    return rows
+
+
+def _write(run_: RecordedRun, files: dict[str, Path]) -> None:
+    """Write all of the files or none. Raises UsageProblem where something else is in the place of one."""
     from swarmdrill.demo import lesson  # noqa: PLC0415  (needed only to make a page)
 
-    if file.suffix != ".html":
-        raise UsageProblem(said("--lesson {file}: say a name that ends with .html", file=file))
-    last_run.remove_documents(file.parent, (file.name,), "--lesson")
-    file.parent.mkdir(parents=True, exist_ok=True)
-    file.write_text(lesson.as_html(title, about, events, all_claims(), language), encoding="utf-8")
-    print(file)
+    texts, language, chronicle = {}, spoken(), Chronicle(run_.events)
+    pages = {each: list(pages_of(run_.events, all_claims(), each)) for each in LANGUAGES}
+    if file := files.get("record"):
+        texts[file] = cast.as_cast(localized(run_.title), pages[language])
+        texts |= {file.with_suffix(f".{each}.vtt"): cast.as_captions(pages[each], pages[language]) for each in pages}
+    if file := files.get("timeline"):
+        if not chronicle.looks:
+            raise UsageProblem(said("--timeline: nobody looked at the machines in that run"))
+        texts[file] = lanes.as_svg(chronicle, run_.title, language)
+    for file, text in texts.items():
+        if file.exists() and file.read_bytes() != text.encode(errors="replace"):
+            raise UsageProblem(said("{file} is there already, with something else in it", file=file))
+    if file := files.get("lesson"):
+        texts[file] = lesson.as_html(run_, pages[language], all_claims(), language)
+        last_run.remove_documents(file.parent, (file.name,), "--lesson")
+    for file, text in texts.items():
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_bytes(text.encode(errors="replace"))
+        print(file)
 
 
-def _recording(named: str, title: str, pages: Sequence[Page]) -> dict[Path, str]:
-    """The recording and its captions, by file. Raises UsageProblem where something else is there."""
-    file = Path(named)
-    if file.suffix != ".cast":
-        raise UsageProblem(said("--record {file}: say a name that ends with .cast", file=file))
-    found = {file: cast.as_cast(title, pages), file.with_suffix(".vtt"): cast.as_captions(pages)}
-    for path, text in found.items():
-        if path.exists() and path.read_text(encoding="utf-8", errors="replace") != text:
-            raise UsageProblem(said("{file} is there already, with something else in it", file=path))
-    return found
+def _has_screen(arguments: argparse.Namespace) -> bool:
+    return bool(arguments.served or (arguments.view and screens.is_terminal()))
 
 
-def _named(name: str) -> tuple[Message, Message, Iterator[Event]]:
-    """A run that comes with this, or that of a reports directory: title, where it was, events. Raises UsageProblem."""
-    path = Path(places.at_home(name))
-    if name in recorded.names():
-        path = recorded.RUNS / f"{name}{recorded.ENDING}"
-    if path.is_file() and path.name.endswith(recorded.ENDING):
-        found = recorded.read(path)
-        about = said(
-            "Drilled on {managers} managers with Docker {engine}, {day}.",
-            managers=found.managers,
-            engine=found.engine,
-            day=found.recorded[:10],
-        )
-        return found.title, about, iter(found.events)
-    files = [path] if path.is_file() else sorted(path.glob("events*.jsonl"))
-    if not files:
-        raise UsageProblem(said("there is no run {name}; `--replay list` names those that there are", name=name))
+def _show(reel: Reel, arguments: argparse.Namespace, lab: ShownLab | None) -> ExitStatus:
+    if _has_screen(arguments):
+        from swarmdrill.demo.view import StoryScreen  # noqa: PLC0415  (an extra, and slow to load)
+
+        screen = StoryScreen(reel, arguments.auto, arguments.first, lab)
+        screen.run()
+        return ExitStatus.LAB_BROKE if screen.return_code else ExitStatus.GOOD
+    by_keys = arguments.auto is None and (arguments.pace or screens.is_terminal())
+    player.play(reel, None if by_keys else arguments.auto or 0.0, arguments.first)
+    return ExitStatus.GOOD
+
+
+def _live(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    """Run the scenario in a lab; whoever shows it decides when the next step begins."""
+    from swarmdrill.cli.drills.live import LiveDrill  # noqa: PLC0415  (a replay needs no pytest)
+
+    drill = LiveDrill(arguments.scenario, settings)
+    reel = Reel(pages_of(drill.events(), all_claims(), spoken()))
     try:
-        events = [event for file in files for event in events_in(file)]
-    except (ValueError, KeyError, TypeError) as problem:
-        raise UsageProblem(said("{file}: {problem}", file=files[0], problem=problem)) from None
-    return said("the run of {place}", place=name), UNSAID, iter(events)
-
-
-def _live(scenario: str, pace: Pace, settings: Settings) -> ExitStatus:
-    """Run the scenario in a lab; the viewer decides when the next step begins."""
-    import pytest  # noqa: PLC0415  (a run that is told again needs none of this)
-
-    from swarmdrill.cli.drills.arguments import pytest_arguments  # noqa: PLC0415
-    from swarmdrill.cli.drills.drill import Ending  # noqa: PLC0415
-    from swarmdrill.cli.plugins import Registered  # noqa: PLC0415
-    from swarmdrill.report.console import TELLER  # noqa: PLC0415
-
-    teller = Storyteller(pace.language, all_claims())
-
-    def tell(event: Event) -> None:
-        if page := teller.page(event):
-            player.show(page, pace)
-
-    shape = dataclasses.replace(settings, repeat=1)
-    wanted = {f"--swarmdrill-scenario={scenario}": "swarmdrill_scenario=SCENARIO"}
-    told = pytest_arguments(["-n0", "-s"], wanted, shape, places.scenarios())
-    ending = Ending()
-    status = ending.status(pytest.main(told, plugins=[ending, Registered(TELLER, tell)]))
-    if rest := teller.rest():
-        player.show(rest, pace)
-    return status
+        # A browser gets no shell: whoever reaches the port would be root on the machines.
+        shown = _show(reel, arguments, ShownLab(drill.machines, None if arguments.served else drill.shell))
+    finally:
+        status, output = drill.close()
+    if status not in (ExitStatus.GOOD, ExitStatus.INTERRUPTED):
+        print(output.strip(), file=sys.stderr)
+    if reel.pages:
+        print(localized(said("Once more, without a lab: swarmdrill demo --replay {reports}", reports=drill.reports)))
+    return shown or status

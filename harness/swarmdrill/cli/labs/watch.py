@@ -1,8 +1,6 @@
 """`swarmdrill watch`: a lab on the wall, for a room that looks on."""
 
 import argparse
-import shlex
-import sys
 import time
 from collections.abc import Sequence
 from contextlib import suppress
@@ -13,13 +11,13 @@ from swarmdrill.base.languages import chosen, translated
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.waiting import Clock
+from swarmdrill.cli import screens
 from swarmdrill.machines.lab import Lab, running_lab
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.training.board.board import Board
 from swarmdrill.training.board.sight import Watched
 
 SECONDS = 2.0
-HOST, PORT = "127.0.0.1", 8000
 # ssh(1), EXIT STATUS.
 NO_CONNECTION = 255
 
@@ -27,13 +25,13 @@ NO_CONNECTION = 255
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """How often, and where it is shown."""
     parser.add_argument(
-        "--every", metavar="SECONDS", type=float, default=SECONDS, help=f"between two looks (default {SECONDS:g})"
+        "--every",
+        metavar="SECONDS",
+        type=float,
+        default=SECONDS,
+        help=said("between two looks (default {seconds:g})", seconds=SECONDS),
     )
-    parser.add_argument(
-        "--serve", metavar="PORT", type=int, nargs="?", const=PORT, help=f"for browsers of this computer (port {PORT})"
-    )
-    # How `--serve` starts it again for each browser.
-    parser.add_argument("--served", action="store_true", help=argparse.SUPPRESS)
+    screens.add_serve(parser)
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -42,13 +40,13 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if not every > 0:
         raise UsageProblem(said("--every {seconds}: say how many seconds", seconds=every))
     lab = running_lab()
-    if arguments.serve:
+    if arguments.serve is not None:
         lab.plan()  # or say now that there is none
-        return _serve(arguments.serve, every, language)
+        return screens.serve(arguments.serve, ["watch", f"--every={every}", f"--state-dir={places.state()}"])
     cluster = Cluster.of(lab, Clock(settings.timeout_scale))
     machines = [Watched(each) for each in cluster.machines]
     try:
-        if arguments.served or (sys.stdin.isatty() and sys.stdout.isatty()):
+        if arguments.served or screens.is_terminal():
             return _on_screen(lab, machines, every, language, shells=not arguments.served)
         with suppress(KeyboardInterrupt):  # nothing is left of this command
             _in_lines(lab, cluster, machines, every, language)
@@ -58,10 +56,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
 
 def _on_screen(lab: Lab, machines: Sequence[Watched], every: float, language: str, *, shells: bool) -> ExitStatus:
-    try:
-        from swarmdrill.training.board.screen import BoardScreen  # noqa: PLC0415  (an extra, and slow to load)
-    except ModuleNotFoundError as missing:
-        raise _without(missing) from None
+    screens.require_screen()
+    from swarmdrill.training.board.screen import BoardScreen  # noqa: PLC0415  (an extra, and slow to load)
+
     board, told = Board(), list[str]()
     while True:
         screen = BoardScreen(machines, board, told, every=every, language=language, shells=shells)
@@ -86,21 +83,3 @@ def _in_lines(lab: Lab, cluster: Cluster, machines: Sequence[Watched], every: fl
             for line in news:
                 print(f"{now}  {translated(line, language)}", flush=True)
         time.sleep(every)
-
-
-def _serve(port: int, every: float, language: str) -> ExitStatus:
-    try:
-        from textual_serve.server import Server  # noqa: PLC0415  (an extra)
-    except ModuleNotFoundError as missing:
-        raise _without(missing) from None
-    options = ("--served", f"--every={every}", f"--lang={language}", f"--state-dir={places.state()}")
-    again = [sys.executable, "-m", "swarmdrill", "watch", *options]
-    Server(shlex.join(again), host=HOST, port=port, title="swarmdrill").serve()
-    return ExitStatus.GOOD
-
-
-def _without(missing: ModuleNotFoundError) -> UsageProblem:
-    what = missing.name or "textual"
-    return UsageProblem(
-        said("{module} is missing, which draws the board: pip install 'swarmdrill[board]'", module=what)
-    )

@@ -9,10 +9,12 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import PROCEDURES, Settings
+from swarmdrill.demo import shares
 from swarmdrill.report import last_run
 from swarmdrill.report.claims import changes, html, json, markdown, runs, track_record, words
 from swarmdrill.report.claims.amounts import amount
 from swarmdrill.results import seconds, store
+from swarmdrill.results.ledger import todays_records
 from swarmdrill.results.matrix import Matrix
 from swarmdrill.results.store import collect
 
@@ -66,6 +68,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
             _write(store.DOCS / "claims.md", markdown.as_markdown(kept, changes.frozen_page(store.DOCS))),
             _write(store.DOCS / "track-record.md", track_record.as_markdown(kept)),
             _write(seconds.KNOWN, seconds.as_json(store.KEPT)),
+            _write(shares.KNOWN, shares.as_json(todays_records(kept.ledger))),
         ]
     if settings.procedure != PROCEDURES[0]:
         print(localized(said("of what was drilled with the procedure {procedure}", procedure=settings.procedure)))

@@ -1,6 +1,7 @@
 """Each disaster of a user's drill as a scenario on machines of its own, so that several run side by side."""
 
 import json
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,13 +13,14 @@ from swarmdrill.base.stored import sentences_in
 from swarmdrill.certify.carry_out import carry_out
 from swarmdrill.certify.course import Order
 from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
-from swarmdrill.certify.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome
+from swarmdrill.certify.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome, StoredPhase, StoredTimeline
 from swarmdrill.certify.request.coded import coded_in
 from swarmdrill.certify.request.compose_file import read_compose
 from swarmdrill.certify.request.drill_file import Disaster, read_drill
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.pytestplugin.options import AS_HOST, DRILL_FILE
+from swarmdrill.pytestplugin.record.onlooker import ONLOOKER, Onlooker
 from swarmdrill.swarm.cluster import Cluster
 
 
@@ -30,6 +32,12 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 def _file(config: pytest.Config) -> Path:
     return Path(config.getini(DRILL_FILE))
+
+
+def _timeline(onlooker: Onlooker) -> StoredTimeline:
+    onlooker.look()
+    steps = [StoredPhase(each.what, each.began, each.ended) for each in onlooker.chronicle.steps]
+    return StoredTimeline(onlooker.began, onlooker.chronicle.looks, steps)
 
 
 @scenario(id="procedure", title=said("The procedure brings the swarm back after"), restarts=4)
@@ -48,6 +56,7 @@ def test_disaster(
         outcome = carry_out(order, disaster, cluster, cluster.outside)
     except UsageProblem as problem:
         outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, remarks=(str(problem),), bad_request=str(problem))
+    outcome = replace(outcome, timeline=_timeline(request.node.stash[ONLOOKER]))
     request.node.user_properties.append((PROPERTY, STORED_OUTCOME.dump_json(outcome).decode()))
     request.node.user_properties.append((SENTENCES, json.dumps(sentences_in(outcome))))
     if outcome.bad_request:

@@ -10,14 +10,18 @@ from itertools import groupby
 from queue import SimpleQueue
 from threading import Event as Flag, Lock, Thread
 
+import allure
 import pytest
 
 from swarmdrill.backup.layout import NAME, SWARM_DIR
 from swarmdrill.backup.log_entries import HeldLog
 from swarmdrill.base import trace
 from swarmdrill.base.events import CommandFinished, EngineMoment, Event, Looked, LooksBegan, SeenLog
-from swarmdrill.base.messages import of_error, said
+from swarmdrill.base.languages import localized, spoken
+from swarmdrill.base.messages import Message, of_error, said
 from swarmdrill.raft import elections
+from swarmdrill.report.chronicle import lanes
+from swarmdrill.report.chronicle.scenes import Chronicle
 from swarmdrill.swarm.machine import ENDED, Machine, Taken
 from swarmdrill.swarm.together import on_each
 from swarmdrill.training.board.sight import FIRST_WORDS, LAST_WORDS, LOOK_SECONDS, RESIGNS, Sight, SwarmRole, Watched
@@ -35,11 +39,11 @@ _TIME = re.compile(r'time="([^"]+)"')
 
 
 class Onlooker:
-    """Puts a `Looked` on the trace for each machine on which something has changed; `told` are all so far."""
+    """Puts a `Looked` on the trace for each machine on which something has changed, and the timeline in Allure."""
 
-    def __init__(self, machines: Sequence[Machine]) -> None:
+    def __init__(self, machines: Sequence[Machine], title: Message) -> None:
         self.began = LooksBegan(at=time.time(), step=0, machines=tuple(each.name for each in machines))
-        self.told: list[Looked] = []
+        self.chronicle, self._title = Chronicle([self.began]), title
         self._watched = {each: Watched(each) for each in machines}
         self._done = {each.name: SimpleQueue[EngineMoment]() for each in machines}
         self._last: dict[str, Looked] = {}
@@ -54,10 +58,10 @@ class Onlooker:
         try:
             yield
         except Exception:
-            self.look()
+            self._draw()
             raise
         else:
-            self.look()
+            self._draw()
         finally:
             unsubscribe()
 
@@ -81,22 +85,24 @@ class Onlooker:
                 thread.join()
 
     def look(self, *, after_step: bool = True) -> None:
-        """Look at all machines now. An error is reported and not raised: it must not replace a scenario's verdict."""
-        with self._lock:
-            try:
-                found = on_each(self._look_at, [*self._watched])
-            except Exception as problem:
-                trace.observe(said("the timeline lacks a look at the machines"), of_error(problem))
-                return
-            for name, look in found.items():
+        """Look at all machines now."""
+        with self._lock, _reported():
+            for name, look in on_each(self._look_at, [*self._watched]).items():
                 last = self._last.get(name)
                 is_known = last and look == replace(last, at=look.at, moments=(), after_step=True)
                 if not is_known or (last and after_step and not last.after_step):
                     self._last[name] = replace(look, after_step=after_step)
-                    self.told.append(self._last[name])
                     trace.TRACE.emit(self._last[name])
 
+    def _draw(self) -> None:
+        self.look()
+        with _reported():
+            if self.chronicle.looks:
+                picture = lanes.as_svg(self.chronicle, self._title, spoken())
+                allure.attach(picture, localized(said("timeline of the machines")), allure.attachment_type.SVG)
+
     def _hear(self, event: Event) -> None:
+        self.chronicle.take(event)
         off = {each.name for each in self._watched if Taken.POWER in each.taken}
         for name in off - self._off:
             self._done[name].put(EngineMoment(event.at, "killed"))
@@ -132,6 +138,15 @@ class Onlooker:
             probes=sight.probes,
             moments=tuple(sorted([*heard[first:], *done], key=lambda each: each.at)),
         )
+
+
+@contextmanager
+def _reported() -> Iterator[None]:
+    """An error within is reported and not raised: it must not replace a scenario's verdict."""
+    try:
+        yield
+    except Exception as problem:
+        trace.observe(said("the timeline is not complete"), of_error(problem))
 
 
 def moments_in(lines: Iterable[str]) -> Iterator[EngineMoment]:

@@ -4,12 +4,14 @@ from swarmdrill.base.messages import Message, said
 from swarmdrill.report.chronicle.scenes import DOWN, LOOK, Chronicle, EngineRole, RunScene, end_of, leaders_of
 
 
-def captioned(chronicle: Chronicle) -> list[tuple[RunScene, Message]]:
-    """The scenes of the scenario itself that have a caption, each with it."""
+def captioned(chronicle: Chronicle, kinds: tuple[str, ...] = ()) -> list[tuple[RunScene, Message]]:
+    """The scenes of the scenario itself that have a caption, each with it; of these `kinds`, if any are named."""
     return [
         (scene, said("{machine}: {what}", machine=scene.machine, what=what))
         for scene in chronicle.scenes
-        if scene.at >= chronicle.began.at and (what := _done(scene) or _of_raft(scene))
+        if scene.at >= chronicle.began.at
+        and (not kinds or scene.kind in kinds)
+        and (what := _done(scene) or _of_raft(scene))
     ]
 
 
@@ -66,3 +68,8 @@ def _of_raft(scene: RunScene) -> Message | None:
         case "conflict":
             return said("replaces entries of its own log by the leader's")
     return None
+
+
+def probes_told(good: int, asked: int) -> Message:
+    """How many of the tasks that listen on port 80 answer."""
+    return said("{good} of {asked} answer", good=good, asked=asked) if asked else said("none listens")

@@ -8,7 +8,7 @@ from typing import TypeVar
 from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import Message, as_message, said
 from swarmdrill.base.text import cut
-from swarmdrill.report.chronicle.captions import captioned
+from swarmdrill.report.chronicle.captions import captioned, probes_told
 from swarmdrill.report.chronicle.drawing import DrawnBox, colour_of, picture, pixels
 from swarmdrill.report.chronicle.scenes import DOWN, LOOK, Chronicle, EngineRole, Machines, leaders_of
 from swarmdrill.report.timeline import LETTER, WIDTH, tick_step
@@ -45,8 +45,7 @@ def as_svg(chronicle: Chronicle, title: Message, language: str = "en") -> str:
     sheet.legend()
     told = [
         said("{seconds:.0f} s, {what}", seconds=scene.at - began, what=caption)
-        for scene, caption in captioned(chronicle)
-        if scene.kind in _DESCRIBED
+        for scene, caption in captioned(chronicle, _DESCRIBED)
     ]
     return picture("lanes.svg").render(
         title=sheet.say(title),
@@ -199,8 +198,3 @@ def _role(machines: Machines, name: str) -> tuple[EngineRole, int]:
     if one.role in (EngineRole.LEADER, EngineRole.FOLLOWER):
         return one.role, one.term
     return EngineRole.LEADERLESS if one.role is EngineRole.CANDIDATE else one.role, 0
-
-
-def probes_told(good: int, asked: int) -> Message:
-    """How many of the tasks that listen on port 80 answer."""
-    return said("{good} of {asked} answer", good=good, asked=asked) if asked else said("none listens")

@@ -8,7 +8,10 @@ from markupsafe import Markup
 
 from swarmdrill.base.events import Event, Observation, StepFinished, StepStarted, Timed
 from swarmdrill.base.languages import spoken
+from swarmdrill.base.messages import said
 from swarmdrill.report import templates, timeline
+from swarmdrill.report.chronicle import lanes
+from swarmdrill.report.chronicle.scenes import Chronicle
 from swarmdrill.results.cases import recalled_title
 from swarmdrill.results.names import id_of
 from swarmdrill.results.records import RunRecord, ScenarioRecord
@@ -36,6 +39,8 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> 
     """The page, which needs no other file: the same events give the same bytes."""
     seen = [event for event in events if isinstance(event, Observation)]
     machines = sorted({event.machine for event in seen if event.machine})
+    chronicle = Chronicle(events)
+    whole = [lanes.as_svg(chronicle, said("timeline of the machines"), spoken())] if chronicle.looks else []
     return (
         templates.environment("swarmdrill.report.export", "page", spoken())
         .get_template("scenario.html")
@@ -45,7 +50,7 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> 
             run=run,
             again=shlex.join(again(record, run)),
             phases=phases(events),
-            pictures=[Markup(timeline.svg(event)) for event in events if isinstance(event, Timed)],
+            pictures=map(Markup, [*whole, *(timeline.svg(event) for event in events if isinstance(event, Timed))]),
             machines={name: [event for event in seen if event.machine == name] for name in machines},
             seen=[event for event in seen if not event.machine],
             longest=LONGEST,

@@ -9,6 +9,7 @@ from swarmdrill.backup.log_entries import HeldLog
 from swarmdrill.base.messages import Message, as_message, said
 from swarmdrill.raft.elections import ElectionEvent, ElectionKind
 from swarmdrill.raft.model import Log, predict
+from swarmdrill.report.chronicle.captions import probes_told
 from swarmdrill.training.board.sight import Sight, SwarmRole
 
 # How far a manager's log may be behind that of another one which was read a moment later.
@@ -63,7 +64,11 @@ class Board:
             yield Row(said("term"), said("{number}", number=sight.term))
         for directory, log in sorted(sight.logs.items(), key=lambda pair: pair[0] != NAME):
             yield self._standing(sight, directory, log)
+        if sight.log:
+            yield Row(said("committed"), said("{number}", number=sight.log.state.commit))
         yield Row(said("containers"), said("{number}", number=sight.containers))
+        if sight.probes[1]:
+            yield Row(said("probes"), probes_told(*sight.probes))
 
     def _standing(self, sight: Sight, directory: str, log: HeldLog | None) -> Row:
         """How far the log in a directory goes, and how that stands to the newest that a manager has as its own."""

@@ -10,8 +10,10 @@ import pytest
 
 from pretended.stored_runs import run_id
 from swarmdrill.cli import main
+from swarmdrill.demo import shares
 from swarmdrill.report.claims import changes, markdown, track_record
 from swarmdrill.results import seconds, store as results_store
+from swarmdrill.results.ledger import todays_records
 from swarmdrill.results.matrix import Matrix
 from swarmdrill.results.sources import todays
 
@@ -59,6 +61,7 @@ def docs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(results_store, "DOCS", tmp_path / "docs")
     monkeypatch.setattr(results_store, "KEPT", tmp_path / "docs" / "results")
     monkeypatch.setattr(seconds, "KNOWN", tmp_path / "docs" / "seconds.json")
+    monkeypatch.setattr(shares, "KNOWN", tmp_path / "docs" / "shares.json")
     return tmp_path / "docs"
 
 
@@ -149,9 +152,11 @@ def test_the_documentation_is_what_the_stored_runs_say(page: str, made: Callable
     assert (results_store.DOCS / page).read_text(encoding="utf-8") == made(results_store.collect([results_store.KEPT]))
 
 
-def test_the_seconds_that_come_along_are_what_the_stored_runs_say() -> None:
+def test_the_seconds_and_shares_that_come_along_are_what_the_stored_runs_say() -> None:
     """After a change of docs/results: make claims ARGS=--docs."""
     assert seconds.KNOWN.read_text(encoding="utf-8") == seconds.as_json(results_store.KEPT)
+    todays = todays_records(results_store.entries([results_store.KEPT]))
+    assert shares.KNOWN.read_text(encoding="utf-8") == shares.as_json(todays)
 
 
 @pytest.mark.parametrize("name", ["index.html", "claims.json"])

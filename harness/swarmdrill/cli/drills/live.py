@@ -1,0 +1,172 @@
+"""A scenario that is drilled for a story, in a process of its own: it waits before each step until that is told.
+
+That process has no terminal. When the one that tells ends, by a kill too, it takes its lab down as after Ctrl-C.
+"""
+
+import multiprocessing
+import os
+import signal
+import socket
+import sys
+from collections.abc import Generator, Iterator
+from contextlib import suppress
+from dataclasses import replace
+from multiprocessing.connection import Connection
+from pathlib import Path
+from queue import SimpleQueue
+from tempfile import TemporaryFile
+from threading import Lock, Semaphore, Thread
+from typing import NamedTuple
+
+import pytest
+
+from swarmdrill.base import places, programs, trace
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.events import Event, Looked, LooksBegan
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.settings import Settings
+from swarmdrill.cli.drills.arguments import pytest_arguments
+from swarmdrill.cli.drills.drill import Ending
+from swarmdrill.report.chronicle.scenes import Chronicle, Machines
+from swarmdrill.report.console import TELLER
+
+# Below the reports. Pauses and shells are in a demo's times and verdicts, so it is no evidence beside the drills.
+FOLDER = "demo"
+
+
+class _Waits(NamedTuple):
+    """The drill waits for the story."""
+
+    ssh_config: Path
+
+
+class LiveDrill:
+    """Starts the first case of a scenario. Make it before any thread, and `close` it."""
+
+    def __init__(self, scenario: str, settings: Settings) -> None:
+        self.reports = settings.reports_dir / FOLDER
+        settings = replace(settings, repeat=1, record_states=True, reports_dir=self.reports)
+        self._output = TemporaryFile()  # noqa: SIM115  (`close` reads it)
+        self._socket, theirs = socket.socketpair()
+        with theirs:
+            self._process = multiprocessing.get_context("fork").Process(
+                target=self._drill, args=(theirs, scenario, settings)
+            )
+            self._process.start()
+        self._heard, self._looks = SimpleQueue[Event | _Waits | None](), SimpleQueue[Event]()
+        self._chronicle = Chronicle()
+        self._ssh_config: Path | None = None
+        self._line = Connection(os.dup(self._socket.fileno()))
+        # Always read: a drill that cannot write would miss its own deadlines, and take that for Docker's fault.
+        Thread(target=self._listen, daemon=True).start()
+
+    def events(self) -> Iterator[Event]:
+        """What happens. The drill begins a step when the event after its announcement is asked for."""
+        for each in iter(self._heard.get, None):
+            if isinstance(each, _Waits):
+                with suppress(OSError):
+                    self._line.send(None)
+            else:
+                yield each
+
+    def machines(self) -> Machines:
+        """What they are now, however far the story is."""
+        while not self._looks.empty():
+            self._chronicle.take(self._looks.get())
+        return self._chronicle.machines
+
+    def shell(self, machine: str) -> Message:
+        """Open one on this terminal; return what the room has to know afterwards."""
+        if self._ssh_config is None or not self._ssh_config.exists():
+            return said("{machine} cannot be reached", machine=machine)
+        programs.on_this_terminal(["ssh", "-F", str(self._ssh_config), machine])
+        return said("A shell was open: what follows can be due to what was typed there.")
+
+    def close(self) -> tuple[ExitStatus, str]:
+        """End the drill if it goes on, and wait until its lab is gone; return how it ended, and what pytest said."""
+        self._socket.shutdown(socket.SHUT_WR)
+        self._process.join()
+        with self._socket, self._output as output:
+            output.seek(0)
+            statuses: dict[int | None, ExitStatus] = {int(each): each for each in ExitStatus}
+            return statuses.get(self._process.exitcode, ExitStatus.LAB_BROKE), output.read().decode(errors="replace")
+
+    def _listen(self) -> None:
+        try:
+            with suppress(EOFError, OSError):
+                while heard := self._line.recv():
+                    if isinstance(heard, _Waits):
+                        self._ssh_config = heard.ssh_config
+                    elif isinstance(heard, Looked | LooksBegan):
+                        self._looks.put(heard)
+                    self._heard.put(heard)
+        finally:
+            self._heard.put(None)
+
+    def _drill(self, line: socket.socket, scenario: str, settings: Settings) -> None:
+        """The other process."""
+        self._socket.close()
+        os.setsid()
+        os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+        for stream in (1, 2):
+            os.dup2(self._output.fileno(), stream)
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        wanted, ending = {f"--swarmdrill-scenario={scenario}": "swarmdrill_scenario=SCENARIO"}, Ending()
+        try:
+            words = pytest_arguments(["-n0", "-q", "-rs", "--tb=short"], wanted, settings, places.scenarios())
+            sys.exit(ending.status(pytest.main(words, plugins=[ending, _Told(Connection(line.detach()))])))
+        except KeyboardInterrupt:
+            sys.exit(ExitStatus.INTERRUPTED)
+        except Exception as problem:  # Python's own status would be that of a refuted claim
+            sys.excepthook(type(problem), problem, problem.__traceback__)
+            sys.exit(ExitStatus.LAB_BROKE)
+
+
+class _Told:
+    """The plugin that sends each event to the story, and waits for it."""
+
+    def __init__(self, line: Connection) -> None:
+        self._line, self._lock, self._may_go = line, Lock(), Semaphore(0)
+        self._is_over = False
+        Thread(target=self._listen, daemon=True).start()
+
+    def pytest_configure(self, config: pytest.Config) -> None:
+        config.pluginmanager.register(self._send, TELLER)
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Generator[None, None, None]:
+        yield
+        del items[1:]
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_runtest_call(self, item: pytest.Function) -> Generator[None, None, None]:
+        lab = getattr(item.funcargs.get("cluster"), "lab", None)
+
+        def wait() -> None:
+            if lab:
+                self._send(_Waits(lab.ssh_config))
+                self._may_go.acquire()
+
+        try:
+            with trace.calling(trace.BEFORE_PHASE, wait):
+                yield
+        finally:
+            # The lab stays until the last verdict is told.
+            self._is_over = True
+            wait()
+
+    def pytest_runtest_teardown(self) -> None:
+        self._is_over = True
+
+    def _send(self, what: Event | _Waits) -> None:
+        with self._lock, suppress(OSError):
+            self._line.send(what)
+
+    def _listen(self) -> None:
+        with suppress(EOFError, OSError):
+            while True:
+                self._line.recv()
+                self._may_go.release()
+        if not self._is_over:
+            os.killpg(0, signal.SIGINT)
+        self._may_go.release(1000)

@@ -1,0 +1,65 @@
+"""What the commands with a screen have in common: the extra `board`, a terminal that is large enough, a browser."""
+
+import argparse
+import shlex
+import shutil
+import socket
+import sys
+from collections.abc import Sequence
+from importlib.util import find_spec
+
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.messages import said
+
+HOST, PORT = "127.0.0.1", 8000
+COLUMNS, LINES = 80, 24
+
+
+def add_serve(parser: argparse.ArgumentParser) -> None:
+    """`--serve`, and `--served`, by which that starts the command again for each browser."""
+    parser.add_argument(
+        "--serve",
+        metavar="PORT",
+        type=int,
+        nargs="?",
+        const=PORT,
+        help=said("show the screen in browsers of this computer (port {port})", port=PORT),
+    )
+    parser.add_argument("--served", action="store_true", help=argparse.SUPPRESS)
+
+
+def is_terminal() -> bool:
+    """Whether somebody looks, and can press a key."""
+    return sys.stdin.isatty() and sys.stdout.isatty()
+
+
+def require_screen() -> None:
+    """Raise UsageProblem where nothing can draw one, or this terminal is too small."""
+    _require("textual")
+    columns, lines = shutil.get_terminal_size()
+    if is_terminal() and (columns < COLUMNS or lines < LINES):
+        size, least = f"{columns}x{lines}", f"{COLUMNS}x{LINES}"
+        raise UsageProblem(said("this terminal is {size}; the screen needs {least} at least", size=size, least=least))
+
+
+def serve(port: int, words: Sequence[str]) -> ExitStatus:
+    """Run `swarmdrill WORDS --served` for each browser, until Ctrl-C. Raises UsageProblem where the port is no good."""
+    _require("textual_serve")
+    from textual_serve.server import Server  # noqa: PLC0415  (an extra)
+
+    if not 0 < port < 2**16:
+        raise UsageProblem(said("--serve {port}: say a port from 1 to 65535", port=port))
+    try:
+        socket.create_server((HOST, port)).close()
+    except OSError:
+        raise UsageProblem(said("--serve {port}: that port is in use or reserved; say another", port=port)) from None
+    again = shlex.join([sys.executable, "-m", "swarmdrill", *words, "--served"])
+    Server(again, host=HOST, port=port, title="swarmdrill").serve()
+    return ExitStatus.GOOD
+
+
+def _require(module: str) -> None:
+    if find_spec(module) is None:
+        raise UsageProblem(
+            said("{module} is missing, which draws the board: pip install 'swarmdrill[board]'", module=module)
+        )

@@ -1,0 +1,158 @@
+"""What a trainer says: why a step is done, what to look at, and why a claim comes out as it does."""
+
+import re
+from collections.abc import Mapping
+from typing import NamedTuple
+
+from swarmdrill.base.messages import Message, said
+
+
+class Narration(NamedTuple):
+    """Of the steps whose key matches `keys`. In one that `elects`, the swarm may get another leader."""
+
+    keys: str
+    why: Message
+    look: Message
+    elects: bool = False
+
+
+# The first that matches counts. A test demands one for every phase of every scenario.
+NARRATIONS = (
+    Narration(
+        r"boot |build |download |hand |golden",
+        said("The drill needs machines that it may break."),
+        said("Three things make a manager: its engine, its log and its certificate."),
+    ),
+    Narration(
+        r"lab\b|reset to|remove .*(box|images)",
+        said("Nothing of the drill stays on this computer."),
+        said("The drill is over, so this changes no result."),
+    ),
+    Narration(
+        r"state directory exists",
+        said("This directory is all that a manager knows of its swarm."),
+        said("raft/ is the log; certificates/ has the key that opens it."),
+    ),
+    Narration(
+        r"^copy the state directory|^back up|^backup |^snapshot |backup is kept",
+        said("This is the backup. It has the state of this moment, and no later change."),
+        said("Which state is in each backup? Each manager has its own."),
+    ),
+    Narration(
+        r"while the engines run",
+        said("A hot copy costs no downtime, but the log grows while it is read."),
+        said("The copies of the managers can end at different entries."),
+    ),
+    Narration(
+        r"^delete the state directory",
+        said("cp -r onto a directory that exists would put the backup inside it."),
+        said("Without the directory a manager holds no state at all."),
+    ),
+    Narration(
+        r"^restore .*while the others run|^roll \{chosen",
+        said("One manager goes back in time, and the others remember how far it was."),
+        said("Does its engine stay up, and whose log does it end with?"),
+    ),
+    Narration(
+        r"^copy the backup back|^restore|^roll |get their backups|'s backup$|^give back",
+        said("This is the restore. It changes a manager's own disk, and tells nobody else."),
+        said("Do all managers hold the same state afterwards?"),
+    ),
+    Narration(
+        r"becomes the leader|^change the leader|leader starts anew",
+        said("Every manager answers with its leader's state. Only a new leader shows what it holds itself."),
+        said("Does the swarm show the same state under the next leader?"),
+        elects=True,
+    ),
+    Narration(
+        r"^start |, and start it$",
+        said("An engine reads its own log and looks for a leader. Without one, the managers elect one."),
+        said("Who stands for election first? Nobody votes for a log that is older than its own."),
+        elects=True,
+    ),
+    Narration(
+        r"^stop ",
+        said("A stopped engine writes nothing: its log stays as it is now."),
+        said("Its tasks stop too. Without a majority of managers nobody leads."),
+    ),
+    Narration(
+        r"restart (it|the)|^reboot|goes away and comes|begin again",
+        said("A restart shows what is on the disk, and forgets what was only in memory."),
+        said("Does the machine come back as what it was?"),
+    ),
+    Narration(
+        r"^until |^wait ",
+        said("A leader is not enough: users need tasks that run and find each other."),
+        said("How long after the election are users served?"),
+    ),
+    Narration(
+        r"^list |^curl ",
+        said("The drill asks as an operator would."),
+        said("A list says what the leader believes. Only a request shows what runs."),
+    ),
+    Narration(
+        r"damage|\blos[et]|^kill |cut off|fails|forgets|^delete the list",
+        said("This is the fault, made on purpose."),
+        said("What is left, and on which machine?"),
+    ),
+    Narration(
+        r"rotate the|is rotated",
+        said("A backup has the keys and tokens of its own time."),
+        said("Which of them counts afterwards, the old one or the new one?"),
+    ),
+    Narration(
+        r"^(de|pro)mote|join|leave|is a worker|in no swarm|^remove \{|is \{change|swarm anew|new cluster",
+        said("The list of members is in the log too, and it decides how many are a majority."),
+        said("How many managers count now, and how many of them run?"),
+    ),
+    Narration(
+        r"remove|change|newest|\bnew\b|\bgo(es)?\b|anew|something else|^rotate|does not have",
+        said("The swarm goes on. No earlier backup has this change."),
+        said("Each change makes the log longer, and so newer."),
+    ),
+    Narration(
+        r"deploy|^create |^write |^make |service|configs|volume",
+        said("The swarm gets something that it can lose."),
+        said(
+            "Services, networks, configs and secrets go into every manager's log. Files and the data of volumes do not."
+        ),
+    ),
+)
+# For a room, by claim. Of the others the registry's `because` is told.
+EXPLANATIONS: Mapping[str, Message] = {
+    "D1": said(
+        "The log has every change since the swarm began. A manager that starts plays it again, and so has the"
+        " objects back."
+    ),
+    "D2": said(
+        "A compose file makes only what is written in it. What was made by a command is in the managers' "
+        "logs, and nowhere else."
+    ),
+    "D3": said(
+        "Volumes lie in /var/lib/docker/volumes, outside of the state directory. They need a backup of their own."
+    ),
+    "D5": said(
+        "cp -r onto a directory that exists makes swarm/swarm-bk. It reports no error, and the engine never "
+        "looks there."
+    ),
+    "D6": said(
+        "To Raft, a restored manager is one that has missed some entries. The others do not vote for its "
+        "older log, and their leader sends it what it lacks. That undoes the restore."
+    ),
+    "moby#29180": said(
+        "The leader remembers how far this follower's log went, and tells it to commit up to there. The "
+        "restored log is shorter, so the engine gives up. A new leader remembers nothing, and sends the "
+        "entries first."
+    ),
+}
+
+
+def narration_of(title: Message) -> Narration | None:
+    """That of a step, by the key of its title; a numbered step of the document has that in its argument `what`."""
+    what = title.args.get("what") if "who" in title.args else None
+    return by_key(what.key if isinstance(what, Message) else title.key)
+
+
+def by_key(key: str) -> Narration | None:
+    """None where nothing is to be said, as of a line of a user's own procedure."""
+    return next((each for each in NARRATIONS if re.search(each.keys, key)), None)
