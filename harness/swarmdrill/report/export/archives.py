@@ -9,11 +9,13 @@ from tempfile import TemporaryDirectory
 
 from swarmdrill.base import redaction
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.report import last_run
 from swarmdrill.report.export import page
 from swarmdrill.report.export.sections import Section, sections
 from swarmdrill.report.transcript import Transcript
+from swarmdrill.results.cases import recalled_title
 from swarmdrill.results.names import label
 from swarmdrill.results.records import RunRecord, ScenarioRecord, ScenarioStatus, StoredRun, read, write
 
@@ -33,8 +35,8 @@ class Archive:
     left_out: str = ""
 
     def __str__(self) -> str:
-        about = f"{self.record.title or self.record.name}: {self.file}"
-        return f"{about} ({self.left_out})" if self.left_out else about
+        about = f"{localized(recalled_title(self.record.title, self.record.name))}: {self.file}"
+        return f"{about} ({localized(self.left_out)})" if self.left_out else about
 
 
 def place(out: Path, stored: StoredRun) -> Path:
