@@ -52,13 +52,14 @@ test: export SWARMDRILL_N := $(or $(strip $(N)),4)
 test: setup  ## everything that is checked before a change lands: lint, types, tests, some scenarios
 	@$(TOX) -e lint,types,unit,sessions,package,programs,lab,judge,chosen
 
-.PHONY: lint types unit sessions package programs lab judge scenarios bench report claims catalogue
+.PHONY: lint types unit sessions package programs browser lab judge scenarios bench report claims catalogue
 lint: setup  ## check style and format with ruff
 types: setup  ## check types with mypy
 unit: setup  ## test the harness itself, away from everything of this host
 sessions: setup  ## the same with the tests that start pytest or the command, which take seconds each
 programs: setup  ## test the harness with the programs of this host, without machines
 package: setup  ## test the wheel: built, and installed where there is no checkout
+browser: setup  ## test the lessons in headless Chromium, with axe-core
 lab: setup  ## test the harness itself, on machines
 judge: setup  ## drill a dozen good and sabotaged procedures: does certify tell them apart
 scenarios: setup  ## run the scenarios; set-up first, ARGS= for pytest
@@ -67,7 +68,7 @@ report: setup  ## make the HTML report of the last run
 claims: setup  ## say of each claim what all stored runs found; ARGS=--docs writes docs/claims.md too
 catalogue: setup  ## list every sentence with its placeholders, to translate: .swarmdrill/swarmdrill.pot
 bench: MORE = $(if $(strip $(BASE)),--base=$(strip $(BASE))) $(if $(strip $(N)),--rounds=$(strip $(N)))
-lint types unit sessions package programs lab judge scenarios bench report claims catalogue:
+lint types unit sessions package programs browser lab judge scenarios bench report claims catalogue:
 	@$(TOX) -e $@ $(PASS)
 
 .PHONY: fresh fresh-proof

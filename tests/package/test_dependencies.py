@@ -19,7 +19,8 @@ EVERY_MODULE = """
 import importlib, pkgutil, sys, swarmdrill
 for module in pkgutil.walk_packages(swarmdrill.__path__, "swarmdrill."):
     scenario = module.name.startswith("swarmdrill.scenarios")
-    others = ("swarmdrill.raft.plot", "swarmdrill.report.spans", "swarmdrill.training.board.screen", "swarmdrill.demo.view")
+    others = ("swarmdrill.raft.plot", "swarmdrill.report.spans", "swarmdrill.training.board.screen")
+    others += ("swarmdrill.demo.view",)
     if not scenario and module.name not in others and not module.name.endswith("__main__"):
         importlib.import_module(module.name)
 for name in sys.argv[1:]:  # what is imported only when it is needed

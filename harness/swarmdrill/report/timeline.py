@@ -1,13 +1,14 @@
 """What was timed, to look at: a table of its parts, and a picture with a lane for each machine."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cache
 from typing import TYPE_CHECKING
 
 from swarmdrill.base.events import Span, Timed
-from swarmdrill.base.messages import Message, said
-from swarmdrill.base.text import aligned
+from swarmdrill.base.languages import translated
+from swarmdrill.base.messages import Message, quoted, said
+from swarmdrill.base.text import aligned, columns
 from swarmdrill.report import templates
 
 if TYPE_CHECKING:
@@ -60,14 +61,15 @@ def table(event: Timed, say: Callable[[Message], str] = str) -> list[str]:
     return aligned(rows)
 
 
-def svg(event: Timed) -> str:
+def svg(event: Timed, language: str = "en") -> str:
     """The picture: the whole in the first lane, each machine in one of its own, seconds from the beginning below."""
+    event = replace(event, spans=tuple(replace(s, what=quoted(translated(s.what, language))) for s in event.spans))
     began, ended = _limits(event)
     seconds = ended - began or 1.0
     scale = (WIDTH - LABELS - 10) / seconds
     step = tick_step(seconds)
     drawn, colours = lanes(event, scale), _colours(event)
-    return _picture().render(
+    return picture("timeline.svg", language).render(
         title=said("{title}: {seconds:.1f} s", title=event.title, seconds=event.seconds),
         lanes=drawn,
         ticks=[(round(LABELS + at * step * scale, 1), at * step) for at in range(int(seconds / step) + 1)],
@@ -89,7 +91,7 @@ def lanes(event: Timed, scale: float) -> tuple[Lane, ...]:
             left=round(LABELS + (span.began - began) * scale, 1),
             width=round(max(width, 1), 1),
             colour=colours[span.what],
-            label=span.what if len(span.what) * LETTER < width - 6 else "",
+            label=span.what if columns(span.what) * LETTER < width - 6 else "",
             told=said("{what}: {seconds:.1f} s", what=span.what, seconds=span.seconds),
         )
 
@@ -122,5 +124,6 @@ def tick_step(seconds: float) -> int:
 
 
 @cache
-def _picture() -> "Template":
-    return templates.environment("swarmdrill.report", "pictures").get_template("timeline.svg")
+def picture(name: str, language: str) -> "Template":
+    """A template of `pictures/`."""
+    return templates.environment("swarmdrill.report", "pictures", language).get_template(name)

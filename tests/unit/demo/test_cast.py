@@ -10,12 +10,13 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import LANGUAGES
 from swarmdrill.cli import main
 from swarmdrill.demo import cast, recorded
-from swarmdrill.demo.story import Page
+from swarmdrill.demo.pages import Page, PageKind
 
 PAGES = [
-    Page(("▸ stop",), chapter="stop"),
-    Page(("   $ docker", "   ✓")),
-    Page((), "is it <back>?", (" yes", " 3 of 3")),
+    Page(PageKind.STEP, "stop"),
+    Page(PageKind.RESULT, lines=("$ docker",)),
+    Page(PageKind.QUESTION, "is it <back>?", choices=("yes",)),
+    Page(PageKind.ANSWER, "yes", ("3 of 3",)),
 ]
 
 
@@ -26,16 +27,22 @@ def test_a_recording_has_its_chapters_and_never_goes_back() -> None:
     times = [row[0] for row in rows]
     assert times == sorted(times)
     said = [row for row in rows if row[1] == "o"]
-    assert "".join(row[2] for row in said).splitlines()[-3:] == ["? is it <back>?", " yes", " 3 of 3"]
-    assert said[-1][0] - said[-2][0] == pytest.approx(cast.THINK_SECONDS)
+    assert "".join(row[2] for row in said).splitlines()[-5:] == [
+        "?? is it <back>?",
+        "   1) yes",
+        "",
+        "=> yes",
+        "   3 of 3",
+    ]
+    assert said[-1][0] - said[-2][0] == pytest.approx(cast.THINK_SECONDS + cast.PAGE_SECONDS + 3 * cast.LINE_SECONDS)
 
 
 def test_captions_go_with_it() -> None:
-    captions = cast.as_captions(PAGES)
+    captions = cast.as_captions(PAGES, PAGES)
     assert captions.startswith("WEBVTT\n\n")
-    assert "00:00:00.000 --> 00:00:01.600\nstop\n" in captions
+    assert "00:00:00.000 --> 00:00:02.200\nstop\n" in captions
     assert "is it &lt;back&gt;?" in captions
-    assert "yes 3 of 3" in captions
+    assert "yes\n3 of 3" in captions
     assert cast._clock(3725.5) == "01:02:05.500"
 
 
@@ -45,8 +52,13 @@ def test_the_command_writes_both(tmp_path: Path, language: str, capsys: pytest.C
     words = ["demo", "--replay", recorded.names()[0], f"--lang={language}", f"--record={file}"]
     for _ in range(2):
         assert main.main(words) == ExitStatus.GOOD
-        assert capsys.readouterr().out.splitlines() == [str(file), str(file.with_suffix(".vtt"))]
-    assert len(re.findall(" --> ", file.with_suffix(".vtt").read_text(encoding="utf-8"))) > 5
+        assert capsys.readouterr().out.splitlines() == [
+            str(file.with_suffix(e)) for e in (".cast", ".en.vtt", ".ja.vtt")
+        ]
+    english, japanese = (file.with_suffix(f".{each}.vtt").read_text(encoding="utf-8") for each in LANGUAGES)
+    assert "理由" in japanese
+    assert "Why" in english
+    assert re.findall(".* --> .*", english) == re.findall(".* --> .*", japanese)
     file.write_text("mine")
     assert main.main(words) == ExitStatus.BAD_REQUEST
     assert file.read_text() == "mine"

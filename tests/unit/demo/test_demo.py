@@ -1,6 +1,8 @@
 """Runs that are told as stories: every recorded one, in both languages, and at the pace of whoever looks."""
 
 import dataclasses
+import gzip
+import io
 import unicodedata
 from collections.abc import Iterator
 from pathlib import Path
@@ -13,12 +15,11 @@ from babel.messages.pofile import read_po
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.events import Event, Timed
 from swarmdrill.base.languages import DOMAIN, LANGUAGES, LOCALE, chosen, translated
-from swarmdrill.base.messages import Message, placeholders, said
+from swarmdrill.base.messages import Message, placeholders
 from swarmdrill.cli import main
 from swarmdrill.demo import player, recorded
-from swarmdrill.demo.player import Pace
-from swarmdrill.demo.story import Page, Storyteller
-from swarmdrill.report.event_stream import event_of
+from swarmdrill.demo.pages import Page, PageKind
+from swarmdrill.demo.player import Reel
 from swarmdrill.results.claims import all_claims
 
 PO = LOCALE / "ja" / "LC_MESSAGES" / f"{DOMAIN}.po"
@@ -32,7 +33,7 @@ def japanese() -> Any:
 
 
 def run(name: str) -> recorded.RecordedRun:
-    return recorded.read(recorded.RUNS / f"{name}{recorded.ENDING}")
+    return recorded.named(name)
 
 
 def said_in(value: Any) -> Iterator[Message]:
@@ -95,7 +96,7 @@ def test_each_is_told_to_its_end(name: str, language: str, capsys: pytest.Captur
     assert translated(run(name).title, language) in text
     assert "/tmp/" not in text
     if language == "ja":
-        assert not {"✓", "▸", "…"} & set(text)
+        assert [each for each in text if unicodedata.east_asian_width(each) == "A"] == []
 
 
 def test_the_list_has_the_name_first(capsys: pytest.CaptureFixture[str]) -> None:
@@ -105,13 +106,18 @@ def test_the_list_has_the_name_first(capsys: pytest.CaptureFixture[str]) -> None
 
 def test_without_a_name_every_scenario_is_listed(capsys: pytest.CaptureFixture[str]) -> None:
     assert main.main(["demo"]) == ExitStatus.GOOD
-    assert "full-flow" in [line.split()[0] for line in capsys.readouterr().out.splitlines()]
+    (line,) = (each for each in capsys.readouterr().out.splitlines() if each.startswith("restore-one "))
+    assert line.endswith(" s  Restore only one manager")
 
 
 @pytest.mark.parametrize(
     ("words", "problem"),
     [
         (["--replay=nothing"], "there is no run nothing"),
+        (["nothing"], "there is no scenario nothing"),
+        (["full-flow", "--auto=-1"], "say how many seconds"),
+        (["full-flow", "--serve=70000"], "say a port from"),
+        (["nothing", f"--replay={NAMES[0]}"], "say one of its scenarios too: damaged-restore"),
         (["--replay=list", "--lang=fr"], "--lang fr: choose en, ja"),
     ],
 )
@@ -127,24 +133,36 @@ def test_a_file_that_is_no_run_is_named(tmp_path: Path, capsys: pytest.CaptureFi
         assert f"{file} is no recorded run" in capsys.readouterr().err
 
 
-PAGES = [Page((f"page {number}",)) for number in range(3)] + [Page((), "well?", ("yes",))]
+def test_a_newer_format_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (file := tmp_path / f"it{recorded.ENDING}").write_bytes(gzip.compress(b'{"format": 99}'))
+    assert main.main(["demo", "--replay", str(file)]) == ExitStatus.BAD_REQUEST
+    assert "is of a newer swarmdrill" in capsys.readouterr().err
+
+
+PAGES = [
+    *(Page(PageKind.RESULT, lines=(letter,), step=step) for step, letter in enumerate("abc", 1)),
+    Page(PageKind.QUESTION, choices=("x", "y"), step=3),
+    Page(PageKind.ANSWER, lines=("z",), solution=2, step=3),
+]
 
 
 @pytest.mark.parametrize(
     ("keys", "told"),
     [
-        (["", "", "", "", ""], ["page 0", "page 1", "page 2", "? well?", "yes"]),
-        (["", "b", "", "q"], ["page 0", "page 1", "page 0", "page 1"]),
-        (["", "", "", "q"], ["page 0", "page 1", "page 2", "? well?"]),
+        (",,,,,", "a b c 1) x 2) y z"),
+        (",b,,q,,", "a b a b"),
+        ("s3,s1,", "a c a"),
+        ("s99,", "a z"),
+        ("s3,,2,", "a c 1) x 2) y z You chose 2: right."),
+        ("s3,,7,1,", "a c 1) x 2) y z You chose 1; in this run it was 2."),
     ],
 )
-def test_whoever_looks_can_go_back(
-    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], keys: list[str], told: list[str]
+def test_whoever_looks_goes_back_seeks_and_answers(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], keys: str, told: str
 ) -> None:
-    typed = iter(keys)
-    monkeypatch.setattr(Pace, "wait", lambda _: next(typed))
-    player.play(said("a run"), PAGES, Pace(None, "en"))
-    assert capsys.readouterr().out.splitlines()[2:] == told
+    monkeypatch.setattr("sys.stdin", io.StringIO(keys.replace(",", "\n")))
+    player.play(Reel(iter(PAGES)), None)
+    assert capsys.readouterr().out.replace(player.KEYS, "").split() == told.split()
 
 
 @pytest.mark.parametrize(
@@ -153,13 +171,3 @@ def test_whoever_looks_can_go_back(
 def test_the_language_is_the_locales(monkeypatch: pytest.MonkeyPatch, variable: str, language: str) -> None:
     monkeypatch.setenv("LANG", variable)
     assert chosen(None) == language
-
-
-def test_an_error_of_a_step_is_told() -> None:
-    step = {"event": "StepFinished", "at": 1.0, "step": 0, "id": 3, "phase": True, "status": "failed", "duration": 2.0}
-    text = said("{title}: {error}", title=said("start"), error=said("{text}", text="no leader")).record()
-    event = event_of({**step, "error": "no leader", **text})
-    assert event is not None
-    page = Storyteller("en", {}).page(event)
-    assert page is not None
-    assert page.lines == ("   ✗ 2.0 s: no leader",)

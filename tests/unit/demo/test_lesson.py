@@ -1,4 +1,4 @@
-"""A run as a page to learn from: in either language, without a script, and no answer in sight before its question."""
+"""A run as a page to learn from: in either language, without a network, and no answer in sight before its question."""
 
 import re
 from html.parser import HTMLParser
@@ -10,8 +10,6 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import LANGUAGES, translated
 from swarmdrill.cli import main
 from swarmdrill.demo import lesson, recorded
-from swarmdrill.demo.story import Storyteller
-from swarmdrill.results.claims import all_claims
 
 NAMES = recorded.names()
 
@@ -51,30 +49,18 @@ def test_each_recorded_run_is_a_lesson(tmp_path: Path, name: str, language: str)
     page = file.read_text(encoding="utf-8")
     read = Read(page)
     assert f'<html lang="{language}">' in page
-    assert not read.tags & {"script", "iframe", "link", "img"}
+    assert not read.tags & {"iframe", "link", "img"}
+    assert " src=" not in page
     assert "://" not in page.replace('xmlns="http://www.w3.org/2000/svg"', "")
-    assert len(page) < 2_000_000
+    assert len(page.encode()) < 2_000_000
     assert all(later <= earlier + 1 for earlier, later in zip(read.headings, read.headings[1:], strict=False))
     # A question is read before its answer.
     seen = "".join(read.seen)
-    assert translated(lesson._WORDS["think"], language) in seen
+    assert translated(lesson.said("Think first. Then look."), language) in seen
     assert translated(lesson.said("seen: {observed}", observed=""), language).strip() not in seen
     # Once more, it replaces its own page and is the same.
     assert main.main(words) == ExitStatus.GOOD
     assert file.read_text(encoding="utf-8") == page
-
-
-@pytest.mark.parametrize("name", NAMES)
-def test_no_answer_is_told_before_its_question(name: str) -> None:
-    """Neither in a lesson nor on the terminal: what was seen between a step and a verdict belongs to the answer."""
-    run = recorded.read(recorded.RUNS / f"{name}{recorded.ENDING}")
-    told: list[str] = []
-    for page in Storyteller("en", all_claims()).pages(run.events):
-        told += [line.strip() for line in (*page.before, *page.lines)]
-        if page.question:
-            seen = page.answer[1].strip().removeprefix("seen: ")
-            assert not any(seen in line for line in told)
-            told = []
 
 
 def test_it_replaces_no_page_of_the_user_s(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -92,5 +78,5 @@ def test_it_needs_a_run(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_every_word_of_the_page_is_translated() -> None:
-    ours = [*lesson._WORDS.values(), *lesson._ANSWERS.values(), *lesson.GLOSSARY, *lesson.GLOSSARY.values()]
+    ours = [*lesson._ANSWERS.values(), *lesson.GLOSSARY, *lesson.GLOSSARY.values()]
     assert [text for text in ours if translated(text, "ja") == text] == []

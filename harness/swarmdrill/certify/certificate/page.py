@@ -104,19 +104,15 @@ def _cells(costs: Costs) -> Iterator[str]:
 
 def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
     """The phases of each trial's recovery, if it came to a restore, and the timeline of its machines; as SVG."""
-
-    def shown(text: Message) -> Message:
-        return said("{text}", text=translated(text, language))
-
     # An older certificate has those of the last trial alone.
     trials: Mapping[int, Sequence[StoredPhase]] = {
         number: each.phases for number, each in enumerate(result.each_trial, 1)
     } or {result.trials: result.phases}
     for number, phases in trials.items():
-        spans = tuple(Span(shown(recalled(each.name)), each.began, each.ended) for each in phases)
+        spans = tuple(Span(recalled(each.name), each.began, each.ended) for each in phases)
         if spans:
             title = _of_trial(said("from the first step of the restore"), number, result)
-            yield timeline.svg(Timed(at=0, step=0, title=shown(title), spans=spans))
+            yield timeline.svg(Timed(at=0, step=0, title=title, spans=spans), language)
     for number, trial in enumerate(result.each_trial, 1):
         if (stored := trial.timeline) and stored.looks:
             chronicle = Chronicle([stored.began, *stored.looks])

@@ -35,7 +35,7 @@ from swarmdrill.base.events import (
     TrialObserved,
     VerdictGiven,
 )
-from swarmdrill.base.languages import localized
+from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import said
 from swarmdrill.base.text import padded
 from swarmdrill.report import timeline
@@ -177,7 +177,7 @@ class AllureReport:
         """A step with the timeline as a picture, and the same as a table."""
         result = self._add(event.step, said("{title}: {s:.1f} s", title=event.title, s=event.seconds), event.at)
         if result is not None:
-            _attach(result, said("timeline"), timeline.svg(event), AttachmentType.SVG)
+            _attach(result, said("timeline"), timeline.svg(event, spoken()), AttachmentType.SVG)
             _attach(result, said("table"), "\n".join(timeline.table(event, localized)))
 
     def _add(self, step: int, name: str, at: float) -> Any:

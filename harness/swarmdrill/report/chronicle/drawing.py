@@ -1,15 +1,9 @@
-"""What the pictures of a chronicle have in common: boxes with labels, the colours of states, the templates."""
+"""What the pictures of a chronicle have in common: boxes with labels, and the colours of states."""
 
 from dataclasses import dataclass
-from functools import cache
-from typing import TYPE_CHECKING
 
 from swarmdrill.base.text import columns
-from swarmdrill.report import templates
 from swarmdrill.report.timeline import COLOURS, LETTER
-
-if TYPE_CHECKING:
-    from jinja2 import Template
 
 
 @dataclass(frozen=True)
@@ -38,9 +32,3 @@ def pixels(text: str) -> float:
 def colour_of(state: str) -> str:
     """The colour of a state by its letter. The letter is always shown too: there are only eight colours."""
     return COLOURS[(ord(state[0]) - ord("B")) % len(COLOURS)]
-
-
-@cache
-def picture(name: str) -> "Template":
-    """A template of `report/pictures`."""
-    return templates.environment("swarmdrill.report", "pictures").get_template(name)

@@ -9,9 +9,9 @@ from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import Message, as_message, said
 from swarmdrill.base.text import cut
 from swarmdrill.report.chronicle.captions import captioned, probes_told
-from swarmdrill.report.chronicle.drawing import DrawnBox, colour_of, picture, pixels
+from swarmdrill.report.chronicle.drawing import DrawnBox, colour_of, pixels
 from swarmdrill.report.chronicle.scenes import DOWN, LOOK, Chronicle, EngineRole, Machines, leaders_of
-from swarmdrill.report.timeline import LETTER, WIDTH, tick_step
+from swarmdrill.report.timeline import LETTER, WIDTH, picture, tick_step
 
 T = TypeVar("T")
 # In pixels. Right of the last moment is room for what was seen at the end.
@@ -47,7 +47,7 @@ def as_svg(chronicle: Chronicle, title: Message, language: str = "en") -> str:
         said("{seconds:.0f} s, {what}", seconds=scene.at - began, what=caption)
         for scene, caption in captioned(chronicle, _DESCRIBED)
     ]
-    return picture("lanes.svg").render(
+    return picture("lanes.svg", language).render(
         title=sheet.say(title),
         description=sheet.say(said("{each:;}", each=[*told, *sheet.states.values()])),
         ticks=[(place_of(began + at, chronicle), at) for at in range(0, int(seconds) + 1, tick_step(seconds))],
@@ -55,7 +55,6 @@ def as_svg(chronicle: Chronicle, title: Message, language: str = "en") -> str:
         bottom=bottom,
         width=WIDTH,
         height=sheet.top,
-        language=language,
     )
 
 

@@ -7,9 +7,9 @@ from itertools import pairwise
 from swarmdrill.base.events import SeenLog
 from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import Message, as_message, said
-from swarmdrill.report.chronicle.drawing import DrawnBox, colour_of, picture
+from swarmdrill.report.chronicle.drawing import DrawnBox, colour_of
 from swarmdrill.report.chronicle.scenes import DOWN, LOOK, Chronicle, EngineRole, RunScene, leaders_of
-from swarmdrill.report.timeline import WIDTH
+from swarmdrill.report.timeline import WIDTH, picture
 
 # In pixels: where names, roles, states and logs begin, and how long the longest log is.
 NAME, ROLE, STATE, LOG, LONGEST, ROW, HIGH = 70, 145, 305, 345, 560, 46, 24
@@ -39,7 +39,7 @@ def as_svg(chronicle: Chronicle, scene: RunScene, caption: Message, language: st
     arrows = [
         (tops[one] + 12, tops[other] + 12) for one, other in _sent(scene) if one != other and {one, other} <= {*tops}
     ]
-    return picture("logs.svg").render(
+    return picture("logs.svg", language).render(
         title=say(caption),
         description="; ".join(told),
         boxes=boxes,
@@ -49,7 +49,6 @@ def as_svg(chronicle: Chronicle, scene: RunScene, caption: Message, language: st
         acts=tops.get(scene.machine),
         width=WIDTH,
         height=24 + ROW * len(tops),
-        language=language,
     )
 
 

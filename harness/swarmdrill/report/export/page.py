@@ -50,7 +50,9 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> 
             run=run,
             again=shlex.join(again(record, run)),
             phases=phases(events),
-            pictures=map(Markup, [*whole, *(timeline.svg(event) for event in events if isinstance(event, Timed))]),
+            pictures=map(
+                Markup, [*whole, *(timeline.svg(event, spoken()) for event in events if isinstance(event, Timed))]
+            ),
             machines={name: [event for event in seen if event.machine == name] for name in machines},
             seen=[event for event in seen if not event.machine],
             longest=LONGEST,

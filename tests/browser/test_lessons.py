@@ -1,0 +1,74 @@
+"""Lessons in a real browser: no axe-core violation, nothing fetched, and all can be done by keys (`make browser`)."""
+
+import os
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from selenium.webdriver import Chrome, ChromeOptions, ChromeService, Keys
+from selenium.webdriver.common.by import By
+
+from swarmdrill.cli import main
+from swarmdrill.demo import recorded
+
+ONE = "restore-only-one-manager-leader"
+
+
+@pytest.fixture(scope="module")
+def browser() -> Iterator[Chrome]:
+    driver, chromium = shutil.which("chromedriver"), shutil.which("chromium")
+    if not (driver and chromium):
+        pytest.fail("Chromium is missing: apt-get install chromium chromium-driver")
+    options = ChromeOptions()
+    options.binary_location = chromium
+    for word in ("--headless", "--no-sandbox", "--window-size=1100,900", "--host-resolver-rules=MAP * ~NOTFOUND"):
+        options.add_argument(word)
+    with Chrome(options, ChromeService(driver)) as found:
+        yield found
+
+
+def load(browser: Chrome, folder: Path, name: str, language: str = "en") -> None:
+    assert main.main(["demo", f"--replay={name}", f"--lang={language}", f"--lesson={folder / 'it.html'}"]) == 0
+    browser.get((folder / "it.html").as_uri())
+
+
+def violations(browser: Chrome) -> list[str]:
+    browser.execute_script("document.querySelectorAll('details').forEach(each => each.open = true)")
+    browser.execute_script(Path(os.environ["AXE"]).read_text(encoding="utf-8"))
+    return list(browser.execute_script("return axe.run().then(found => found.violations.map(each => each.id))"))
+
+
+@pytest.mark.parametrize(("language", "scheme"), [("en", "light"), ("ja", "dark")])
+@pytest.mark.parametrize("name", recorded.names())
+def test_no_violation(browser: Chrome, tmp_path: Path, name: str, language: str, scheme: str) -> None:
+    features = [{"name": "prefers-color-scheme", "value": scheme}]
+    browser.execute_cdp_cmd("Emulation.setEmulatedMedia", {"features": features})
+    load(browser, tmp_path, name, language)
+    assert browser.get_log("browser") == []
+    assert browser.execute_script("return performance.getEntriesByType('resource')") == []
+    assert violations(browser) == []
+
+
+def test_a_violation_is_seen(browser: Chrome, tmp_path: Path) -> None:
+    load(browser, tmp_path, ONE)
+    browser.execute_script("document.getElementById('slider').removeAttribute('aria-label')")
+    assert violations(browser) == ["label"]
+
+
+def test_keys_move_the_scrubber_both_ways_and_reveal_an_answer(browser: Chrome, tmp_path: Path) -> None:
+    def after(selector: str, key: str) -> list[str | None]:
+        browser.find_element(By.CSS_SELECTOR, selector).send_keys(key)
+        return [
+            browser.find_element(By.CSS_SELECTOR, each).get_attribute("outerHTML") for each in ("#caption", "#stage")
+        ]
+
+    load(browser, tmp_path, ONE)
+    restored = after("[data-to]", Keys.ENTER)
+    assert "a backup is copied back" in str(restored[0])
+    assert not set(after("#slider", Keys.RIGHT)) & set(restored)
+    assert after("[data-by='-1']", Keys.ENTER) == restored
+    answer = browser.find_element(By.CSS_SELECTOR, ".answer b")
+    assert not answer.is_displayed()
+    after(".answer summary", Keys.ENTER)
+    assert answer.is_displayed()

@@ -1,0 +1,50 @@
+"""A story on a screen of 100 by 30, without a terminal: what it shows, and what its keys do."""
+
+import asyncio
+import unicodedata
+
+import pytest
+from textual.pilot import Pilot
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import localized, speaking
+from swarmdrill.base.messages import said
+from swarmdrill.cli import screens
+from swarmdrill.demo import recorded
+from swarmdrill.demo.player import Reel
+from swarmdrill.demo.story import pages_of
+from swarmdrill.demo.view import StoryScreen
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_a_question_is_answered_explained_and_asked_again(language: str) -> None:
+    pages = [*pages_of(recorded.named("restore-one-manager-and-another-was-stopped-before-it").events, {}, language)]
+    screen = StoryScreen(Reel(iter(pages)), None, next(page.step for page in pages if len(page.choices) == 3))
+    right, term = said("You chose {choice}: right.", choice=1), said("term")
+
+    async def after(pilot: Pilot[None], *keys: str) -> str:
+        await pilot.press(*keys)
+        async with asyncio.timeout(30):
+            while screen.is_waiting:
+                await pilot.pause(0.01)
+        await pilot.pause()
+        return "\n".join(strip.text for strip in screen.screen._compositor.render_strips())
+
+    async def show() -> None:
+        async with screen.run_test(size=(100, 30)) as pilot:
+            assert localized(term) in await after(pilot)
+            assert "3) " in await after(pilot, "space")
+            assert localized(right) in (answered := await after(pilot, "1"))
+            assert language == "en" or not [each for each in answered if unicodedata.east_asian_width(each) == "A"]
+            assert localized(said("an empty swarm")) in await after(pilot, "e")
+            assert localized(right) not in await after(pilot, "b")
+
+    with speaking(language):
+        asyncio.run(show())
+
+
+def test_a_small_terminal_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(screens, "is_terminal", lambda: True)
+    monkeypatch.setenv("COLUMNS", "60")
+    with pytest.raises(UsageProblem, match="needs 80x24"):
+        screens.require_screen()
