@@ -72,6 +72,7 @@ nav:
       - upgrade-matrix.md
       - languages.md
       - demo.md
+      - timeline.md
       - challenges.md
       - training/course.md
       - training/course.ja.md

@@ -53,6 +53,8 @@ FIGURES = (
     Figure("verify", "`swarmdrill verify` of three managers' tars", most=180),
     Figure("verify, offline", "the same with `--offline`", most=2),
     Figure("probes", "share of a core for 20 pages a second", most=0.05, unit="%"),
+    Figure("replay", "`swarmdrill demo --replay`, to its first page", most=1, unit="ms"),
+    Figure("demo, step", "the most that a demo adds before and after a step", most=1, unit="ms"),
     Figure("upgrade", "`swarmdrill upgrade` from 26.1.5 to 28.5.2, followers first, quick", most=240),
     Figure("load", "share of a core for its requests", most=0.15, unit="%"),
     Figure("load, error", "by how much their times are off, of 99 in 100", most=0.005, unit="ms"),

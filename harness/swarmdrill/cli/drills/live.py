@@ -62,7 +62,7 @@ class LiveDrill:
 
     def events(self) -> Iterator[Event]:
         """What happens. The drill begins a step when the event after its announcement is asked for."""
-        for each in iter(self._heard.get, None):
+        while each := self._heard.get():
             if isinstance(each, _Waits):
                 with suppress(OSError):
                     self._line.send(None)

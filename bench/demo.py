@@ -1,0 +1,46 @@
+"""What a demo adds to a step, and how soon a replay begins: `make bench ARGS=--demo`."""
+
+import subprocess
+import sys
+import time
+from collections.abc import Mapping
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from bench.procedures import collected
+from bench.today import Seconds
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.events import Looked, StepFinished, StepStarted
+from swarmdrill.base.messages import quoted
+from swarmdrill.cli.drills.live import FOLDER
+from swarmdrill.demo import recorded
+
+
+def measure(rounds: int) -> Mapping[str, list[float]]:
+    """Of each thing in each round, by name. Raises LabBroken where a demo does not end well."""
+    return collected(_round() for _ in range(rounds))
+
+
+def _round() -> Seconds:
+    # Without input it ends after its first page.
+    replay = _demo("--replay=full-flow-back-up-delete-restore", "--pace")
+    with TemporaryDirectory() as reports:
+        _demo("restore-the-leader-while-the-others-run", "--auto=0", f"--reports-dir={reports}")
+        events = recorded.named(str(Path(reports, FOLDER))).events
+    announced = {each.id: each.at for each in events if isinstance(each, StepStarted)}
+    looked, added = 0.0, []
+    # The looks after a step stand before its end in the stream.
+    for each in events:
+        if isinstance(each, Looked):
+            looked = max(looked, each.at)
+        elif isinstance(each, StepFinished) and each.phase:
+            added.append(max(looked, each.at) - announced[each.id] - each.duration)
+    return {"replay": replay, "demo, step": max(added)}
+
+
+def _demo(*words: str) -> float:
+    began, command = time.monotonic(), [sys.executable, "-m", "swarmdrill", "demo", *words]
+    done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+    if done.returncode:
+        raise LabBroken(quoted(done.stderr))
+    return time.monotonic() - began
