@@ -57,6 +57,16 @@ FIGURES = (
     Figure("load", "share of a core for its requests", most=0.15, unit="%"),
     Figure("load, error", "by how much their times are off, of 99 in 100", most=0.005, unit="ms"),
     Figure("images", "the images of the four engines", most=2200, unit="MB"),
+    Figure("class, up", "`swarmdrill class up --labs=20`: 60 machines, 20 formed swarms"),
+    Figure("class, memory", "memory that the host has less available then, for each lab", most=400, unit="MB"),
+    Figure("class, processes", "what the processes of a lab hold, without the kernel and files", unit="MB"),
+    Figure("class, disk", "disk of a lab", unit="MB"),
+    Figure("class, idle", "share of a core for a lab in which nobody works", unit="%"),
+    Figure("class, login", "a trainee's login, to the answer of a command on a machine"),
+    Figure("class, start", "`challenge start missing-manager` of three trainees at once, beside the other labs"),
+    Figure("class, check", "`challenge check` there, with the login", most=5),
+    Figure("class, challenge", "what the processes of a lab hold once that challenge is solved", unit="MB"),
+    Figure("class, down", "`swarmdrill class down`"),
     PACE,
 )
 

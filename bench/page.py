@@ -50,6 +50,7 @@ PARTS = {
     Table("procedures", "--procedures"): "only `certify` and `verify`",
     Table("upgrade", "--upgrade"): "only `upgrade`",
     Table("load", "--load"): "only the load generator of `upgrade`; needs no lab",
+    Table("classroom", "--class"): "only a class of 20 trainees; needs 12 GB of memory",
 }
 
 

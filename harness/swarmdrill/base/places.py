@@ -7,6 +7,7 @@ PACKAGE = Path(__file__).resolve().parents[1]
 STATE_VARIABLE = "SWARMDRILL_STATE_DIR"
 STATE_NAME = ".swarmdrill"
 CLAIMS_VARIABLE = "SWARMDRILL_CLAIMS"
+SEAT_VARIABLE = "SWARMDRILL_SEAT"
 # What says that there are no claims but swarmdrill's own.
 NO_FILE = "none"
 
@@ -59,6 +60,16 @@ def claims() -> Path | None:
 def take_claims_from(file: Path | None) -> None:
     """Have this process, and every one that it starts from now on, know the claims of `file` too: an absolute path."""
     os.environ[CLAIMS_VARIABLE] = NO_FILE if file is None else str(file)
+
+
+def classroom() -> Path:
+    """Where a class has its seats, limits and scores; it is there while the class is."""
+    return state() / "class"
+
+
+def seat() -> str:
+    """The trainee for whom this process runs; empty for everybody else."""
+    return os.environ.get(SEAT_VARIABLE, "")
 
 
 def boxes() -> Path:

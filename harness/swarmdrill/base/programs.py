@@ -176,6 +176,16 @@ def start_in_talk(command: Command, end: int) -> Process:
     return subprocess.Popen(command, stdin=end, stdout=end, stderr=subprocess.PIPE)
 
 
+def start_session(command: Command, end: int, *, more: Mapping[str, str]) -> Process:
+    """Start a program in a session of its own, with all three streams on `end`: a terminal or a socket.
+
+    Raises OSError where it cannot be started.
+    """
+    return subprocess.Popen(
+        command, stdin=end, stdout=end, stderr=end, start_new_session=True, env={**os.environ, **more}
+    )
+
+
 def has_ended(process: Process, *, within: float) -> bool:
     """Wait for the end of a program for at most so many seconds; return whether it came."""
     try:

@@ -67,6 +67,7 @@ VERBS = {
     "demo": Verb("drills.demo", "tell a scenario as a story, while it runs or from a recording", looks=True),
     "challenge": Verb("drills.challenge", "break a swarm for a trainee to mend, and say whether it is mended"),
     "gameday": Verb("drills.gameday", "break a swarm at a hidden moment, for a team to mend, and tell what happened"),
+    "class": Verb("drills.classroom", "give each trainee of a class a lab and a login, and show who has solved what"),
     "claims": Verb("results.claims", "say of each claim what all stored runs found: a page, and JSON", looks=True),
     "inspect": Verb(
         "backups.inspect",
@@ -79,6 +80,7 @@ VERBS = {
     "engines": Verb("host.engines", "list the versions of Docker that machines can have here", looks=True),
     "clean": Verb("host.clean", "remove everything this product made on this machine"),
     "hosts": Verb("host.others", "have other hosts ready that drill for this one, look at them, or clean them"),
+    "desk": Verb("drills.desk", runs=True),
     "reap": Verb("host.reap"),
     "plan": Verb("vagrant.plan"),
     "form": Verb("vagrant.form"),

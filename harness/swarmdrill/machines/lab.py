@@ -1,6 +1,7 @@
 """A lab on disk: its plan, its key, and the lock that says a process is using it."""
 
 import dataclasses
+import re
 import secrets
 import tempfile
 from collections.abc import Iterator, Sequence
@@ -22,6 +23,8 @@ from swarmdrill.machines.plan import STORED, Plan
 # Below the state directory.
 LABS = "labs"
 DEFAULT = "default"
+# The labs of a class have the names of its seats.
+SEAT = re.compile(r"trainee[0-9]{2}")
 
 
 @dataclass(frozen=True)
@@ -34,6 +37,11 @@ class Lab:
     def id(self) -> str:
         """Unique on the engine: the name, and eight digits that only this directory of labs gives (`ownership`)."""
         return ownership.lab_id(self.directory)
+
+    @property
+    def of_trainee(self) -> bool:
+        """Whether it belongs to a seat of a class."""
+        return SEAT.fullmatch(self.directory.name) is not None
 
     @property
     def plan_file(self) -> Path:
@@ -175,8 +183,11 @@ def labs_dir() -> Path:
 
 
 def default_lab() -> Lab:
-    """The lab that `swarmdrill up` and a bare `vagrant up` make: one per state directory."""
-    return Lab(labs_dir() / DEFAULT)
+    """The lab that `swarmdrill up` and a bare `vagrant up` make: one per state directory, and one per trainee."""
+    seat = places.seat()
+    if seat and not SEAT.fullmatch(seat):
+        raise UsageProblem(said("'{seat}' is no seat: seats have names such as trainee01", seat=seat))
+    return Lab(labs_dir() / (seat or DEFAULT))
 
 
 def labs_here() -> list[Lab]:
@@ -184,7 +195,12 @@ def labs_here() -> list[Lab]:
     return [Lab(path) for path in sorted(labs_dir().glob("*")) if path.is_dir()]
 
 
+def own_labs() -> list[Lab]:
+    """Those of whoever asks: a trainee has one, and the trainer all that are no trainee's."""
+    return [lab for lab in labs_here() if (lab == default_lab() if places.seat() else not lab.of_trainee)]
+
+
 def running_lab() -> Lab:
     """The lab that somebody means who names none: the default one, else another one that is up, if any is."""
-    running = [lab for lab in (default_lab(), *labs_here()) if lab.ssh_config.exists()]
+    running = [lab for lab in (default_lab(), *own_labs()) if lab.ssh_config.exists()]
     return next(iter(running), default_lab())

@@ -23,6 +23,7 @@ from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.training import kept, stage
 from swarmdrill.training.challenge import HINTS, Challenge, Text, names, read
 from swarmdrill.training.checker import Outlook
+from swarmdrill.training.classroom import scores
 from swarmdrill.training.judging import judge
 from swarmdrill.training.kept import Begun
 from swarmdrill.training.trial import tried
@@ -84,10 +85,12 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         case "check":
             return _check(lab, begun, which, teller, settings)
         case "hint":
+            scores.note(lab, begun, "hint")
             _hint(lab, begun, teller)
         case "explain":
             teller.say(begun.challenge.explain)
         case "solve":
+            scores.note(lab, begun, "shown")
             _solve(lab, begun, teller, settings)
         case "reset":
             return _start(begun.name, teller, settings, to_try=False)
@@ -119,6 +122,7 @@ def _start(which: str, teller: Teller, settings: Settings, *, to_try: bool) -> E
                 return _try(cluster, begun, teller)
             begun.keep(lab)
             lab.keep()
+            scores.note(lab, begun, "started")
         finally:
             cluster.close()
             if to_try:
@@ -172,6 +176,7 @@ def _check(lab: Lab, begun: Begun, which: str | None, teller: Teller, settings: 
                 teller.line("-", each.describe())
     match judged.outlook:
         case Outlook.SOLVED:
+            scores.note(lab, begun, "solved")
             minutes = (time.time() - begun.at) / 60
             teller.say(said("solved, after {minutes:.0f} min and {hints} hint(s)", minutes=minutes, hints=begun.hints))
         case Outlook.HEALING:

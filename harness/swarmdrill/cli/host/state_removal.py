@@ -37,6 +37,7 @@ DIRECTORIES = {
     "booting": r"\d+\.lock",
     "boxes": r"metadata\.json|\d+\.\d+\.\d+\.\d+",
     "building": r"",
+    "class": r"(roster|limits)\.json|roster\.new|host-key|trainee\d\d\.jsonl",
     "drilling": r"\d+\.lock",
     "engine": r"docker\.pid|dockerd\.(log|pid)",
     "engines": r"[\d.]+\+[0-9a-f]{12}|packages-[0-9a-f]{12}|parts-[0-9a-f]{12}\.json|new-\w{8}",

@@ -8,7 +8,7 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.base.waiting import Clock
 from swarmdrill.cli.progress import announce, reap
 from swarmdrill.machines import ownership, removal
-from swarmdrill.machines.lab import labs_here
+from swarmdrill.machines.lab import own_labs
 
 
 def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -16,7 +16,7 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     announce()
     reap(settings)
     status = ExitStatus.GOOD
-    for lab in labs_here():
+    for lab in own_labs():
         if ownership.doubt(lab.id, str(lab.directory)):
             status = ExitStatus.FAILED  # `reap` named it
             continue

@@ -28,7 +28,7 @@ from swarmdrill.machines.capabilities import (
     ProviderReport,
     abilities as all_of,
 )
-from swarmdrill.machines.containers import abilities, built_images, image
+from swarmdrill.machines.containers import abilities, built_images, image, limits
 from swarmdrill.machines.provider import Hypervisor, Label
 
 LABEL = "swarmdrill.lab"
@@ -178,16 +178,18 @@ class Containers:
         The Vagrantfile names the volume for the machine: one without a name would go with the machine's container.
         """
         able = abilities.ask(made_from, self.host)
+        most = limits.of(directory)
         return {
             "image": made_from,
             "run_arguments": [
                 *COMMON_RUN_ARGS,
                 *able.run_arguments(),
                 *CGROUPS,
+                *(most.run_arguments() if most else ()),
                 *("--label", f"{LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}"),
             ],
             "volume": self._volume(lab, directory),
-            "disk": self._disk_bytes() if able.own_disk else 0,
+            "disk": min(self._disk_bytes(), limits.DISK_BYTES if most else DISK_BYTES) if able.own_disk else 0,
         }
 
     def _disk_bytes(self) -> int:

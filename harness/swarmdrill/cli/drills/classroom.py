@@ -1,0 +1,187 @@
+"""`swarmdrill class`: a lab and a login for each trainee on this host, and the trainer's board."""
+
+import argparse
+import asyncio
+import ipaddress
+import os
+import shutil
+import socket
+import sys
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import replace
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import chosen, translated
+from swarmdrill.base.messages import Message, of_error, said
+from swarmdrill.base.programs import Ended
+from swarmdrill.base.settings import OPTIONS, Settings
+from swarmdrill.cli.progress import announce
+from swarmdrill.machines.containers import limits
+from swarmdrill.machines.containers.limits import MachineLimits
+from swarmdrill.training import challenge
+from swarmdrill.training.classroom import allowed, door, room, roster, scoreboard
+from swarmdrill.training.classroom.roster import MOST_SEATS, SWARMDRILL, Roster, Seat
+
+WORDS = ("up", "serve", "start", "board", "down")
+# The trainer's settings that hold for the labs of all trainees.
+SHARED = ("provider", "docker_host", "engine", "managers", "workers", "even_managers", "timeout_scale")
+LEAST_MIB = 256
+FOLLOW_SECONDS = 2
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """What to do, and the options of each."""
+    parser.usage = f"{parser.prog} {{up --labs=N | serve | start CHALLENGE | board | down}} [options]"
+    add = parser.add_argument
+    what = said("up: boot the labs; serve the logins; start a challenge for all; show the board; down: end the class")
+    add("what", choices=WORDS, metavar="WHAT", help=what)
+    add("which", nargs="?", metavar="CHALLENGE", help=said("for start: its name"))
+    add("--labs", type=int, metavar="N", help=said("for up: how many trainees there are"))
+    add("--memory", type=int, metavar="MIB", help=said("for up: the most memory of a machine (default 512)"))
+    add("--cpus", type=float, metavar="N", help=said("for up: the most cores of a machine (default 1)"))
+    own = said("for up: offer a challenge of your own too; may be repeated")
+    add("--offer", action="append", default=[], metavar="FOLDER", help=own)
+    where = said("for serve: an address of this host (default 127.0.0.1, which no other computer reaches)")
+    add("--listen", default="127.0.0.1", metavar="ADDRESS", help=where)
+    add("--port", type=int, default=2022, help=said("for serve: the port (default 2022; 0 takes a free one)"))
+    add("--follow", action="store_true", help=said("for board: keep it up to date until Ctrl-C"))
+    add("--csv", action="store_true", help=said("for board: every attempt, for a spreadsheet"))
+
+
+def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    """Do it."""
+    language = chosen(getattr(arguments, "lang", None))
+    if (arguments.which is None) == (arguments.what == "start"):
+        raise UsageProblem(said("`class start` takes the name of a challenge, and the other commands take none"))
+    match arguments.what:
+        case "up":
+            return _up(arguments, settings, language)
+        case "start":
+            people = roster.read()
+            allowed.challenge(arguments.which, people.challenges)
+            line = f"challenge start {arguments.which}"
+            return _told(room.at_each(people, people.seats, "desk", "--", language, line), language)
+        case "serve":
+            _serve(arguments.listen, arguments.port, language)
+        case "board" if arguments.csv:
+            print(scoreboard.as_csv(scoreboard.of(roster.read())), end="")
+        case "board" if arguments.follow and sys.stdout.isatty():
+            _follow(language)
+        case "board":
+            print(_board(roster.read(), language))
+        case "down":
+            _down(settings, language)
+    return ExitStatus.GOOD
+
+
+def _say(what: Message, language: str) -> None:
+    print(translated(what, language), flush=True)
+
+
+def _up(arguments: argparse.Namespace, settings: Settings, language: str) -> ExitStatus:
+    """Make the class, or add what it lacks: seats keep their logins, and labs that are up stay as they are."""
+    people = roster.read() if roster.file().exists() else roster.empty()
+    number, least = len(people.seats) if arguments.labs is None else arguments.labs, len(people.seats) or 1
+    if not least <= number <= MOST_SEATS:
+        raise UsageProblem(said("--labs: say a number from {least} to {most}", least=least, most=MOST_SEATS))
+    most = _limits(arguments.memory, arguments.cpus)
+    own = {folder.name: str(folder) for folder in (places.at_home(each).resolve() for each in arguments.offer)}
+    for folder in own.values():
+        challenge.read(folder)
+    shared = {
+        each.variable: str(getattr(settings, each.name))
+        for each in OPTIONS
+        if each.name in SHARED and (each.name in settings.named or each.variable not in people.settings)
+    }
+    people = replace(people, settings={**people.settings, **shared}, challenges={**people.challenges, **own})
+    people = people.with_seats(number)
+    missing = [seat for seat in people.seats if not seat.lab.kept and not seat.lab.in_use()]
+    announce()
+    of_class = Settings.read({each.name: people.settings.get(each.variable) for each in OPTIONS}, lambda _: None)
+    room.prepare(of_class, number, len(missing))
+    people.keep()
+    most.keep()
+    _say(said("labs to boot: {number}", number=len(missing)), language)
+    status = _told(room.at_each(people, missing, "up"), language)
+    _say(
+        said("logins: swarmdrill class serve    board: swarmdrill class board    end: swarmdrill class down"), language
+    )
+    return status
+
+
+def _limits(memory: int | None, cpus: float | None) -> MachineLimits:
+    before, cores = limits.of_class(), os.cpu_count() or 1
+    most = MachineLimits(before.memory if memory is None else memory, before.cpus if cpus is None else cpus)
+    if most.memory < LEAST_MIB:
+        raise UsageProblem(said("--memory: give a machine at least {least} MiB", least=LEAST_MIB))
+    if not 0.1 <= most.cpus <= cores:
+        raise UsageProblem(said("--cpus: say a number from 0.1 to {most}", most=cores))
+    return most
+
+
+def _told(results: Iterable[tuple[Seat, Ended]], language: str) -> ExitStatus:
+    status = ExitStatus.GOOD
+    for seat, ended in results:
+        if ended.ok:
+            _say(said("{seat} is ready ({seconds:.0f} s)", seat=seat.name, seconds=ended.seconds), language)
+        else:
+            status = ExitStatus.LAB_BROKE
+            why = (ended.stderr or ended.stdout).strip()
+            _say(said("{seat} is NOT ready: {why}", seat=seat.name, why=why), language)
+    return status
+
+
+def _serve(listen: str, port: int, language: str) -> None:
+    try:
+        address = ipaddress.ip_address(listen)
+    except ValueError:
+        raise UsageProblem(said("--listen {address}: say an IP address of this host", address=listen)) from None
+    if not 0 <= port <= 65535:
+        raise UsageProblem(said("--port: say a number from 0 to 65535"))
+    people = roster.read()
+    host = socket.gethostname() if address.is_unspecified else listen
+    reach = (
+        said("Only this host can log in; --listen=ADDRESS lets the room in.")
+        if address.is_loopback
+        else said("Machines are privileged containers: whoever has a login can take over this host.")
+    )
+
+    def opened(taken: int) -> None:
+        for seat in people.seats:
+            print(f"ssh -p {taken} {seat.login}@{host}")
+        key = door.host_key().get_fingerprint()
+        _say(said("Give each trainee one line; it is a password too. The host's key is {key}", key=key), language)
+        _say(reach, language)
+        _say(said("Ctrl-C ends the logins; the labs stay."), language)
+
+    with suppress(KeyboardInterrupt):
+        asyncio.run(door.serve(listen, port, (*SWARMDRILL, "desk", "--", language), opened))
+
+
+def _board(people: Roster, language: str) -> str:
+    seats = [seat.name for seat in people.seats]
+    return scoreboard.table(seats, scoreboard.of(people), language, shutil.get_terminal_size((100, 30)).columns)
+
+
+def _follow(language: str) -> None:
+    with suppress(KeyboardInterrupt):
+        while True:
+            print(f"\x1b[H\x1b[J{_board(roster.read(), language)}", flush=True)
+            time.sleep(FOLLOW_SECONDS)
+
+
+def _down(settings: Settings, language: str) -> None:
+    try:
+        attempts = scoreboard.of(roster.read()) if roster.file().exists() else []
+    except UsageProblem as damaged:  # the labs have to go all the same
+        _say(of_error(damaged), language)
+        attempts = []
+    if attempts:
+        file = settings.reports_dir / time.strftime("class-%Y%m%dT%H%M%SZ.csv", time.gmtime())
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(scoreboard.as_csv(attempts), encoding="utf-8")
+        _say(said("the scores are kept in {file}", file=file), language)
+    _say(said("the class has ended; labs removed: {number}", number=room.take_down()), language)

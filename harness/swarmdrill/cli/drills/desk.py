@@ -1,0 +1,110 @@
+"""`swarmdrill desk`: the prompt that a trainee of a class gets after the login."""
+
+import argparse
+import fcntl
+import os
+import signal
+import sys
+import termios
+from contextlib import suppress
+from importlib import import_module
+
+from swarmdrill.base import places, programs
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import chosen, translated
+from swarmdrill.base.messages import Message, of_error, said
+from swarmdrill.base.settings import Settings
+from swarmdrill.base.text import aligned
+from swarmdrill.machines.lab import default_lab
+from swarmdrill.training import kept
+from swarmdrill.training.classroom import allowed, roster
+
+HELP = {
+    "challenge list": said("name the challenges"),
+    "challenge start NAME": said("put your lab into that trouble, on new machines"),
+    "brief": said("say again what the challenge asks for"),
+    "ssh manager1": said("open a shell on that machine; `exit` comes back here"),
+    "challenge check": said("say what is still wrong"),
+    "challenge hint": said("tell the next of three hints"),
+    "challenge explain | solve | reset": said("explain it, solve it for you, or start it again"),
+    "status | gameday | down": said("look at your lab, play a game day, or take your lab down"),
+    "lang en | ja": said("choose the language"),
+    "exit": said("log out; your lab stays"),
+}
+
+
+class Desk:
+    """Carries out what one trainee types."""
+
+    def __init__(self, language: str) -> None:
+        self.language = language
+
+    def say(self, what: Message) -> None:
+        """One line."""
+        print(translated(what, self.language), flush=True)
+
+    def do(self, line: str) -> int:
+        """Carry out a line, and return its exit status."""
+        try:
+            return self._do(allowed.bare(line))
+        except UsageProblem as problem:
+            self.say(of_error(problem))
+            return ExitStatus.BAD_REQUEST
+
+    def _do(self, line: str) -> int:
+        match line.split():
+            case []:
+                pass
+            case ["help"]:
+                print(*aligned((f"  {name}", translated(what, self.language)) for name, what in HELP.items()), sep="\n")
+            case ["lang", language]:
+                self.language = chosen(language)
+            case ["brief"]:
+                challenge = kept.begun(default_lab()).challenge
+                print(*(each.in_language(self.language) for each in (challenge.title, challenge.brief)), sep="\n\n")
+            case words:
+                own = roster.read().challenges
+                for command in allowed.commands(line, default_lab(), own):
+                    if status := programs.on_this_terminal([*self._spoken(), *command]):
+                        return status
+                if own and words in (["challenge"], ["challenge", "list"]):
+                    print(*own, sep="\n")
+        return ExitStatus.GOOD
+
+    def _spoken(self) -> tuple[str, ...]:
+        """What has a command speak the trainee's language; the host need not have that locale."""
+        return ("env", "LC_ALL=", "LC_CTYPE=C.UTF-8", f"LC_MESSAGES={'ja_JP' if self.language == 'ja' else 'C'}.UTF-8")
+
+    def talk(self) -> None:
+        """Ask for lines until the trainee leaves."""
+        with suppress(ImportError):
+            import_module("readline")  # gives `input` a history and the arrow keys
+        self.say(said("You are {seat}. The trainer sees your challenges, hints and times.", seat=places.seat()))
+        self.do("help")
+        while True:
+            try:
+                line = input(f"{places.seat()}> ")
+                if line.strip() in ("exit", "quit", "logout"):
+                    return
+                self.do(line)
+            except KeyboardInterrupt:
+                print()
+            except EOFError:
+                return
+
+
+def run(arguments: argparse.Namespace, _: Settings) -> int:
+    """Behind `--` stand the language and one line to carry out; with an empty line it asks for lines."""
+    if len(arguments.command) != 2 or not places.seat():
+        raise UsageProblem(said("a desk is reached by a login: `swarmdrill class serve` prints them"))
+    language, line = arguments.command
+    # A server that runs under nohup or in the background hands down that these are ignored.
+    signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    signal.signal(signal.SIGINT, signal.default_int_handler)
+    if sys.stdin.isatty() and os.getsid(0) == os.getpid():
+        fcntl.ioctl(sys.stdin, termios.TIOCSCTTY, 0)  # for Ctrl-C, and for a hang-up when the server is killed
+    desk = Desk(chosen(language))
+    if line:
+        return desk.do(line)
+    desk.talk()
+    return ExitStatus.GOOD

@@ -1,0 +1,1 @@
+"""A class on one host: a seat for each trainee, the logins, and who has solved what."""

@@ -1,0 +1,54 @@
+"""What a trainee may type after the login, and what the host runs for it. No typed word is taken for a path."""
+
+import re
+from collections.abc import Mapping
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.machines.lab import Lab
+from swarmdrill.training import kept
+from swarmdrill.training.challenge import names
+from swarmdrill.training.classroom.roster import SWARMDRILL
+
+_AS_TYPED = re.compile(r"status|down|challenge( (list|hint|explain|solve|reset|check( [0-9]{1,3})?))?")
+_GAME_DAY = re.compile(r"gameday( --(seed|minutes)[= ][0-9]{1,9})*")
+_SSH = re.compile(r"ssh(?:\s+(\S+))?(?:\s+--(?=\s|$))?\s*([^\0]*)")
+
+
+def bare(line: str) -> str:
+    """The line without `swarmdrill`, which briefs and hints have before each command."""
+    return re.sub(r"^swarmdrill(\s+|$)", "", line.strip())
+
+
+def commands(line: str, lab: Lab, own: Mapping[str, str]) -> list[tuple[str, ...]]:
+    """What is run for the line, in turn. `own` has the folders of the trainer's challenges. Raises UsageProblem."""
+    words, down = line.split(), (*SWARMDRILL, "down")
+    match words:
+        case ["ssh", *_] if found := _SSH.fullmatch(line):
+            return [_ssh(lab, found[1] or "manager1", found[2])]
+        case ["challenge", "start", name]:
+            # The swarm with which a seat begins is in no challenge, and `start` would not replace it.
+            first = [down] if lab.kept and not kept.is_begun(lab) else []
+            return [*first, (*SWARMDRILL, "challenge", "start", challenge(name, own))]
+        case _ if _AS_TYPED.fullmatch(" ".join(words)) or _GAME_DAY.fullmatch(" ".join(words)):
+            return [(*SWARMDRILL, *words)]
+    raise UsageProblem(said("that is no command here: `help` lists them, and `ssh manager1` opens a machine's shell"))
+
+
+def challenge(name: str, own: Mapping[str, str]) -> str:
+    """What `challenge start` is given for that name. Raises UsageProblem where the class has no such challenge."""
+    if name not in (*own, *names()):
+        raise UsageProblem(said("this class has no challenge '{name}': `challenge list` names them", name=name))
+    return own.get(name, name)
+
+
+def _ssh(lab: Lab, machine: str, command: str) -> tuple[str, ...]:
+    if not lab.ssh_config.exists():
+        raise UsageProblem(said("your lab is not up: `challenge start NAME` boots it"))
+    there = [node.name for node in lab.plan().nodes]
+    if machine not in there:
+        raise UsageProblem(
+            said("there is no machine '{machine}'; this lab has {names:,}", machine=machine, names=there)
+        )
+    # The client runs on the host. Its escape key would open tunnels there, and an option would run a program there.
+    return ("ssh", "-F", str(lab.ssh_config), "-e", "none", "--", machine, *([command] if command else []))

@@ -1,0 +1,84 @@
+"""The trainer's board: a row for each trainee and a column for each challenge; every attempt as CSV."""
+
+import csv
+import io
+import statistics
+import time
+from collections.abc import Sequence
+from datetime import UTC, datetime
+
+from swarmdrill.base.languages import translated
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.text import aligned, columns
+from swarmdrill.training import kept
+from swarmdrill.training.classroom import scores
+from swarmdrill.training.classroom.roster import Roster
+from swarmdrill.training.classroom.scores import TraineeAttempt
+
+
+def of(roster: Roster) -> list[TraineeAttempt]:
+    """All attempts of a class until now, the oldest first."""
+    found = []
+    for seat in roster.seats:
+        found += scores.attempts(seat.name, scores.entries(seat.name), time.time() if kept.is_begun(seat.lab) else None)
+    return sorted(found, key=lambda each: each.started)
+
+
+def table(seats: Sequence[str], attempts: Sequence[TraineeAttempt], language: str, width: int) -> str:
+    """The board. Challenges that do not fit into `width` columns go into another table below."""
+    if not attempts:
+        return translated(said("nobody has started a challenge yet"), language)
+    names = ["", *seats, *(translated(each, language) for each in (said("solved by"), said("median time")))]
+    blocks = [[names]]
+    for challenge in dict.fromkeys(each.challenge for each in attempts):
+        cells = _column(seats, [each for each in attempts if each.challenge == challenge])
+        column = [challenge, *(translated(cell, language) for cell in cells)]
+        if len(blocks[-1]) > 1 and max(map(columns, _lines([*blocks[-1], column]))) > width:
+            blocks.append([names])
+        blocks[-1].append(column)
+    legend = said("minutes:seconds; each ? is a hint; shown: `challenge solve` did it")
+    return "\n\n".join([*("\n".join(_lines(block)) for block in blocks), translated(legend, language)])
+
+
+def _lines(block: Sequence[Sequence[str]]) -> list[str]:
+    return aligned(zip(*block, strict=True))
+
+
+def _column(seats: Sequence[str], attempts: Sequence[TraineeAttempt]) -> list[Message | str]:
+    """Of each seat the first attempt that solved it, else the last; then the sums."""
+    counted: dict[str, TraineeAttempt] = {}
+    for each in attempts:
+        if each.seat not in counted or counted[each.seat].state != "solved":
+            counted[each.seat] = each
+    solved = [each.seconds or 0 for each in counted.values() if each.state == "solved"]
+    return [
+        *(_cell(counted[seat]) if seat in counted else "-" for seat in seats),
+        f"{len(solved)}/{len(seats)}",
+        _clock(statistics.median(solved)) if solved else "-",
+    ]
+
+
+def _cell(attempt: TraineeAttempt) -> Message:
+    taken = f"{_clock(attempt.seconds or 0)} {'?' * attempt.hints}".strip()
+    return {
+        "solved": said("solved {time}", time=taken),
+        "working": said("working {time}", time=taken),
+        "shown": said("shown {time}", time=taken),
+        "left": said("not finished"),
+    }[attempt.state]
+
+
+def _clock(seconds: float) -> str:
+    return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
+
+
+def as_csv(attempts: Sequence[TraineeAttempt]) -> str:
+    """Every attempt, for a spreadsheet; the same in every language."""
+    text = io.StringIO()
+    rows = csv.writer(text, lineterminator="\n")
+    rows.writerow(("seat", "challenge", "started", "state", "seconds", "hints"))
+    for each in attempts:
+        started = datetime.fromtimestamp(each.started, UTC).isoformat(timespec="seconds")
+        seconds = None if each.seconds is None else int(each.seconds)
+        rows.writerow((each.seat, each.challenge, started, each.state, seconds, each.hints))
+    return text.getvalue()

@@ -1,0 +1,96 @@
+"""Who has solved what, with times: a journal for each seat, which outlives the seat's labs."""
+
+import time
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from pydantic import TypeAdapter, ValidationError
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.base.stored import problem
+from swarmdrill.machines.lab import Lab
+from swarmdrill.training.challenge import HINTS
+from swarmdrill.training.kept import Begun
+
+Happening = Literal["started", "hint", "shown", "solved"]
+
+
+@dataclass(frozen=True)
+class ScoreEntry:
+    """A line of a journal. `attempt` is when the challenge was set up; it and `at` are seconds since the epoch."""
+
+    challenge: str
+    attempt: float
+    what: Happening
+    at: float
+
+
+@dataclass(frozen=True)
+class TraineeAttempt:
+    """One start of a challenge by one trainee.
+
+    Args:
+        seat: whose.
+        challenge: its name.
+        started: when the lab was ready, in seconds since the epoch.
+        state: `shown` where `challenge solve` did the work; `left` where the lab has gone before any end.
+        seconds: until the first `check` that said solved, until `solve`, or until now; None where it was left.
+        hints: how many were told until then.
+    """
+
+    seat: str
+    challenge: str
+    started: float
+    state: Literal["working", "solved", "shown", "left"]
+    seconds: float | None
+    hints: int
+
+
+_FORM = TypeAdapter(ScoreEntry)
+
+
+def _journal(seat: str) -> Path:
+    return places.classroom() / f"{seat}.jsonl"
+
+
+def note(lab: Lab, begun: Begun, what: Happening) -> None:
+    """Write down what happens now in a trainee's lab; of other labs nothing is kept."""
+    if lab.of_trainee and places.classroom().is_dir():
+        entry = ScoreEntry(Path(begun.name).name, begun.at, what, time.time())
+        with _journal(lab.directory.name).open("ab", buffering=0) as journal:
+            journal.write(_FORM.dump_json(entry) + b"\n")
+
+
+def entries(seat: str) -> list[ScoreEntry]:
+    """The journal of a seat, without a line that is being written. Raises UsageProblem where it is damaged."""
+    file = _journal(seat)
+    try:
+        return [_FORM.validate_json(line) for line in file.read_bytes().split(b"\n")[:-1]] if file.exists() else []
+    except ValidationError as wrong:
+        raise UsageProblem(said("{path}: {problem}", path=file, problem=problem(wrong))) from None
+
+
+def attempts(seat: str, journal: Sequence[ScoreEntry], now: float | None) -> list[TraineeAttempt]:
+    """What a journal comes to, the oldest first. `now` is None where the seat's lab is in no challenge any more."""
+    grouped: dict[float, list[ScoreEntry]] = defaultdict(list)
+    for entry in journal:
+        grouped[entry.attempt].append(entry)
+    return [_attempt(seat, each, now if attempt == max(grouped) else None) for attempt, each in grouped.items()]
+
+
+def _attempt(seat: str, journal: Sequence[ScoreEntry], now: float | None) -> TraineeAttempt:
+    first, hints = journal[0], 0
+    # A game day notes no start: the board would tell the room what is about to break.
+    started = first.at if first.what == "started" else first.attempt
+    for entry in journal:
+        if entry.what == "solved" or entry.what == "shown":
+            return TraineeAttempt(seat, first.challenge, started, entry.what, entry.at - started, hints)
+        hints = min(HINTS, hints + (entry.what == "hint"))
+    if now is None:
+        return TraineeAttempt(seat, first.challenge, started, "left", None, hints)
+    return TraineeAttempt(seat, first.challenge, started, "working", now - started, hints)
