@@ -23,7 +23,7 @@ from swarmdrill.machines.containers import limits
 from swarmdrill.machines.containers.limits import MachineLimits
 from swarmdrill.training import challenge
 from swarmdrill.training.classroom import allowed, door, room, roster, scoreboard
-from swarmdrill.training.classroom.roster import MOST_SEATS, SWARMDRILL, Roster, Seat
+from swarmdrill.training.classroom.roster import MOST_SEATS, SWARMDRILL, ClassRoster, Seat
 
 WORDS = ("up", "serve", "start", "board", "down")
 # The trainer's settings that hold for the labs of all trainees.
@@ -161,7 +161,7 @@ def _serve(listen: str, port: int, language: str) -> None:
         asyncio.run(door.serve(listen, port, (*SWARMDRILL, "desk", "--", language), opened))
 
 
-def _board(people: Roster, language: str) -> str:
+def _board(people: ClassRoster, language: str) -> str:
     seats = [seat.name for seat in people.seats]
     return scoreboard.table(seats, scoreboard.of(people), language, shutil.get_terminal_size((100, 30)).columns)
 

@@ -8,7 +8,7 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.base.waiting import Clock
 from swarmdrill.cli.progress import announce, reap
 from swarmdrill.machines import hosts, registry
-from swarmdrill.machines.lab import Lab, labs_here
+from swarmdrill.machines.lab import Lab, own_labs
 from swarmdrill.swarm.cluster import Cluster
 
 
@@ -20,7 +20,7 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     announce()
     hosts.that_answers(settings)
     reap(settings)
-    labs = [lab for lab in labs_here() if lab.ssh_config.exists()]
+    labs = [lab for lab in own_labs() if lab.ssh_config.exists()]
     if not labs:
         print("no lab is up here; `swarmdrill up` boots one")
     # Every lab is shown, also when another one is only booting or ending and cannot be asked.

@@ -17,7 +17,7 @@ from swarmdrill.machines import registry, removal
 from swarmdrill.machines.build import releases
 from swarmdrill.machines.lab import Lab, labs_here
 from swarmdrill.training.classroom import roster
-from swarmdrill.training.classroom.roster import SWARMDRILL, Roster, Seat
+from swarmdrill.training.classroom.roster import SWARMDRILL, ClassRoster, Seat
 
 # A third of what a lab of three may take (docs/performance.md).
 MIB_PER_MACHINE = 128
@@ -38,7 +38,7 @@ def prepare(settings: Settings, seats: int, missing: int) -> None:
     provider.prepare(release)
 
 
-def at_each(people: Roster, seats: Sequence[Seat], *words: str) -> Iterator[tuple[Seat, Ended]]:
+def at_each(people: ClassRoster, seats: Sequence[Seat], *words: str) -> Iterator[tuple[Seat, Ended]]:
     """Run `swarmdrill` with these words for each seat, a few at a time. One that fails does not stop the others."""
 
     def at(seat: Seat) -> tuple[Seat, Ended]:

@@ -42,7 +42,7 @@ class Seat:
 
 
 @dataclass(frozen=True, config=CLOSED)
-class Roster:
+class ClassRoster:
     """A class.
 
     Args:
@@ -57,7 +57,7 @@ class Roster:
     seats: tuple[Seat, ...]
     challenges: Mapping[str, str]
 
-    def with_seats(self, number: int) -> "Roster":
+    def with_seats(self, number: int) -> "ClassRoster":
         """The same with at least so many seats; those that there are keep their logins."""
         more = (
             Seat(f"trainee{each + 1:02}", "".join(secrets.choice(_LETTERS) for _ in range(_LENGTH)))
@@ -84,7 +84,7 @@ class Roster:
         new.replace(file())
 
 
-_FORM = TypeAdapter(Roster)
+_FORM = TypeAdapter(ClassRoster)
 
 
 def file() -> Path:
@@ -92,12 +92,12 @@ def file() -> Path:
     return places.classroom() / "roster.json"
 
 
-def empty() -> Roster:
+def empty() -> ClassRoster:
     """A new class, without seats."""
-    return Roster(secrets.token_hex(16), {}, (), {})
+    return ClassRoster(secrets.token_hex(16), {}, (), {})
 
 
-def read() -> Roster:
+def read() -> ClassRoster:
     """The class of this state directory. Raises UsageProblem where there is none."""
     try:
         return _FORM.validate_json(file().read_bytes())

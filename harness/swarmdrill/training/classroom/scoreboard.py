@@ -12,11 +12,11 @@ from swarmdrill.base.messages import Message, said
 from swarmdrill.base.text import aligned, columns
 from swarmdrill.training import kept
 from swarmdrill.training.classroom import scores
-from swarmdrill.training.classroom.roster import Roster
+from swarmdrill.training.classroom.roster import ClassRoster
 from swarmdrill.training.classroom.scores import TraineeAttempt
 
 
-def of(roster: Roster) -> list[TraineeAttempt]:
+def of(roster: ClassRoster) -> list[TraineeAttempt]:
     """All attempts of a class until now, the oldest first."""
     found = []
     for seat in roster.seats:
