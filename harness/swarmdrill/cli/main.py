@@ -77,6 +77,7 @@ VERBS = {
     ),
     "diff": Verb("backups.diff", "say what the swarm held in one backup and not in another", looks=True, lab=False),
     "verify": Verb("backups.verify", "restore a backup where nobody can reach it, and say what came back", boots=True),
+    "bundle": Verb("host.bundle", "pack all that set-up would download into one file, for a room without a network"),
     "engines": Verb("host.engines", "list the versions of Docker that machines can have here", looks=True),
     "clean": Verb("host.clean", "remove everything this product made on this machine"),
     "hosts": Verb("host.others", "have other hosts ready that drill for this one, look at them, or clean them"),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from swarmdrill.base.errors import ExitStatus
+    from swarmdrill.setup.requirements import Requirement
 
 MINIMUM = (3, 11)
 # base.errors.ExitStatus.BAD_REQUEST, for a Python that cannot read that module.
@@ -47,19 +48,19 @@ def main(arguments: Sequence[str] | None = None) -> int:
     return verb(settings.provider, settings.docker_host)
 
 
-def check(provider: str, docker_host: str) -> ExitStatus:
+def check(provider: str, docker_host: str, table: Sequence[Requirement] = ()) -> ExitStatus:
     """Print the table of what the provider requires; nothing is changed."""
     from swarmdrill.base.errors import ExitStatus
     from swarmdrill.base.settings import how_to
     from swarmdrill.setup import doctor, requirements
 
-    table = requirements.table(provider, docker_host)
+    table = table or requirements.table(provider, docker_host)
     findings = requirements.examine(table)
     print(doctor.requirements_table(table, findings, how_to("setup", provider)))
     return ExitStatus.GOOD if doctor.complete(table, findings) else ExitStatus.FAILED
 
 
-def set_up(provider: str, docker_host: str) -> ExitStatus:
+def set_up(provider: str, docker_host: str, table: Sequence[Requirement] = ()) -> ExitStatus:
     """Install what is missing; an error is one message with the command to paste."""
     from swarmdrill.base import directories, places
     from swarmdrill.base.errors import ExitStatus
@@ -68,7 +69,7 @@ def set_up(provider: str, docker_host: str) -> ExitStatus:
 
     this = how_to("setup")
     try:
-        install.set_up(requirements.table(provider, docker_host), drill=how_to("drill", provider))
+        install.set_up(table or requirements.table(provider, docker_host), drill=how_to("drill", provider))
         directories.hide_from_git(places.state())
     except steps.UserMustAct as problem:
         print(f"{this}: {problem}", file=sys.stderr)

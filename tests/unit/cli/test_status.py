@@ -23,7 +23,7 @@ def test_a_lab_that_cannot_be_asked_says_nothing_of_a_swarm(
 ) -> None:
     monkeypatch.setattr(status.hosts, "that_answers", lambda _: None)
     monkeypatch.setattr(status, "reap", lambda _: None)
-    monkeypatch.setattr(status, "labs_here", lambda: [SimpleNamespace(ssh_config=tmp_path) for _ in labs])
+    monkeypatch.setattr(status, "own_labs", lambda: [SimpleNamespace(ssh_config=tmp_path) for _ in labs])
     found = iter(labs)
     monkeypatch.setattr(status, "_show", lambda *_: next(found))
     assert status.run(argparse.Namespace(), Settings.read({}, lambda _: None)) is ends

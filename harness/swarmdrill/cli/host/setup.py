@@ -1,18 +1,40 @@
 """`swarmdrill setup`: get what is missing on this machine."""
 
 import argparse
+from pathlib import Path
 
-from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base import places
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
+from swarmdrill.machines.build import releases
+from swarmdrill.machines.containers import image
 from swarmdrill.setup import __main__ as setup
+from swarmdrill.setup.bundle import contents, offline
+from swarmdrill.setup.requirements import Requirement
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """The option that only this verb has."""
+    """The options that only this verb has."""
     parser.add_argument("--check", action="store_true", help="change nothing; only say what is missing")
+    parser.add_argument("--bundle", metavar="FILE", help=said("take all from this bundle, and ask no network"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Get what drills on machines of the provider need; with `--check`, only say what is missing."""
     verb = setup.check if arguments.check else setup.set_up
+    if arguments.bundle is not None:
+        return verb(settings.provider, settings.docker_host, _from_bundle(places.at_home(arguments.bundle), settings))
     return verb(settings.provider, settings.docker_host)
+
+
+def _from_bundle(file: Path, settings: Settings) -> list[Requirement]:
+    """Raises UsageProblem unless a lab would boot from it: a missing image would be built, which takes a network."""
+    if settings.provider != "docker":
+        raise UsageProblem(said("a bundle is for machines that are containers: use --provider=docker"))
+    index, known = contents.checked(file), releases.releases()
+    if any(name not in known or image.tag(known[name]) != tag for name, tag in index.images.items()):
+        raise contents.of_another_version(file)
+    if settings.engine not in index.images:
+        raise UsageProblem(said("the bundle has Docker {there:,}: choose one with --engine", there=tuple(index.images)))
+    return offline.table(file, index, settings.docker_host)

@@ -37,6 +37,7 @@ DIRECTORIES = {
     "booting": r"\d+\.lock",
     "boxes": r"metadata\.json|\d+\.\d+\.\d+\.\d+",
     "building": r"",
+    "bundle": r"parts",
     "class": r"(roster|limits)\.json|roster\.new|host-key|trainee\d\d\.jsonl",
     "drilling": r"\d+\.lock",
     "engine": r"docker\.pid|dockerd\.(log|pid)",

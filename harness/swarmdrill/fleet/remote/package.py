@@ -59,10 +59,10 @@ def _packed_again(directory: Path) -> Path:
     (about,) = {each.parts[0] for each in files if each.parts[0].endswith(".dist-info")}
     path = directory / f"{about.removesuffix('.dist-info')}-py3-none-any.whl"
     record = []
-    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED) as archive:
+    with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
         for each in files:
             content = each.read_binary()
-            archive.writestr(str(each), content)
+            archive.write(str(each.locate()), str(each))  # with its mode: the nodes' scripts have to stay executable
             found = base64.urlsafe_b64encode(hashlib.sha256(content).digest()).rstrip(b"=").decode()
             record.append(f"{each},sha256={found},{len(content)}\n")
         archive.writestr(f"{about}/RECORD", "".join([*record, f"{about}/RECORD,,\n"]))

@@ -1,0 +1,53 @@
+"""`swarmdrill bundle`: pack all that set-up would download into one file."""
+
+import argparse
+import os
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.languages import chosen, translated
+from swarmdrill.base.messages import said
+from swarmdrill.base.settings import Settings
+from swarmdrill.cli.progress import announce
+from swarmdrill.fleet import bundling
+from swarmdrill.machines import hosts, registry
+from swarmdrill.machines.build import releases
+from swarmdrill.setup.bundle import contents
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Where to, and with which engines."""
+    where = said("the file to write (default swarmdrill.bundle)")
+    parser.add_argument("file", nargs="?", default="swarmdrill.bundle", metavar="FILE", help=where)
+    more = said("pack the image of this version of Docker too; may be repeated")
+    parser.add_argument("--also", action="append", default=[], metavar="ENGINE", help=more)
+
+
+def run(arguments: argparse.Namespace, settings: Settings) -> None:
+    """Write it, and say how it is used."""
+    language, file = chosen(getattr(arguments, "lang", None)), places.at_home(arguments.file)
+    if settings.provider != "docker":
+        raise UsageProblem(said("a bundle is for machines that are containers: use --provider=docker"))
+    if file.exists() or not file.parent.is_dir() or not os.access(file.parent, os.W_OK):
+        raise UsageProblem(said("{file}: name a new file in a directory that you may write to", file=file))
+    engines = [releases.release(name) for name in dict.fromkeys((settings.engine, *arguments.also))]
+    if own := [each.name for each in engines if each not in releases.releases().values()]:
+        raise UsageProblem(said("a bundle takes only engines that come with swarmdrill, not {names:,}", names=own))
+    registry.asked_for(settings).require()
+    announce()
+    lines = (
+        *bundling.make(file, engines, hosts.asked_for(settings)),
+        said(
+            "{file} has {size:.0f} MB, SHA-256 {digest}",
+            file=file,
+            size=file.stat().st_size / 1e6,
+            digest=contents.digest_of(file),
+        ),
+        said(
+            "on a computer with {system} and Python {python}: python3 {name}",
+            system=contents.this_system(),
+            python=contents.this_python(),
+            name=file.name,
+        ),
+    )
+    print(*(translated(line, language) for line in lines), sep="\n")

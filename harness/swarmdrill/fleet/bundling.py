@@ -1,0 +1,79 @@
+"""Make a bundle: node images, this swarmdrill with all that it needs, Debian packages, and the report's generator."""
+
+import shutil
+import sys
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+import swarmdrill
+from swarmdrill.base import places
+from swarmdrill.base.messages import Message, said
+from swarmdrill.fleet.remote import package
+from swarmdrill.host import tools
+from swarmdrill.host.host import Host
+from swarmdrill.machines.build.releases import EngineRelease
+from swarmdrill.machines.containers import image
+from swarmdrill.setup import apt, generator, requirements, steps
+from swarmdrill.setup.bundle import contents, first, offline
+
+SECONDS = 1800
+
+
+def make(file: Path, engines: Sequence[EngineRelease], host: Host) -> list[Message]:
+    """Write it, and say what had to be left out. It needs a network. Raises StepFailed, or LabBroken for a build."""
+    images = {release.name: image.ensure(release, host) for release in engines}
+    with contents.scratch() as parts:
+        for name in (contents.WHEELS, contents.DEBS, contents.IMAGES, contents.GENERATOR):
+            (parts / name).mkdir()
+        (parts / "__main__.py").write_text(first.STARTER, encoding="utf-8")
+        _wheels(parts / contents.WHEELS)
+        left_out = [*_debs(parts / contents.DEBS), *_generator(parts / contents.GENERATOR)]
+        for engine, tag in images.items():
+            with steps.step("save the node image for Docker {version}", version=engine):
+                saved = parts / contents.IMAGES / f"{engine}.tar"
+                steps.run(host.docker_command("save", f"--output={saved}", tag), timeout=SECONDS)
+        with steps.step("pack {file}", file=file):
+            contents.pack(parts, parts / "packed", swarmdrill.__version__, images)
+            shutil.move(parts / "packed", file)
+    return left_out
+
+
+def _wheels(directory: Path) -> None:
+    """In the versions that are installed here. Recorded runs and challenges are in swarmdrill's own wheel."""
+    with steps.step("collect the wheels of swarmdrill and of all that it needs"):
+        own, versions = package.wheel(directory), directory / "constraints.txt"
+        versions.write_text(package.constraints(), encoding="utf-8")
+        options = ("--quiet", f"--wheel-dir={directory}", f"--constraint={versions}")
+        steps.run([sys.executable, "-m", "pip", "wheel", *options, f"{own}[board]", "pip"], timeout=SECONDS)
+        versions.unlink()
+
+
+def _debs(directory: Path) -> Iterator[Message]:
+    """With all that they depend on, as for a computer on which nothing is installed."""
+    names: list[str] = []
+    for each in requirements.table("docker"):
+        if each.packages and each.name not in offline.NOT_NEEDED:
+            there, absent = apt.choose(each.packages)
+            if absent or tools.as_numbers(apt.candidate(there[0])) < each.minimum:
+                yield said("not in the bundle: {name}; apt offers none here that will do", name=each.name)
+            else:
+                names += [name for name in there if name not in names]
+    if names:
+        (directory / "partial").mkdir()
+        options = (
+            *("--download-only", "-oDebug::NoLocking=true", "-oDir::State::Status=/dev/null"),
+            *(f"-oDir::Cache::archives={directory}", "-oDir::Cache::pkgcache=", "-oDir::Cache::srcpkgcache="),
+        )
+        with steps.step("download {packages:,}", packages=names):
+            steps.run(apt.install_command(names, options=options), timeout=SECONDS)
+        # apt writes the colon of an epoch as %3a, and reads a path as a URI.
+        for deb in list(directory.glob("*%*")):
+            deb.rename(deb.with_name(deb.name.replace("%", "_")))
+
+
+def _generator(directory: Path) -> Iterator[Message]:
+    if generator.examine().ok:
+        packed = str(directory / "allure.tar")
+        steps.run(["tar", "-cf", packed, "-C", str(places.state()), generator.TARGET], timeout=SECONDS)
+    else:
+        yield said("not in the bundle: the generator of the HTML report; set-up has not installed it here")

@@ -1,0 +1,144 @@
+"""The file of a bundle: a zip archive that Python can run, with a list of its files and their digests."""
+
+import hashlib
+import json
+import platform
+import re
+import shutil
+import sys
+import zipfile
+import zlib
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+from swarmdrill.base import locks, places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+
+FORMAT = 1
+INDEX = "bundle.json"
+WHEELS, DEBS, IMAGES, GENERATOR = "wheels", "debs", "images", "generator"
+_NAME = re.compile(rf"__main__\.py|({WHEELS}|{DEBS}|{IMAGES}|{GENERATOR})/\w[^/]*")
+_TURN_SECONDS = 1800
+
+
+@dataclass(frozen=True)
+class BundleIndex:
+    """What a bundle has, and for which computers.
+
+    Args:
+        version: of the swarmdrill in it.
+        system: the one that its Debian packages are for: `debian 12`.
+        python: the one that its wheels are for: `3.11`.
+        processor: `x86_64`.
+        images: the tags of the node images, by engine.
+        files: their SHA-256, by name.
+    """
+
+    version: str
+    system: str
+    python: str
+    processor: str
+    images: Mapping[str, str]
+    files: Mapping[str, str]
+
+
+def this_system() -> str:
+    """As `BundleIndex.system` has it."""
+    try:
+        release = platform.freedesktop_os_release()
+    except OSError:
+        return platform.system()
+    return f"{release['ID']} {release.get('VERSION_ID', '')}".strip()
+
+
+def this_python() -> str:
+    """As `BundleIndex.python` has it."""
+    return f"{sys.version_info.major}.{sys.version_info.minor}"
+
+
+def digest_of(file: Path) -> str:
+    """As sha256sum prints it."""
+    with file.open("rb") as content:
+        return hashlib.file_digest(content, "sha256").hexdigest()
+
+
+@contextmanager
+def scratch() -> Iterator[Path]:
+    """An empty directory for the parts. What a killed process left there goes now, or with `swarmdrill clean`."""
+    parts = places.state() / "bundle" / "parts"
+    with locks.turn(parts.parent, said("nobody else packs or unpacks a bundle"), timeout=_TURN_SECONDS):
+        shutil.rmtree(parts, ignore_errors=True)
+        parts.mkdir()
+        try:
+            yield parts
+        finally:
+            shutil.rmtree(parts)
+
+
+def pack(parts: Path, file: Path, version: str, images: Mapping[str, str]) -> None:
+    """Write all files below `parts` into a bundle for computers like this one."""
+    found = {path.relative_to(parts).as_posix(): path for path in sorted(parts.rglob("*")) if path.is_file()}
+    digests = {name: digest_of(path) for name, path in found.items()}
+    index = BundleIndex(version, this_system(), this_python(), platform.machine(), images, digests)
+    with zipfile.ZipFile(file, "w", strict_timestamps=False) as archive:
+        archive.writestr(INDEX, json.dumps({"format": FORMAT, **asdict(index)}, indent=2))
+        for name, path in found.items():
+            archive.write(path, name, zipfile.ZIP_DEFLATED if path.suffix == ".tar" else zipfile.ZIP_STORED, 1)
+
+
+def checked(file: Path) -> BundleIndex:
+    """Its index. Raises UsageProblem unless it has exactly the listed files, unchanged, and is for this processor."""
+    try:
+        with zipfile.ZipFile(file) as archive:
+            index = _index(file, archive)
+            there = set(archive.namelist()) - {INDEX}
+            for name in sorted(there | set(index.files)):
+                if name not in there or not _NAME.fullmatch(name) or _digest(archive, name) != index.files.get(name):
+                    raise UsageProblem(
+                        said("{file}: {name} is not as it was packed; copy the bundle again", file=file, name=name)
+                    )
+    except (zipfile.BadZipFile, zlib.error, EOFError, KeyError, ValueError, TypeError, AttributeError):
+        raise UsageProblem(said("{file} is no bundle, or it is damaged; copy the bundle again", file=file)) from None
+    require_same(index.processor, platform.machine())
+    return index
+
+
+def require_same(packed: str, here: str) -> None:
+    """Raise UsageProblem where the bundle is for another processor, system or Python."""
+    if packed != here:
+        raise UsageProblem(
+            said(
+                "the bundle is for {packed}, and this computer has {here}: make it on a computer like this one",
+                packed=packed,
+                here=here,
+            )
+        )
+
+
+def _index(file: Path, archive: zipfile.ZipFile) -> BundleIndex:
+    fields = json.loads(archive.read(INDEX))
+    if fields.pop("format") != FORMAT:
+        raise of_another_version(file)
+    return BundleIndex(**fields)
+
+
+def of_another_version(file: Path) -> UsageProblem:
+    """The refusal of a bundle that this swarmdrill cannot use."""
+    return UsageProblem(said("{file} is of another version of swarmdrill: `python3 {file}` installs that", file=file))
+
+
+def _digest(archive: zipfile.ZipFile, name: str) -> str:
+    found = hashlib.sha256()
+    with archive.open(name) as content:
+        while chunk := content.read(1 << 20):
+            found.update(chunk)
+    return found.hexdigest()
+
+
+def unpacked(file: Path, beginning: str, directory: Path) -> list[Path]:
+    """Unpack the files of a checked bundle whose names begin so."""
+    with zipfile.ZipFile(file) as archive:
+        return [Path(archive.extract(name, directory)) for name in archive.namelist() if name.startswith(beginning)]

@@ -1,0 +1,100 @@
+"""Set this machine up from a bundle. Nothing here asks a network."""
+
+import shutil
+from collections.abc import Sequence
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from swarmdrill.base import places, programs
+from swarmdrill.base.messages import said
+from swarmdrill.host.host import this_host
+from swarmdrill.host.tools import ToolFinding
+from swarmdrill.setup import apt, generator, requirements, steps
+from swarmdrill.setup.bundle import contents
+from swarmdrill.setup.bundle.contents import BundleIndex
+from swarmdrill.setup.requirements import Requirement
+
+# Whoever runs this has Python and its environment. Images are loaded and not built, and no tests are run.
+NOT_NEEDED = ("Python", "Python environment", "mmdebstrap", "bubblewrap")
+LOAD_SECONDS = 900
+# apt knows the files that it is given and no source, keeps no cache of that view, and removes nothing to make room.
+_NO_SOURCES = (
+    *("-oDir::Etc::SourceList=/dev/null", "-oDir::Etc::SourceParts=-"),
+    *("-oDir::Cache::pkgcache=", "-oDir::Cache::srcpkgcache=", "--no-remove"),
+)
+
+
+def table(file: Path, index: BundleIndex, docker_host: str) -> list[Requirement]:
+    """What drills on containers need, each made from the checked bundle. What is optional and not in it is left out."""
+    usual = [each for each in requirements.table("docker", docker_host) if each.name not in NOT_NEEDED]
+    same = index.system == contents.this_system()
+    packaged = [each for each in usual if each.packages and (not each.optional or (same and _packed(each, index)))]
+    found = []
+    for each in usual:
+        if each in packaged:
+            found.append(replace(each, packages=(), make=partial(_install, file, index, each)))
+        elif each.make is generator.install:
+            if any(name.startswith(contents.GENERATOR) for name in index.files):
+                found.append(replace(each, make=partial(_generator, file)))
+        elif not each.packages:
+            found.append(each)
+    for engine, tag in index.images.items():
+        load = partial(_load, file, engine, docker_host)
+        found.append(Requirement(tag, said("machines are made from"), partial(_image, tag, docker_host), make=load))
+    return found
+
+
+def _packed(requirement: Requirement, index: BundleIndex) -> Sequence[str]:
+    """The names of its packages in the bundle; none unless all are there."""
+    there = {Path(name).name.partition("_")[0] for name in index.files if name.startswith(contents.DEBS)}
+    names = [next((name for name in entry.split("|") if name in there), "") for entry in requirement.packages]
+    return names if all(names) else ()
+
+
+def _install(file: Path, index: BundleIndex, requirement: Requirement) -> None:
+    if requirement.examine().ok:  # it came with another one
+        return
+    names = _packed(requirement, index)
+    if not names or index.system != contents.this_system():
+        raise steps.UserMustAct(
+            said(
+                "the bundle has no {name} for {system}: install it yourself, or make the bundle on that system",
+                name=requirement.name,
+                system=contents.this_system(),
+            )
+        )
+    if (prefix := apt.privilege()) is None:
+        if requirement.optional:
+            raise steps.StepFailed(said("root is needed to install {packages}", packages=" ".join(names)))
+        raise steps.UserMustAct(said("root is needed to install {packages:,}: run `sudo -v` first", packages=names))
+    with contents.scratch() as parts, steps.step("install {packages:,}", packages=names):
+        debs = "".join(f'"{each}";\n' for each in contents.unpacked(file, contents.DEBS, parts))
+        (parts / "apt.conf").write_text(f"APT::Sources::With {{\n{debs}}};\n", encoding="utf-8")
+        options = (*_NO_SOURCES, f"--config-file={parts / 'apt.conf'}")
+        steps.run(apt.install_command(names, prefix, options), timeout=apt.INSTALL_SECONDS)
+        if problem := requirement.examine().problem:
+            raise steps.StepFailed(said("{name}: {error}", name=requirement.name, error=problem))
+
+
+def _generator(file: Path) -> None:
+    target = places.state() / generator.TARGET
+    with contents.scratch() as parts, steps.step("install the Allure generator"):
+        (packed,) = contents.unpacked(file, contents.GENERATOR, parts)
+        steps.run(["tar", "--no-same-owner", "-xf", str(packed), "-C", str(parts)], timeout=LOAD_SECONDS)
+        shutil.rmtree(target, ignore_errors=True)
+        (parts / generator.TARGET).rename(target)
+
+
+def _image(tag: str, docker_host: str) -> ToolFinding:
+    try:
+        this_host(docker_host).docker("image", "inspect", tag)
+    except programs.ClientFailed:
+        return ToolFinding(problem=said("the image is not loaded"))
+    return ToolFinding(tag)
+
+
+def _load(file: Path, engine: str, docker_host: str) -> None:
+    with contents.scratch() as parts, steps.step("load the node image for Docker {version}", version=engine):
+        (packed,) = contents.unpacked(file, f"{contents.IMAGES}/{engine}.tar", parts)
+        steps.run(this_host(docker_host).docker_command("load", f"--input={packed}"), timeout=LOAD_SECONDS)
