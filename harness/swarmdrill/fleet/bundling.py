@@ -11,6 +11,7 @@ from swarmdrill.base.messages import Message, said
 from swarmdrill.fleet.remote import package
 from swarmdrill.host import tools
 from swarmdrill.host.host import Host
+from swarmdrill.machines.build import packages, releases
 from swarmdrill.machines.build.releases import EngineRelease
 from swarmdrill.machines.containers import image
 from swarmdrill.setup import apt, generator, requirements, steps
@@ -27,7 +28,7 @@ def make(file: Path, engines: Sequence[EngineRelease], host: Host) -> list[Messa
             (parts / name).mkdir()
         (parts / "__main__.py").write_text(first.STARTER, encoding="utf-8")
         _wheels(parts / contents.WHEELS)
-        left_out = [*_debs(parts / contents.DEBS), *_generator(parts / contents.GENERATOR)]
+        left_out = [*_debs(parts / contents.DEBS), *_generator(parts / contents.GENERATOR), *_upgrades(parts, engines)]
         for engine, tag in images.items():
             with steps.step("save the node image for Docker {version}", version=engine):
                 saved = parts / contents.IMAGES / f"{engine}.tar"
@@ -69,6 +70,19 @@ def _debs(directory: Path) -> Iterator[Message]:
         # apt writes the colon of an epoch as %3a, and reads a path as a URI.
         for deb in list(directory.glob("*%*")):
             deb.rename(deb.with_name(deb.name.replace("%", "_")))
+
+
+def _upgrades(parts: Path, engines: Sequence[EngineRelease]) -> Iterator[Message]:
+    """The packages of these engines and of all newer ones: a challenge may have a trainee upgrade a machine."""
+    oldest = min(tools.as_numbers(each.version) for each in engines)
+    for release in releases.releases().values():
+        if tools.as_numbers(release.version) >= oldest:
+            if debs := packages.of(release):
+                shutil.copytree(debs[0].parent, parts / contents.UPGRADES / debs[0].parent.name)
+            else:
+                yield said(
+                    "not in the bundle: {name}; apt offers none here that will do", name=f"Docker {release.name}"
+                )
 
 
 def _generator(directory: Path) -> Iterator[Message]:

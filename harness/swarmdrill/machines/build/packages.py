@@ -22,10 +22,10 @@ def of(release: EngineRelease) -> tuple[Path, ...]:
     """
     if release.files:
         return release.debs
-    if release.base or not shutil.which("apt-get") or not (archive := rootfs.archive()):
-        return ()
     kept = releases.adopted() / f"packages-{hashlib.sha256(repr(release).encode()).hexdigest()[:12]}"
     if not kept.exists():
+        if release.base or not shutil.which("apt-get") or not (archive := rootfs.archive()):
+            return ()
         with sandbox.turn() as scratch:
             if not kept.exists():  # nobody else got them meanwhile
                 with trace.phase("download the packages of Docker {version}", version=release.version):

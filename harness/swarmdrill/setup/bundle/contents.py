@@ -20,7 +20,9 @@ from swarmdrill.base.messages import said
 FORMAT = 1
 INDEX = "bundle.json"
 WHEELS, DEBS, IMAGES, GENERATOR = "wheels", "debs", "images", "generator"
-_NAME = re.compile(rf"__main__\.py|({WHEELS}|{DEBS}|{IMAGES}|{GENERATOR})/\w[^/]*")
+# The packages that machines are upgraded with, as the state directory has them.
+UPGRADES = "engines"
+_NAME = re.compile(rf"__main__\.py|({WHEELS}|{DEBS}|{IMAGES}|{GENERATOR}|{UPGRADES}/packages-[0-9a-f]+)/\w[^/]*")
 _TURN_SECONDS = 1800
 
 

@@ -42,6 +42,9 @@ def table(file: Path, index: BundleIndex, docker_host: str) -> list[Requirement]
     for engine, tag in index.images.items():
         load = partial(_load, file, engine, docker_host)
         found.append(Requirement(tag, said("machines are made from"), partial(_image, tag, docker_host), make=load))
+    for folder in sorted({str(Path(name).parent) for name in index.files if name.startswith(contents.UPGRADES)}):
+        why = said("machines are upgraded with")
+        found.append(Requirement(folder, why, partial(_kept, folder), make=partial(_keep, file, folder)))
     return found
 
 
@@ -84,6 +87,17 @@ def _generator(file: Path) -> None:
         steps.run(["tar", "--no-same-owner", "-xf", str(packed), "-C", str(parts)], timeout=LOAD_SECONDS)
         shutil.rmtree(target, ignore_errors=True)
         (parts / generator.TARGET).rename(target)
+
+
+def _kept(folder: str) -> ToolFinding:
+    return ToolFinding() if (places.state() / folder).is_dir() else ToolFinding(problem=said("it is not unpacked"))
+
+
+def _keep(file: Path, folder: str) -> None:
+    with contents.scratch() as parts, steps.step("unpack {folder}", folder=folder):
+        contents.unpacked(file, f"{folder}/", parts)
+        (places.state() / contents.UPGRADES).mkdir(exist_ok=True)
+        (parts / folder).rename(places.state() / folder)
 
 
 def _image(tag: str, docker_host: str) -> ToolFinding:

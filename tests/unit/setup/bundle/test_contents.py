@@ -1,0 +1,74 @@
+"""A bundle that is not as it was packed, or not for this computer, is refused before anything is installed."""
+
+import json
+import zipfile
+from pathlib import Path
+
+import pytest
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.cli.main import main
+from swarmdrill.setup import generator
+from swarmdrill.setup.bundle import contents, offline
+
+IMAGE = "images/26.1.5.tar"
+
+
+@pytest.fixture
+def bundle(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    monkeypatch.setattr(contents, "this_system", lambda: "debian 12")
+    (tmp_path / "parts" / "images").mkdir(parents=True)
+    (tmp_path / "parts" / IMAGE).write_bytes(b"layers")
+    contents.pack(tmp_path / "parts", tmp_path / "bundle", "1.0", {"26.1.5": "swarmdrill/node:26.1.5-other"})
+    return tmp_path / "bundle"
+
+
+def _change(bundle: Path, files: dict[str, bytes | None], **fields: object) -> None:
+    with zipfile.ZipFile(bundle) as archive:
+        there = {name: archive.read(name) for name in archive.namelist()}
+    there[contents.INDEX] = json.dumps(json.loads(there[contents.INDEX]) | fields).encode()
+    with zipfile.ZipFile(bundle, "w") as archive:
+        for name, content in (there | files).items():
+            if content is not None:
+                archive.writestr(name, content)
+
+
+@pytest.mark.parametrize("files", [{IMAGE: b"others"}, {IMAGE: None}, {"debs/more.deb": b""}])
+def test_a_file_that_is_changed_missing_or_added(bundle: Path, files: dict[str, bytes | None]) -> None:
+    _change(bundle, files)
+    with pytest.raises(UsageProblem, match=f"{next(iter(files))} is not as it was packed"):
+        contents.checked(bundle)
+
+
+def test_a_name_that_leads_outside(bundle: Path) -> None:
+    name = "engines/../../x"
+    _change(bundle, {IMAGE: None, name: b"layers"})
+    with zipfile.ZipFile(bundle) as archive:
+        index = archive.read(contents.INDEX).replace(IMAGE.encode(), name.encode())
+    _change(bundle, {contents.INDEX: index})
+    with pytest.raises(UsageProblem, match="is not as it was packed"):
+        contents.checked(bundle)
+
+
+def test_half_a_copy(bundle: Path) -> None:
+    bundle.write_bytes(bundle.read_bytes()[:-40])
+    with pytest.raises(UsageProblem, match="is no bundle, or it is damaged"):
+        contents.checked(bundle)
+
+
+@pytest.mark.parametrize(("fields", "says"), [({"format": 2}, "another version"), ({"processor": "vax"}, "is for vax")])
+def test_for_somebody_else(bundle: Path, fields: dict[str, object], says: str) -> None:
+    _change(bundle, {}, **fields)
+    with pytest.raises(UsageProblem, match=says):
+        contents.checked(bundle)
+
+
+def test_images_that_no_lab_would_boot_from(bundle: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(["setup", f"--bundle={bundle}"]) == 2
+    assert "is of another version of swarmdrill" in capsys.readouterr().err
+
+
+def test_nothing_is_left_to_apt_or_npm(bundle: Path) -> None:
+    table = offline.table(bundle, contents.checked(bundle), "auto")
+    assert {"Vagrant", "swarmdrill/node:26.1.5-other"} <= {each.name for each in table}
+    assert not [each.name for each in table if each.packages or each.make is generator.install]

@@ -1,0 +1,41 @@
+"""Nothing that a trainee types reaches the host as an option, a path or a program."""
+
+import pytest
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.machines.lab import Lab
+from swarmdrill.machines.plan import Node, Plan
+from swarmdrill.training.classroom.allowed import bare, commands
+from swarmdrill.training.classroom.roster import SWARMDRILL, ClassRoster
+
+
+@pytest.fixture
+def lab(people: ClassRoster) -> Lab:
+    lab = people.seats[0].lab
+    lab.keep()
+    lab.store(Plan("id", "docker", "26.1.5", "net", "", False, 1.0, {}, (Node("manager1", "manager", "10.0.0.1"),)))
+    lab.ssh_config.touch()
+    return lab
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        *("bash", "clean", "class down", "status; id", "down --state-dir=/", "challenge check --docker-host=ssh://x"),
+        *("challenge start /etc", "challenge start --help", "challenge try .", "gameday --reports-dir=/etc"),
+        *("ssh -oProxyCommand=id", "ssh root@10.213.1.11", "ssh manager1 \0"),
+    ],
+)
+def test_refused(lab: Lab, line: str) -> None:
+    with pytest.raises(UsageProblem):
+        commands(line, lab, {})
+
+
+def test_what_follows_the_machine_is_run_there(lab: Lab) -> None:
+    (command,) = commands(bare("swarmdrill ssh manager1 -- -oProxyCommand=id 'a  b'"), lab, {})
+    assert command[-5:] == ("-e", "none", "--", "manager1", "-oProxyCommand=id 'a  b'")
+
+
+def test_the_first_swarm_makes_room_for_a_challenge_of_the_trainer(lab: Lab) -> None:
+    found = commands("challenge start mine", lab, {"mine": "/course/mine"})
+    assert found == [(*SWARMDRILL, "down"), (*SWARMDRILL, "challenge", "start", "/course/mine")]

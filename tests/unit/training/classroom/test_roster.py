@@ -1,0 +1,61 @@
+"""Seats: who is let in, whose lab is whose, and which labs have limits."""
+
+import pytest
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.cli.main import main
+from swarmdrill.machines.containers import limits
+from swarmdrill.machines.lab import default_lab, own_labs, running_lab
+from swarmdrill.training.classroom import roster
+from swarmdrill.training.classroom.roster import ClassRoster
+
+
+def test_a_login_opens_its_own_seat_alone(people: ClassRoster) -> None:
+    first, second = people.seats
+    assert roster.read().admitted(second.login) == second
+    for login in ("", first.name, f"{first.name}-{second.secret}", first.login[:-1], "受講者"):
+        assert people.admitted(login) is None
+    assert places.classroom().stat().st_mode & 0o077 == 0
+
+
+def test_a_latecomer_changes_no_login(people: ClassRoster) -> None:
+    assert people.with_seats(3).seats[:2] == people.seats
+
+
+def test_nobody_is_given_the_lab_of_another(people: ClassRoster, monkeypatch: pytest.MonkeyPatch) -> None:
+    lab = people.seats[0].lab
+    lab.keep()
+    lab.ssh_config.touch()
+    for seat, own in (("", False), ("trainee02", False), ("trainee01", True)):
+        monkeypatch.setenv(places.SEAT_VARIABLE, seat)
+        assert (lab in own_labs(), running_lab() == lab) == (own, own)
+    monkeypatch.setenv(places.SEAT_VARIABLE, "../elsewhere")
+    with pytest.raises(UsageProblem, match="is no seat"):
+        default_lab()
+
+
+def test_only_trainees_have_limits(people: ClassRoster) -> None:
+    limits.MachineLimits(300, 0.5).keep()
+    assert limits.of(people.seats[0].lab.directory) == limits.MachineLimits(300, 0.5)
+    assert limits.of(default_lab().directory) is None
+
+
+@pytest.mark.parametrize(
+    ("line", "says"),
+    [
+        ("up --labs=1", "from 2 to 80"),
+        ("up --labs=81", "from 2 to 80"),
+        ("up --memory=10", "at least 256"),
+        ("up --cpus=nan", "--cpus"),
+        ("start", "takes the name"),
+        ("start nothing", "no challenge 'nothing'"),
+        ("serve --listen=", "an IP address"),
+        ("serve --port=70000", "--port"),
+    ],
+)
+def test_bad_input_is_one_line(people: ClassRoster, capsys: pytest.CaptureFixture[str], line: str, says: str) -> None:
+    assert main(["class", *line.split()]) == 2
+    (told,) = capsys.readouterr().err.splitlines()
+    assert says in told
+    assert roster.read() == people

@@ -1,0 +1,66 @@
+"""The board counts what a trainee solved, and nothing else."""
+
+import unicodedata
+
+import pytest
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.text import columns
+from swarmdrill.machines.lab import default_lab
+from swarmdrill.training.classroom import scoreboard, scores
+from swarmdrill.training.classroom.roster import ClassRoster
+from swarmdrill.training.classroom.scores import ScoreEntry, TraineeAttempt
+from swarmdrill.training.kept import Begun
+
+
+def _attempts(*starts: str) -> list[TraineeAttempt]:
+    """One start every 1000 s, whose set-up takes 20 s; then a happening every minute. It is second 5000 now."""
+    journal = [
+        ScoreEntry("lost", 1000 * number, what, 1000 * number + 20 + 60 * minute)
+        for number, start in enumerate(starts)
+        for minute, what in enumerate(["started", *start.split()])
+    ]
+    return scores.attempts("trainee01", journal, 5000)
+
+
+@pytest.mark.parametrize(
+    ("starts", "cell", "solved"),
+    [
+        (["hint solved hint solved"], "solved 2:00 ?", 1),
+        (["shown solved"], "shown 1:00", 0),
+        (["hint hint hint hint"], "working 83:00 ???", 0),
+        (["hint", "solved", "shown"], "solved 1:00", 1),
+    ],
+)
+def test_a_cell(starts: list[str], cell: str, solved: int) -> None:
+    lines = scoreboard.table(["trainee01", "trainee02"], _attempts(*starts), "en", 100).splitlines()
+    assert lines[1:4] == [f"trainee01    {cell}", "trainee02    -", f"solved by    {solved}/2"]
+
+
+def test_the_csv_has_every_attempt() -> None:
+    assert scoreboard.as_csv(_attempts("hint", "solved")).splitlines()[1:] == [
+        "trainee01,lost,1970-01-01T00:00:20+00:00,left,,1",
+        "trainee01,lost,1970-01-01T00:17:00+00:00,solved,60,0",
+    ]
+
+
+def test_many_challenges_fit_in_japanese() -> None:
+    attempts = [TraineeAttempt("trainee01", f"challenge-{each}", 0, "solved", 61, 3) for each in range(15)]
+    board = scoreboard.table(["trainee01"], attempts, "ja", 80)
+    assert board.count("1:01 ???") == 15
+    assert max(map(columns, board.splitlines())) <= 80
+    assert "A" not in map(unicodedata.east_asian_width, board)
+
+
+def test_the_journal_outlives_the_lab(people: ClassRoster) -> None:
+    for lab in (people.seats[1].lab, default_lab()):
+        scores.note(lab, Begun("/course/mine", 1, ()), "started")
+    (journal,) = places.classroom().glob("*.jsonl")
+    journal.write_text(journal.read_text() + '{"chall')
+    assert [(each.seat, each.challenge, each.state) for each in scoreboard.of(people)] == [
+        ("trainee02", "mine", "left")
+    ]
+    journal.write_text("{}\n")
+    with pytest.raises(UsageProblem, match=r"trainee02\.jsonl"):
+        scoreboard.of(people)
