@@ -18,6 +18,8 @@ from swarmdrill.setup import apt, generator, requirements, steps
 from swarmdrill.setup.bundle import contents, first, offline
 
 SECONDS = 1800
+# apt as on a computer with nothing installed: a version that only this host has cannot be downloaded.
+_BARE = ("-oDir::State::Status=/dev/null", "-oDir::Cache::pkgcache=", "-oDir::Cache::srcpkgcache=")
 
 
 def make(file: Path, engines: Sequence[EngineRelease], host: Host) -> list[Message]:
@@ -55,16 +57,13 @@ def _debs(directory: Path) -> Iterator[Message]:
     for each in requirements.table("docker"):
         if each.packages and each.name not in offline.NOT_NEEDED:
             there, absent = apt.choose(each.packages)
-            if absent or tools.as_numbers(apt.candidate(there[0])) < each.minimum:
+            if absent or (each.minimum and tools.as_numbers(apt.candidate(there[0], _BARE)) < each.minimum):
                 yield said("not in the bundle: {name}; apt offers none here that will do", name=each.name)
             else:
                 names += [name for name in there if name not in names]
     if names:
         (directory / "partial").mkdir()
-        options = (
-            *("--download-only", "-oDebug::NoLocking=true", "-oDir::State::Status=/dev/null"),
-            *(f"-oDir::Cache::archives={directory}", "-oDir::Cache::pkgcache=", "-oDir::Cache::srcpkgcache="),
-        )
+        options = (*_BARE, "--download-only", "-oDebug::NoLocking=true", f"-oDir::Cache::archives={directory}")
         with steps.step("download {packages:,}", packages=names):
             steps.run(apt.install_command(names, options=options), timeout=SECONDS)
         # apt writes the colon of an epoch as %3a, and reads a path as a URI.

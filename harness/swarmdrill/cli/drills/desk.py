@@ -3,6 +3,7 @@
 import argparse
 import fcntl
 import os
+import re
 import signal
 import sys
 import termios
@@ -52,6 +53,8 @@ class Desk:
             return ExitStatus.BAD_REQUEST
 
     def _do(self, line: str) -> int:
+        if asked := re.fullmatch(r"((?:challenge|gameday) .*?) *--lang[= ](\S+)", line):  # as the course has it
+            line, self.language = asked[1], chosen(asked[2])
         match line.split():
             case []:
                 pass

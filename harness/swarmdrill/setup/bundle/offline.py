@@ -35,10 +35,13 @@ def table(file: Path, index: BundleIndex, docker_host: str) -> list[Requirement]
         if each in packaged:
             found.append(replace(each, packages=(), make=partial(_install, file, index, each)))
         elif each.make is generator.install:
-            if any(name.startswith(contents.GENERATOR) for name in index.files):
+            packed = any(name.startswith(contents.GENERATOR) for name in index.files)
+            if packed and each.needs in (other.name for other in found):
                 found.append(replace(each, make=partial(_generator, file)))
-        elif not each.packages:
-            found.append(each)
+            elif not each.examine().ok:
+                print(said("left out: the HTML report, which needs Node.js and its generator; a class needs neither"))
+        elif not each.packages or each.examine().ok:
+            found.append(replace(each, packages=()))
     for engine, tag in index.images.items():
         load = partial(_load, file, engine, docker_host)
         found.append(Requirement(tag, said("machines are made from"), partial(_image, tag, docker_host), make=load))

@@ -17,6 +17,7 @@ IMAGE = "images/26.1.5.tar"
 @pytest.fixture
 def bundle(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(contents, "this_system", lambda: "debian 12")
+    monkeypatch.setattr("platform.machine", lambda: "x86_64")
     (tmp_path / "parts" / "images").mkdir(parents=True)
     (tmp_path / "parts" / IMAGE).write_bytes(b"layers")
     contents.pack(tmp_path / "parts", tmp_path / "bundle", "1.0", {"26.1.5": "swarmdrill/node:26.1.5-other"})

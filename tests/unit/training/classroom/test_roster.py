@@ -4,6 +4,8 @@ import pytest
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.programs import Ended
+from swarmdrill.cli.drills import classroom, desk
 from swarmdrill.cli.main import main
 from swarmdrill.machines.containers import limits
 from swarmdrill.machines.lab import default_lab, own_labs, running_lab
@@ -59,3 +61,18 @@ def test_bad_input_is_one_line(people: ClassRoster, capsys: pytest.CaptureFixtur
     (told,) = capsys.readouterr().err.splitlines()
     assert says in told
     assert roster.read() == people
+
+
+def test_one_seat_that_is_not_ready_is_named(
+    people: ClassRoster, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    ends = (Ended(3, "", "no disk", 1), Ended(0, "", "", 9))
+    monkeypatch.setattr(classroom.room, "at_each", lambda *_: zip(people.seats, ends, strict=True))
+    assert main(["class", "start", "missing-manager"]) == 3
+    assert capsys.readouterr().out == "trainee01 is NOT ready: no disk\ntrainee02 is ready (9 s)\n"
+
+
+@pytest.mark.usefixtures("people")
+def test_a_desk_takes_the_lines_of_the_course(capsys: pytest.CaptureFixture[str]) -> None:
+    assert desk.Desk("en").do("swarmdrill challenge start nothing --lang=ja") == 2
+    assert "チャレンジ'nothing'はありません" in capsys.readouterr().out
