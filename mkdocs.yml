@@ -74,6 +74,8 @@ nav:
       - challenges.md
       - training/course.md
       - training/course.ja.md
+      - training/class.md
+      - training/class.ja.md
       - scenarios.md
       - inspect.md
       - nodes.md

@@ -76,7 +76,8 @@ class Desk:
 
     def _spoken(self) -> tuple[str, ...]:
         """What has a command speak the trainee's language; the host need not have that locale."""
-        return ("env", "LC_ALL=", "LC_CTYPE=C.UTF-8", f"LC_MESSAGES={'ja_JP' if self.language == 'ja' else 'C'}.UTF-8")
+        locale = "ja_JP.UTF-8" if self.language == "ja" else "C.UTF-8"
+        return ("env", "LC_ALL=", "LC_CTYPE=C.UTF-8", f"LC_MESSAGES={locale}", f"SWARMDRILL_LANG={self.language}")
 
     def talk(self) -> None:
         """Ask for lines until the trainee leaves."""
