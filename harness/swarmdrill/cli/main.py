@@ -22,7 +22,7 @@ from swarmdrill.base.settings import OPTIONS, Settings, ini_file
 class Verb:
     """A command. Its module, below this package, has `run(arguments, settings)`, and perhaps `add_arguments(parser)`.
 
-    What has no `help` is plumbing between Vagrant and the harness, and is not listed. With `passes_on`, what this
+    What has no `help` is plumbing for Vagrant or for a login, and is not listed. With `passes_on`, what this
     command does not know is left in `arguments.rest`; with `runs`, what stands behind `--` in `arguments.command`. One
     that only `looks` makes no state directory, and one without a `lab` has none of a lab's options. One that
     `boots` machines with one engine takes that from files too.

@@ -171,7 +171,7 @@ def test_help_lists_what_users_call_and_not_what_vagrant_calls(tmp_path: Path) -
     said = ask("--help", cwd=tmp_path)
     listed = {line.split()[0] for line in said.splitlines() if line.startswith("    ") and not line.startswith("     ")}
     assert listed - {"COMMAND"} == {name for name, verb in VERBS.items() if verb.help}
-    assert {name for name, verb in VERBS.items() if not verb.help} == {"reap", "plan", "form", "release"}
+    assert {name for name, verb in VERBS.items() if not verb.help} == {"desk", "reap", "plan", "form", "release"}
     assert "--machine" not in said
 
 

@@ -22,7 +22,7 @@ from swarmdrill.cli.progress import announce
 from swarmdrill.machines.containers import limits
 from swarmdrill.machines.containers.limits import MachineLimits
 from swarmdrill.training import challenge
-from swarmdrill.training.classroom import allowed, door, room, roster, scoreboard
+from swarmdrill.training.classroom import allowed, room, roster, scoreboard
 from swarmdrill.training.classroom.roster import MOST_SEATS, SWARMDRILL, ClassRoster, Seat
 
 WORDS = ("up", "serve", "start", "board", "down")
@@ -37,7 +37,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.usage = f"{parser.prog} {{up --labs=N | serve | start CHALLENGE | board | down}} [options]"
     add = parser.add_argument
     what = said("up: boot the labs; serve the logins; start a challenge for all; show the board; down: end the class")
-    add("what", choices=WORDS, metavar="WHAT", help=what)
+    add("what", nargs="?", default="board", choices=WORDS, metavar="WHAT", help=what)
     add("which", nargs="?", metavar="CHALLENGE", help=said("for start: its name"))
     add("--labs", type=int, metavar="N", help=said("for up: how many trainees there are"))
     add("--memory", type=int, metavar="MIB", help=said("for up: the most memory of a machine (default 512)"))
@@ -141,6 +141,8 @@ def _serve(listen: str, port: int, language: str) -> None:
         raise UsageProblem(said("--listen {address}: say an IP address of this host", address=listen)) from None
     if not 0 <= port <= 65535:
         raise UsageProblem(said("--port: say a number from 0 to 65535"))
+    from swarmdrill.training.classroom import door  # noqa: PLC0415  (asyncssh takes long to load)
+
     people = roster.read()
     host = socket.gethostname() if address.is_unspecified else listen
     reach = (

@@ -40,7 +40,7 @@ class Desk:
     def __init__(self, language: str) -> None:
         self.language = language
 
-    def say(self, what: Message) -> None:
+    def _print_line(self, what: Message) -> None:
         """One line."""
         print(translated(what, self.language), flush=True)
 
@@ -49,7 +49,7 @@ class Desk:
         try:
             return self._do(allowed.bare(line))
         except UsageProblem as problem:
-            self.say(of_error(problem))
+            self._print_line(of_error(problem))
             return ExitStatus.BAD_REQUEST
 
     def _do(self, line: str) -> int:
@@ -83,7 +83,7 @@ class Desk:
         """Ask for lines until the trainee leaves."""
         with suppress(ImportError):
             import_module("readline")  # gives `input` a history and the arrow keys
-        self.say(said("You are {seat}. The trainer sees your challenges, hints and times.", seat=places.seat()))
+        self._print_line(said("You are {seat}. The trainer sees your challenges, hints and times.", seat=places.seat()))
         self.do("help")
         while True:
             try:

@@ -1,5 +1,6 @@
 """A class as it is held: on a bare Debian without any network, from a bundle, by the trainees' logins."""
 
+import shlex
 import subprocess
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -10,6 +11,7 @@ from fresh import bare
 from fresh.machine import ROOT, Machine, start_command
 from product.running import Product, wait_until
 from swarmdrill.host.host import this_host
+from swarmdrill.training.challenge import read
 
 SECONDS = 900
 Shell = Callable[[str], "subprocess.CompletedProcess[str]"]
@@ -73,7 +75,8 @@ def test_a_class_needs_no_network(there: Shell) -> None:
     says("swarmdrill class start missing-manager")
     says(f"{first} challenge check", 1)
     says(f"{first} challenge hint")
-    says(f"printf 'systemctl start docker.socket docker\\nexit\\n' | {first} -tt ssh manager3")
+    (deed,) = read("missing-manager").solve
+    says(f"printf '%s\\nexit\\n' {shlex.quote(deed.run)} | {first} -tt ssh {deed.on}")
     says(f"{second} challenge solve")
     for login in (first, second):
         wait_until(lambda login=login: there(f"{login} challenge check").returncode == 0, "a mended swarm")
