@@ -51,6 +51,7 @@ PARTS = {
     Table("demo", "--demo"): "only `demo`",
     Table("upgrade", "--upgrade"): "only `upgrade`",
     Table("load", "--load"): "only the load generator of `upgrade`; needs no lab",
+    Table("classroom", "--class"): "only a class of 20 trainees; needs 12 GB of memory",
 }
 
 

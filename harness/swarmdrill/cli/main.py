@@ -25,7 +25,7 @@ from swarmdrill.cli.help_page import HelpPage, argparse_translated
 class Verb:
     """A command. Its module, below this package, has `run(arguments, settings)`, and perhaps `add_arguments(parser)`.
 
-    What has no `help` is plumbing between Vagrant and the harness, and is not listed. With `passes_on`, what this
+    What has no `help` is plumbing for Vagrant or for a login, and is not listed. With `passes_on`, what this
     command does not know is left in `arguments.rest`; with `runs`, what stands behind `--` in `arguments.command`. One
     that only `looks` makes no state directory, and one without a `lab` has none of a lab's options. One that
     `boots` machines with one engine takes that from files too.
@@ -77,6 +77,9 @@ VERBS = {
     "gameday": Verb(
         "drills.gameday", said("break a swarm at a hidden moment, for a team to mend, and tell what happened")
     ),
+    "class": Verb(
+        "drills.classroom", said("give each trainee of a class a lab and a login, and show who has solved what")
+    ),
     "claims": Verb(
         "results.claims", said("say of each claim what all stored runs found: a page, and JSON"), looks=True
     ),
@@ -92,9 +95,13 @@ VERBS = {
     "verify": Verb(
         "backups.verify", said("restore a backup where nobody can reach it, and say what came back"), boots=True
     ),
+    "bundle": Verb(
+        "host.bundle", said("pack all that set-up would download into one file, for a room without a network")
+    ),
     "engines": Verb("host.engines", said("list the versions of Docker that machines can have here"), looks=True),
     "clean": Verb("host.clean", said("remove everything this product made on this machine")),
     "hosts": Verb("host.others", said("have other hosts ready that drill for this one, look at them, or clean them")),
+    "desk": Verb("drills.desk", runs=True),
     "reap": Verb("host.reap"),
     "plan": Verb("vagrant.plan"),
     "form": Verb("vagrant.form"),
