@@ -1,15 +1,16 @@
 """Each challenge tries itself: its trouble is seen, its solution is enough, and what only looks mended is refused."""
 
 import re
+import statistics
 import time
 from pathlib import Path
 
 import pytest
 
-from product.running import Product
+from product.running import Product, wait_until
 from swarmdrill.training.challenge import names
-from swarmdrill.training.checker import HEALING_SECONDS
 from swarmdrill.training.gameday import drawn
+from swarmdrill.training.outlook import HEALING_SECONDS
 
 
 @pytest.mark.nightly
@@ -26,13 +27,16 @@ def test_a_team_mends_what_broke_and_is_told_when(product: Product, tmp_path: Pa
     """The team is this test, which has the solution; nobody is told what breaks before it is over."""
     state = tmp_path / "state"
     lab = state / "labs" / "default"
-    seed = next(seed for seed in range(10_000) if drawn(seed, 10).challenge == "missing-manager")
+    seeds = [seed for seed in range(1000) if drawn(seed, 10).challenge == "missing-manager"]
+    seed = min(seeds, key=lambda seed: drawn(seed, 10).after)
     day = product.start("gameday", f"--seed={seed}", "--minutes=10", "--lang=en", f"--state-dir={state}")
     day.wait_until((lab / "challenge.json").exists, "a fault")
     assert "manager3" not in day.text().partition("the team enters")[2]
     assert product.swarmdrill("challenge", "solve", f"--state-dir={state}").returncode == 0
     assert day.wait() == 0, day.text()
     assert re.search(r"\nmended after \d+ s\n", day.text()), day.text()
+    assert re.search(r"\n[1-9]\d* of \d+ requests failed\n", day.text()), day.text()
+    assert re.search(r"\nall users were served again after \d+ s\n", day.text()), day.text()
     assert not lab.exists()
 
 
@@ -60,6 +64,46 @@ def test_a_trainee_is_led_through_one(product: Product, tmp_path: Path) -> None:
     assert challenge("solve")[0] == 0
     deadline = time.monotonic() + HEALING_SECONDS
     while (found := challenge("check"))[0]:
-        assert found[0] == 3, f"it heals, which is not wrong: {found[1]}"
+        assert found[0] == 4, f"it heals, which is not wrong: {found[1]}"
         assert time.monotonic() < deadline, found[1]
     assert product.swarmdrill("down", f"--state-dir={tmp_path / 'state'}").returncode == 0
+
+
+@pytest.mark.nightly
+def test_check_answers_within_five_seconds_and_changes_nothing(product: Product, tmp_path: Path) -> None:
+    """With a leader and without; `pytest -s` shows the times. A machine that is gone is the lab's fault."""
+    state, medians = f"--state-dir={tmp_path / 'state'}", {}
+
+    def on(machine: str, line: str) -> int:
+        return product.swarmdrill("ssh", machine, state, "--", line).returncode
+
+    def check() -> tuple[int, str]:
+        done = product.swarmdrill("challenge", "check", state, "--lang=en")
+        return done.returncode, done.stdout + done.stderr
+
+    def measure(name: str, status: int, words: str) -> None:
+        wait_until(lambda: words in check()[1], name)
+        seconds = []
+        for _ in range(5):
+            began, found = time.monotonic(), check()
+            seconds.append(time.monotonic() - began)
+            assert (found[0], words in found[1]) == (status, True), found
+        medians[name] = statistics.median(seconds)
+        print(f"{name}: {medians[name]:.1f} s ({min(seconds):.1f} to {max(seconds):.1f})\n{found[1]}")
+
+    try:
+        assert product.swarmdrill("challenge", "start", "drained-nodes", state).returncode == 0
+        assert product.swarmdrill("challenge", "solve", state).returncode == 0
+        measure("solved", 0, "solved, after")
+        for machine in ("manager1", "manager2", "manager3"):
+            assert on(machine, "iptables -I INPUT ! -i lo -p tcp --dport 2377 -j DROP") == 0
+        measure("all run, nobody leads", 4, "no manager names a leader")
+        for machine in ("manager2", "manager3"):
+            assert on(machine, "systemctl kill --signal=KILL docker.service") == 0
+        measure("quorum lost", 1, "1 of 3 managers take part")
+        assert on("manager2", "pgrep -x dockerd") == 1, "its socket would start it for whoever asks there"
+        assert on("manager3", "iptables -I INPUT -p tcp --syn --dport 22 -j REJECT") == 0
+        assert check()[0] == 3
+    finally:
+        product.swarmdrill("down", state)
+    assert max(medians.values()) < 5, medians

@@ -22,6 +22,8 @@ class ExitStatus(IntEnum):
     BAD_REQUEST = 2
     # Only the lab or this host failed, so nothing is said of Docker.
     LAB_BROKE = 3
+    # Of `challenge check`: neither solved nor wrong, since the swarm may heal by itself. Ask again.
+    HEALING = 4
     INTERRUPTED = 130  # 128 + SIGINT, as a shell has it
     UNREAD = 141  # 128 + SIGPIPE: the reader of the output has gone
 

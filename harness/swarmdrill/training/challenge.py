@@ -1,14 +1,18 @@
 """A challenge: a swarm that is well, what breaks it, what helps, and what mends it, in a folder with one YAML file."""
 
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Literal
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import BaseModel, ConfigDict, Field
 
-from swarmdrill.base.documents.form import as_form
+from swarmdrill.base.documents.form import Where, as_form
 from swarmdrill.base.documents.yaml_file import read_yaml
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.settings import Settings
+from swarmdrill.machines.build import releases
 
 FILE = "challenge.yaml"
 OWN = Path(__file__).parent / "challenges"
@@ -38,7 +42,8 @@ class Script(_Part):
     """A shell script, run as root by bash on some of the machines at the same time.
 
     It finds in its environment: NODE and ADDRESS, its own; FIRST, the address of a manager; and where it names them,
-    MANAGER_TOKEN, WORKER_TOKEN and UNLOCK_KEY, as that manager tells them when the script begins.
+    MANAGER_TOKEN, WORKER_TOKEN and UNLOCK_KEY, as that manager tells them when the script begins, and
+    EXPIRED_CERTIFICATE, the machine's own with dates in the past.
     """
 
     run: str = Field(min_length=1)
@@ -46,6 +51,12 @@ class Script(_Part):
     """One of GROUPS, or a machine such as manager1."""
     timeout: int = Field(default=120, gt=0)
     """In seconds."""
+    _place: str = FILE
+
+    @property
+    def place(self) -> str:
+        """Where it is written, as `file:line`."""
+        return self._place
 
 
 class Deed(Script):
@@ -58,6 +69,8 @@ class TrainingStep(Script):
     title: Text
     otherwise: Text
     """What is wrong where it was not, and why that matters."""
+    timeout: int = Field(default=3, gt=0)
+    """In seconds. After them the step is neither done nor undone."""
 
 
 class ChallengeLab(_Part):
@@ -65,6 +78,14 @@ class ChallengeLab(_Part):
 
     managers: int = Field(default=3, gt=0)
     workers: int = Field(default=0, ge=0)
+    engine: str = ""
+    """The engine that they begin with, where it has to be a certain one."""
+    upgrade: str = ""
+    """The engine that all have to run in the end. Its packages are in /root/packages on each."""
+
+    def shape(self, settings: Settings) -> Settings:
+        """The settings that boot these machines."""
+        return replace(settings, managers=self.managers, workers=self.workers, engine=self.engine or settings.engine)
 
 
 class Challenge(_Part):
@@ -88,20 +109,41 @@ class Challenge(_Part):
     not_enough: list[Deed] = []
     """What somebody tries who has not understood it; the solution has to work after it too."""
 
-    @model_validator(mode="after")
-    def _something_to_do(self) -> "Challenge":
-        if bool(self.breaks) == bool(self.steps):
-            raise ValueError("it has either something that breaks the swarm (`break`), or `steps` to do")
-        there = [*GROUPS, *(f"manager{n}" for n in range(1, self.lab.managers + 1))]
-        there += [f"worker{n}" for n in range(1, self.lab.workers + 1)]
-        scripts = (*self.prepare, *self.breaks, *self.steps, *self.not_enough, *self.solve)
-        if strange := [each.on for each in scripts if each.on not in there]:
-            raise ValueError(f"there is no {strange[0]} in its lab; there are {', '.join(there)}")
-        if self.lab.managers % 2 == 0:
-            raise ValueError(f"{self.lab.managers} managers outlive no more losses than {self.lab.managers - 1}")
-        if self.steps and len(self.steps) != len(self.solve):
-            raise ValueError(f"`solve` has {len(self.solve)} scripts for {len(self.steps)} steps")
-        return self
+    def scripts(self) -> Iterator[tuple[Where, Script]]:
+        """Every script, with its path in the file."""
+        parts: dict[str, Sequence[Script]] = {
+            "prepare": self.prepare,
+            "break": self.breaks,
+            "steps": self.steps,
+            "not_enough": self.not_enough,
+            "solve": self.solve,
+        }
+        return (((part, number), each) for part, own in parts.items() for number, each in enumerate(own))
+
+
+def _mistakes(challenge: Challenge) -> Iterator[tuple[Where, Message]]:
+    """Fields that do not fit together, each with its path in the file."""
+    lab, steps, solve = challenge.lab, len(challenge.steps), len(challenge.solve)
+    if bool(challenge.breaks) == bool(steps):
+        yield ("steps",), said("it has either something that breaks the swarm (`break`), or `steps` to do")
+    if lab.managers % 2 == 0:
+        yield (
+            ("lab", "managers"),
+            said("{even} managers outlive no more losses than {odd}", even=lab.managers, odd=lab.managers - 1),
+        )
+    for field, engine in (("engine", lab.engine), ("upgrade", lab.upgrade)):
+        if engine and engine not in (known := list(releases.releases())):
+            yield ("lab", field), said("no engine is called {name}; there are {names:,}", name=engine, names=known)
+    there = [each for each in GROUPS if {"workers": lab.workers, "followers": lab.managers - 1}.get(each, True)]
+    there += [f"manager{n + 1}" for n in range(lab.managers)] + [f"worker{n + 1}" for n in range(lab.workers)]
+    for where, script in challenge.scripts():
+        if script.on not in there:
+            yield (
+                (*where, "on"),
+                said("there is no {name} in its lab; there are {names:,}", name=script.on, names=there),
+            )
+    if steps and steps != solve:
+        yield ("solve",), said("`solve` has {scripts} scripts for {steps} steps", scripts=solve, steps=steps)
 
 
 def names() -> tuple[str, ...]:
@@ -112,6 +154,14 @@ def names() -> tuple[str, ...]:
 def read(name: str) -> Challenge:
     """One that comes with this, or that of a folder. Raises UsageProblem, with line and column where it is wrong."""
     file = (OWN / name if name in names() else Path(name)) / FILE
+    if file.parent.is_dir() and not file.is_file():
+        raise UsageProblem(said("the folder {folder} has no {file}", folder=file.parent, file=FILE))
     if not file.is_file():
         raise UsageProblem(said("there is no challenge {name}; there are {names:,}", name=name, names=names()))
-    return as_form(read_yaml(file), Challenge, (Text, TrainingStep, ChallengeLab))
+    written = read_yaml(file)
+    challenge = as_form(written, Challenge, (Text, TrainingStep, ChallengeLab))
+    for where, what in _mistakes(challenge):
+        raise written.problem(where, what)
+    for where, script in challenge.scripts():
+        script._place = f"{file}:{written.places.get(where, (1, 1))[0]}"
+    return challenge

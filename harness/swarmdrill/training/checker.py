@@ -1,85 +1,44 @@
 """Is the swarm mended? One look at it, which changes nothing: what is wrong, on which machine, and why that matters."""
 
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
-from enum import StrEnum
+from concurrent.futures import ThreadPoolExecutor
 from functools import cached_property, partial
 
-from swarmdrill.base.errors import ConditionNotMet, LabBroken
-from swarmdrill.base.messages import Message, first_line_of, quoted, said
+from swarmdrill.base.errors import ConditionNotMet, LabBroken, MachineErrors
+from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.observe import logs_held
 from swarmdrill.observe.comparison.history import OF_SERVICES
-from swarmdrill.observe.engine_state import SwarmState, swarm_state
+from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 from swarmdrill.observe.state import ClusterState, compared, state_of
 from swarmdrill.raft.model import Fate
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import EngineError
-from swarmdrill.swarm.views import NodeView, View, leader_of, view_of
-from swarmdrill.training.facts import GOSSIP_PORT, Facts, facts_of
+from swarmdrill.swarm.replies import EngineError, EngineSilent
+from swarmdrill.swarm.shell import CommandFailed
+from swarmdrill.swarm.views import NodeView, leader_of
+from swarmdrill.training.answers import PATIENCE, answers_of, hurried, meanwhile
+from swarmdrill.training.facts import GOSSIP_PORT, LOG, Facts, facts_of
+from swarmdrill.training.outlook import Result, StillWrong
 from swarmdrill.workload.probes import Probed
 
-# After an engine's start, until its leader hears it and tasks find each other. 92 s were seen (docs/claims.md, A17).
-HEALING_SECONDS = 150
 # Of what became of the users' objects, before the rest is only counted.
 NAMED = 3
 
 
-class Outlook(StrEnum):
-    """What one look comes to. A swarm that may still heal by itself is neither solved nor wrong."""
+class Checkup:
+    """One look at a swarm that should be as it was.
 
-    SOLVED = "solved"
-    HEALING = "healing"
-    WRONG = "wrong"
-
-
-@dataclass(frozen=True)
-class StillWrong:
-    """What is not as it should be, and `why` that matters.
-
-    `machine` is empty where it is of the whole swarm. What `can_pass` goes by itself once its cause is gone.
+    `before` is what it held, `service` is what its users ask, `version` is what all engines have to be, if anything.
     """
 
-    machine: str
-    what: Message
-    why: Message
-    can_pass: bool = False
-
-    def describe(self) -> Message:
-        """Both in one line."""
-        return said("{what}: {why}", what=self.what, why=self.why)
-
-
-@dataclass(frozen=True)
-class Result:
-    """The findings of one look. `youngest` is the uptime, in seconds, of the engine that was started last."""
-
-    findings: tuple[StillWrong, ...]
-    youngest: int
-
-    @property
-    def certain(self) -> bool:
-        """Whether something is wrong that does not pass by itself."""
-        return not all(each.can_pass for each in self.findings)
-
-    def outlook(self, passing: float) -> Outlook:
-        """What it comes to where looks have found only what can pass by itself for `passing` seconds."""
-        if not self.findings:
-            return Outlook.SOLVED
-        healing = not self.certain and min(self.youngest, passing) < HEALING_SECONDS
-        return Outlook.HEALING if healing else Outlook.WRONG
-
-
-class Checkup:
-    """One look at a swarm that should be as it was: `before` is what it held, `service` is what its users ask."""
-
-    def __init__(self, cluster: Cluster, before: ClusterState, service: Probed) -> None:
-        self._cluster, self._before, self._service = cluster, before, service
-        self._facts: Mapping[str, Facts] = cluster.on_each(partial(facts_of, cluster.machines), cluster.machines)
-        running = [machine for machine in cluster.machines if self._facts[machine.name].runs]
-        self._states: Mapping[str, SwarmState] = cluster.on_each(lambda each: swarm_state(each.engine), running)
-        managers = [machine for machine in running if machine in cluster.managers]
-        self._views: Mapping[str, View] = cluster.on_each(lambda each: view_of(each.engine), managers)
+    def __init__(self, cluster: Cluster, before: ClusterState, service: Probed, version: str = "") -> None:
+        self._cluster, self._before, self._service, self._version = hurried(cluster), before, service, version
+        with ThreadPoolExecutor() as pool:
+            answers = meanwhile(pool, lambda: cluster.on_each(answers_of, self._cluster.machines))
+            self._facts: Mapping[str, Facts] = cluster.on_each(partial(facts_of, cluster.machines), cluster.machines)
+        self._answers = {name: each for name, each in answers.result().items() if self._facts[name].runs}
+        self._views = {name: each.view for name, each in self._answers.items()}
+        self._silent = tuple(name for name, each in self._answers.items() if not each.version)
 
     def result(self) -> Result:
         """All that is wrong: of each machine what is to be mended first, then of the swarm, then of its users.
@@ -87,8 +46,12 @@ class Checkup:
         Raises LabBroken where a machine cannot be asked.
         """
         youngest = min((each.seconds for each in self._facts.values() if each.runs), default=0)
-        machines = [found for each in self._cluster.machines for found in self._first_of(each)]
-        return Result((*machines, *self._of_swarm(well=not machines)), youngest)
+        with ThreadPoolExecutor() as pool:
+            swarm = meanwhile(pool, lambda: list(self._of_swarm()))
+            machines = [found for each in self._cluster.machines for found in self._first_of(each)]
+            # Where a machine or an object is missing, users are served again when that is mended, and not before.
+            users = [] if machines or self._leader is None else list(self._of_users())
+        return Result((*machines, *(swarm.result() or users)), youngest, self._silent)
 
     @cached_property
     def _leader(self) -> Machine | None:
@@ -107,15 +70,18 @@ class Checkup:
         """Compare each manager's own log with the leader's. Asking a manager would only return the leader's state."""
         listed = {node.hostname for node in self._nodes if node.reachability}
         members = [each for each in self._cluster.managers if self._is_member(each) and each.name in listed]
+        members = [each for each in members if LOG not in self._facts[each.name].missing]
         return logs_held.compare(self._cluster, self._leader, members).fates if self._leader in members else {}
 
     def _is_member(self, machine: Machine) -> bool:
-        state = self._states.get(machine.name)
-        return state is not None and state.says("active") and self._facts[machine.name].swarm == self._before.cluster_id
+        told = self._answers.get(machine.name)
+        # A manager that waits for a leader tells its version, and nothing of its swarm.
+        active = told is not None and bool(told.version) and told.swarm.state in ("active", "")
+        return active and self._facts[machine.name].swarm == self._before.cluster_id
 
     def _first_of(self, machine: Machine) -> Iterator[StillWrong]:
         """What is to be mended first of all that is wrong with a machine; nothing where it is well."""
-        for look in (self._of_engine, self._of_membership, self._of_log, self._of_next_boot):
+        for look in (self._of_engine, self._of_membership, self._of_next_boot, self._of_log):
             for what, why, can_pass in look(machine):
                 yield StillWrong(machine.name, what, why, can_pass)
                 return
@@ -125,14 +91,20 @@ class Checkup:
         if not facts.runs:
             yield said("docker does not run: {unit}", unit=" ".join(facts.unit)), self._missing(machine), False
             return
-        state = self._states[machine.name]
-        if state.says("locked"):
+        state = self._answers[machine.name].swarm
+        if facts.expired:
+            yield said("its certificate has expired"), said("no member talks to it, and it starts no swarm"), False
+        elif not self._answers[machine.name].version:
+            yield said("docker does not answer yet"), said("nobody knows what it holds"), True
+        elif state.says("locked"):
             yield said("its swarm is locked"), said("it takes no part until somebody gives it the key"), False
         elif state.error:
             # While nobody leads, every manager says so; only one that gave up does not come back.
             yield said("docker says {error}", error=state.error), self._missing(machine), not state.says("error")
         elif facts.swarm and facts.swarm != self._before.cluster_id:
             yield said("it is in another swarm"), said("nothing that yours held is in that one"), False
+        elif not state.state:
+            yield said("it gets no answer from a leader"), self._missing(machine), True
         elif not state.says("active"):
             yield said("it is in no swarm"), self._missing(machine), state.says("pending")
 
@@ -167,11 +139,15 @@ class Checkup:
                 yield said("it is no manager any more"), why, False
 
     def _is_promoted(self, node: NodeView) -> bool:
-        """Whether the leader wants it to be a manager, which takes some seconds."""
+        """Whether the leader may want it to be a manager, which takes some seconds."""
         assert self._leader is not None
         why = said("see whether it is being promoted")
-        asked = self._leader.engine.docker("node", "inspect", "--format", "{{.Spec.Role}}", node.id, why=why)
-        return asked.text.strip() == "manager"
+        try:
+            asked = self._leader.engine.docker("node", "inspect", "--format", "{{.Spec.Role}}", node.id, why=why)
+        except EngineSilent:
+            self._silent += (self._leader.name,)
+            return True
+        return asked.text.strip() != "worker"
 
     def _of_log(self, machine: Machine) -> Iterator[tuple[Message, Message, bool]]:
         fate = self._fates.get(machine.name, Fate.ALIKE)
@@ -181,10 +157,21 @@ class Checkup:
 
     def _of_next_boot(self, machine: Machine) -> Iterator[tuple[Message, Message, bool]]:
         facts = self._facts[machine.name]
+        unfinished = said("its upgrade is not finished")
         if facts.by_hand:
             yield said("docker was started by hand"), said("nobody starts it when it ends, or after a boot"), False
         elif not facts.starts_again:
             yield said("the docker service is {unit}", unit=" ".join(facts.unit)), said("no boot starts it"), False
+        elif lacks := [each for each in facts.missing if each != LOG or machine in self._cluster.managers]:
+            # A manager that has just joined writes them in a moment.
+            joins = self._views[machine.name].leader is None and machine in self._cluster.managers
+            yield said("its state directory lacks {files}", files=lacks), said("its next start loses the swarm"), joins
+        elif facts.has_bad_settings:
+            yield said("daemon.json is no JSON, or has live-restore"), said("docker will not start again"), False
+        elif facts.unconfigured:
+            yield said("{packages} are half installed", packages=facts.unconfigured), unfinished, False
+        elif self._version not in ("", version := self._answers[machine.name].version):
+            yield said("it runs Docker {found}, not {wanted}", found=version, wanted=self._version), unfinished, False
 
     def _missing(self, machine: Machine) -> Message:
         """Why it matters that a machine takes no part."""
@@ -198,28 +185,21 @@ class Checkup:
             needed=len(managers) // 2 + 1,
         )
 
-    def _of_swarm(self, *, well: bool) -> Iterator[StillWrong]:
-        """The problems of the swarm as a whole. `well` says whether all its machines are healthy."""
+    def _of_swarm(self) -> Iterator[StillWrong]:
+        """What the swarm held and does not hold any more, or otherwise. Members are looked at one by one."""
         if self._leader is None:
             why = said("nothing can be changed, and nothing that ends is replaced")
-            yield StillWrong("", said("no manager leads"), why, can_pass=True)
+            yield StillWrong("", said("no manager names a leader"), why, can_pass=True)
             return
-        lost = list(self._of_objects(self._leader))
-        yield from lost
-        # Where a machine or an object is missing, users are served again when that is mended, and not before.
-        if well and not lost and (blind := self._blind()):
-            yield StillWrong("", blind, said("users who ask there get no answer"), can_pass=True)
-
-    def _of_objects(self, leader: Machine) -> Iterator[StillWrong]:
-        """What the swarm held and does not hold any more, or otherwise. Members are looked at one by one."""
         try:
-            now = state_of(leader.engine).without(OF_SERVICES)
+            now = state_of(self._leader.engine).without((*OF_SERVICES, *OF_THE_VERSION))
         except (EngineError, ConditionNotMet) as problem:
-            yield StillWrong(
-                "", quoted(str(problem).splitlines()[0]), said("nobody knows what it holds"), can_pass=True
-            )
+            if isinstance(problem, EngineSilent):
+                self._silent += (self._leader.name,)
+            yield StillWrong("", first_line_of(problem), said("nobody knows what it holds"), can_pass=True)
             return
-        changed = [each for each in compared(self._before, now) if not each.subject.startswith("node/")]
+        before = self._before.without(OF_THE_VERSION)
+        changed = [each for each in compared(before, now) if not each.subject.startswith("node/")]
         firsts = {each.subject: each for each in reversed(changed)}
         why = said("it was so before this began, and somebody needs it")
         for subject in sorted(firsts)[:NAMED]:
@@ -227,8 +207,15 @@ class Checkup:
         if len(firsts) > NAMED:
             yield StillWrong("", said("{number} more objects are not as they were", number=len(firsts) - NAMED), why)
 
-    def _blind(self) -> Message:
+    def _of_users(self) -> Iterator[StillWrong]:
         try:
-            return self._service.blind(self._cluster)
-        except LabBroken as problem:  # a task that has ended meanwhile, too
-            return first_line_of(problem)
+            blind = self._service.blind(self._cluster, self._cluster.clock.seconds(PATIENCE))
+        except LabBroken as problem:
+            # A task or an engine may have ended meanwhile. Anything else is the lab's.
+            causes = problem.causes.values() if isinstance(problem, MachineErrors) else [problem]
+            if not all(isinstance(each, CommandFailed | EngineSilent) for each in causes):
+                raise
+            self._silent += tuple(each.machine for each in causes if isinstance(each, EngineSilent))
+            blind = first_line_of(problem)
+        if blind:
+            yield StillWrong("", blind, said("users who ask there get no answer"), can_pass=True)

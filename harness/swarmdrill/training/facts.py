@@ -1,15 +1,18 @@
 """One machine as its own files, processes and ports are: asked without Docker, which would start a stopped engine."""
 
+import json
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from swarmdrill.backup.inspector import identity
-from swarmdrill.backup.layout import SWARM_DIR
+from swarmdrill.backup.layout import SWARM_DIR, WAL
 from swarmdrill.base.messages import said
+from swarmdrill.faults.engines import DAEMON_FILE
 from swarmdrill.swarm.machine import Machine
 
 # By it the machines of a swarm find each other's tasks; managers reach each other at 2377.
 GOSSIP_PORT = 7946
+LOG = f"{WAL}/*.wal"
 
 # The certificate comes last: whatever follows the other lines is of it.
 _QUESTIONS = f"""
@@ -21,6 +24,12 @@ echo $(ps -o etimes= -p "${{pid:-0}}" || echo -1)
 echo $(for at in %s; do
     timeout 1 bash -c "exec 3<>/dev/tcp/$at/{GOSSIP_PORT}" 2>/dev/null || echo $at &
 done; wait)
+echo $(for file in {identity.SETTINGS} {identity.CERTIFICATE} {identity.PRIVATE_KEY} '{LOG}'; do
+    ls {SWARM_DIR}/$file >/dev/null 2>&1 || echo "$file"
+done)
+echo $(dpkg-query --show --showformat='${{db:Status-Status}} ${{Package}}\\n' | sed -En 's/^(unpacked|half-\\S+) //p')
+cat {DAEMON_FILE} 2>/dev/null | tr -d '\\r\\n'; echo
+date +%%s
 cat {SWARM_DIR}/{identity.CERTIFICATE} 2>/dev/null || true
 """
 
@@ -36,6 +45,10 @@ class Facts:
         listens: whether it listens at the port of the swarm's gossip.
         closed: the addresses where it does not get to that port, its own among them.
         swarm: the id of the swarm that its certificate is of; empty without one.
+        expired: whether that certificate has, by the machine's own clock.
+        missing: the files of a manager's state directory that it does not have.
+        unconfigured: the packages that are half installed.
+        settings: the text of daemon.json.
     """
 
     unit: tuple[str, ...]
@@ -44,6 +57,19 @@ class Facts:
     listens: bool
     closed: tuple[str, ...]
     swarm: str
+    expired: bool = False
+    missing: tuple[str, ...] = ()
+    unconfigured: tuple[str, ...] = ()
+    settings: str = ""
+
+    @property
+    def has_bad_settings(self) -> bool:
+        """Whether daemon.json is no JSON object, or has `live-restore`: no member of a swarm starts with either."""
+        try:
+            found = json.loads(self.settings.strip() or "{}")
+        except ValueError:
+            return True
+        return not isinstance(found, dict) or bool(found.get("live-restore"))
 
     @property
     def runs(self) -> bool:
@@ -60,11 +86,21 @@ def facts_of(machines: Sequence[Machine], machine: Machine) -> Facts:
     """Look at one machine, and from there at the ports of all. Raises LabBroken."""
     questions = _QUESTIONS % " ".join(each.address for each in machines)
     asked = machine.run(questions, why=said("look at its docker service, its certificate and its ways to the others"))
-    unit, seconds, started, listens, closed, *certificate = asked.stdout.splitlines()
+    unit, seconds, started, listens, closed, missing, unconfigured, settings, now, pem = asked.stdout.split("\n", 9)
     try:
-        swarm = identity.read_identity("\n".join(certificate).encode()).cluster_id
+        own = identity.read_identity(pem.encode())
+        swarm, expired = own.cluster_id, own.valid_until.timestamp() < int(now)
     except identity.UNREADABLE:
-        swarm = ""
+        swarm, expired = "", False
     return Facts(
-        tuple(unit.split()), int(seconds), started == "hand", listens == "listens", tuple(closed.split()), swarm
+        tuple(unit.split()),
+        int(seconds),
+        started == "hand",
+        listens == "listens",
+        tuple(closed.split()),
+        swarm,
+        expired,
+        tuple(missing.split()),
+        tuple(unconfigured.split()),
+        settings,
     )

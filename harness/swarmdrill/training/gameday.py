@@ -1,30 +1,34 @@
 """A game day: a swarm with users breaks at a hidden moment, a team mends it, and everybody learns what happened."""
 
 import random
+import shlex
 import time
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
-from functools import cache
+from functools import cache, partial
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
+from swarmdrill.base.languages import LANGUAGES, translated
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.machines.lab import Lab
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.training import stage
+from swarmdrill.training import load, stage
 from swarmdrill.training.challenge import names, read
-from swarmdrill.training.checker import Outlook
 from swarmdrill.training.judging import judge
 from swarmdrill.training.kept import Begun
+from swarmdrill.training.load import UserRequest, UsersLoad
+from swarmdrill.training.outlook import Outlook
 
 # It breaks between these shares of the time, so that there is some left to mend it.
 EARLIEST, LATEST = 0.05, 0.4
+ASKED_SECONDS = 15
 HISTORY = "/var/log/gameday"
-# What a shell does that somebody opens (bash(1), HISTTIMEFORMAT and PROMPT_COMMAND), and says first.
+# What a shell does that somebody opens (bash(1), HISTTIMEFORMAT and PROMPT_COMMAND).
 RECORDED = f"""
 export HISTFILE={HISTORY} HISTTIMEFORMAT='%F %T ' PROMPT_COMMAND='history -a'
-echo 'A game day is on: what you type on this machine is kept for the debrief.'
 """
 # A command with one of these words shows that the player is looking at docker.
 LOOKS = ("docker", "journalctl", "systemctl", "service", "/var/log")
@@ -40,8 +44,8 @@ class Hidden:
 
 @cache
 def faults() -> tuple[str, ...]:
-    """The challenges in which something breaks: in the others a trainee has steps to do."""
-    return tuple(name for name in names() if read(name).breaks)
+    """The challenges in which something breaks. Steps and upgrades are tasks, which nobody knows without a brief."""
+    return tuple(name for name in names() if (one := read(name)).breaks and not one.lab.upgrade)
 
 
 def drawn(seed: int, minutes: float) -> Hidden:
@@ -65,16 +69,20 @@ class GameDay:
 
     Args:
         began: when the clock was started.
-        broke: when the fault had been done.
+        broke: when the fault began.
         mended: when the checker found everything as it was.
-        looks: when users were asked for, and what they had against it; UNSAID where they were served.
+        ended: when the clock was stopped.
+        users: their requests.
+        trouble: what was wrong with the lab in the end; then the day says nothing of the team.
         typed: what the team typed, on all machines, in order.
     """
 
     began: float
     broke: float | None = None
     mended: float | None = None
-    looks: list[tuple[float, Message]] = field(default_factory=list)
+    ended: float = 0
+    users: UsersLoad = field(default_factory=lambda: UsersLoad({}))
+    trouble: Message = UNSAID
     typed: Sequence[Typed] = ()
 
     @property
@@ -83,20 +91,33 @@ class GameDay:
         after = (each for each in self.typed if self.broke and each.at >= self.broke)
         return next((each for each in after if any(word in each.line for word in LOOKS)), None)
 
-    @property
-    def unserved(self) -> float:
-        """For how many seconds users were not served, from look to look."""
-        following = [at for at, _ in self.looks[1:]]
-        return sum(end - at for (at, seen), end in zip(self.looks, following, strict=False) if seen)
+    def of_users(self) -> Iterator[Message]:
+        """What the day cost its users, and when they were served again. Nothing is said of what was not measured."""
+        users, broke = self.users, self.broke or self.began
+        yield said("{failed} of {sent} requests failed", failed=users.failed, sent=users.sent)
+        gaps = users.unmeasured(self.began, self.ended)
+        for name, seconds in gaps.items():
+            yield said("{seconds:.0f} s were not measured on {machine}", seconds=seconds, machine=name)
+        if users.failed:
+            yield said("users were not served for {seconds:.0f} s", seconds=users.unserved)
+        spells = [each for each in users.spells if each.until >= broke]
+        if left := [each.machine for each in spells if not each.over]:
+            yield said("the last request failed on {machines}", machines=sorted(left))
+        elif gaps:
+            yield said("nobody knows since when all users were served")
+        elif spells:
+            seconds = max(each.until for each in spells) - broke
+            yield said("all users were served again after {seconds:.0f} s", seconds=seconds)
+        else:
+            yield said("users did not notice the fault")
 
     def told(self) -> Iterator[tuple[float, Message]]:
         """All that belongs into a debrief, in its order, each with its moment."""
         events = [(self.began, said("the clock starts"))]
-        before = UNSAID
-        for at, seen in self.looks:
-            if bool(seen) != bool(before):
-                events.append((at, said("users: {seen}", seen=seen) if seen else said("users are served again")))
-            before = seen
+        for spell in self.users.episodes:
+            events.append((spell.since, said("requests fail on {machine}", machine=spell.machine)))
+            if spell.over:
+                events.append((spell.until, said("users are served again on {machine}", machine=spell.machine)))
         events += [(each.at, said("{machine}$ {line}", machine=each.machine, line=each.line)) for each in self.typed]
         if self.broke:
             events.append((self.broke, said("IT BROKE")))
@@ -106,13 +127,18 @@ class GameDay:
 
 
 def ready(cluster: Cluster, hidden: Hidden) -> Begun:
-    """Set up a healthy swarm, and make its machines record the commands that are typed on them.
+    """Set up a healthy swarm with users, and make its machines record the commands that are typed on them.
 
-    Raises UsageProblem when the challenge is missing or invalid. Raises LabBroken, ConditionNotMet or EngineRefused
-    when the swarm does not become healthy.
+    Raises UsageProblem when the challenge is missing or invalid. Raises LabBroken when the swarm does not become
+    healthy, or does not serve its users.
     """
     state = stage.set_up(cluster, read(hidden.challenge))
     cluster.on_each(_record_shells, cluster.machines)
+    cluster.on_each(partial(load.start, stage.WEB.name), cluster.machines)
+    try:
+        _wait_asked(cluster, 0, lambda request: request.good)
+    except ConditionNotMet as problem:
+        raise LabBroken(said("the challenge cannot be set up: {problem}", problem=problem)) from problem
     return Begun.now(hidden.challenge, time.time(), state)
 
 
@@ -126,18 +152,45 @@ def play(
     day = GameDay(begun.at)
     mended = _BrokenAndMended(cluster, lab, begun, hidden, minutes, tick, day)
     try:
-        cluster.wait(said("the swarm is mended"), mended, seconds=minutes * 60)
-        day.mended = time.time()
-    except ConditionNotMet:  # the time is up
-        pass
-    found = cluster.on_each(_typed_on, cluster.machines)
-    day.typed = sorted((each for own in found.values() for each in own), key=lambda each: each.at)
+        # The condition ends the day by the wall clock, which is not scaled.
+        cluster.wait(said("the swarm is mended"), mended, seconds=2 * minutes * 60 / cluster.clock.scale)
+    except (LabBroken, ConditionNotMet) as problem:  # the fault could not be made
+        day.trouble = first_line_of(problem)
+    day.ended = time.time()
+    _collect(cluster, day)
     return day
+
+
+def _collect(cluster: Cluster, day: GameDay) -> None:
+    """Read the requests and the commands from every machine that can still be asked."""
+    with suppress(ConditionNotMet, LabBroken):  # the debrief tells what was not measured
+        _wait_asked(cluster, day.ended + load.ANSWER_SECONDS)
+    requests: dict[str, Sequence[UserRequest]] = {each.name: () for each in cluster.machines}
+    typed: list[Typed] = []
+    for machine in cluster.machines:
+        try:
+            requests[machine.name] = [each for each in load.requests_on(machine) if each.at >= day.began]
+            typed += _typed_on(machine)
+        except LabBroken as problem:
+            day.trouble = first_line_of(problem)
+    day.users, day.typed = UsersLoad(requests), sorted(typed, key=lambda each: each.at)
+
+
+def _wait_asked(cluster: Cluster, since: float, counts: Callable[[UserRequest], bool] = lambda _: True) -> None:
+    """Wait until a request that `counts` was sent after that moment on every machine. Raises ConditionNotMet."""
+
+    def objection(machine: Machine) -> Message:
+        asked = any(each.at >= since and counts(each) for each in load.requests_on(machine))
+        return UNSAID if asked else said("requests fail on {machine}", machine=machine)
+
+    cluster.wait_for_each(
+        said("users ask on every machine"), objection, seconds=ASKED_SECONDS, machines=cluster.machines
+    )
 
 
 @dataclass
 class _BrokenAndMended:
-    """The swarm broke and is mended. Each call notes what users see; one call breaks it when its time has come."""
+    """The swarm broke and is mended, or the day is over. One call breaks it when its time has come."""
 
     cluster: Cluster
     lab: Lab
@@ -149,29 +202,33 @@ class _BrokenAndMended:
 
     def __call__(self) -> Answer[None]:
         now = time.time()
-        self.tick(self.day.began + self.minutes * 60 - now)
-        self.day.looks.append((now, _seen_by_users(self.cluster)))
-        if self.day.broke is None:
-            if now - self.day.began >= self.hidden.after:
-                stage.do(self.cluster, self.begun.challenge.breaks)
-                self.day.broke = time.time()
-                self.begun.keep(self.lab)
-            return NotYet(said("nothing has happened"))
-        judged = judge(self.cluster, self.begun)
-        self.begun = judged.begun
-        return Done(None) if judged.outlook is Outlook.SOLVED else NotYet(said("it is not mended"))
+        left = self.day.began + self.minutes * 60 - now
+        self.tick(left)
+        if self.day.broke is not None:
+            self._look()
+        elif now - self.day.began >= self.hidden.after:
+            self.day.broke = now
+            stage.do(self.cluster, self.begun.challenge.breaks)
+            self.begun.keep(self.lab)
+        over = self.day.mended or time.time() >= now + left
+        return Done(None) if over else NotYet(said("it is not mended"))
 
-
-def _seen_by_users(cluster: Cluster) -> Message:
-    try:
-        return stage.WEB.blind(cluster)
-    except (LabBroken, ConditionNotMet) as problem:  # where an engine is away, nobody is served there
-        return first_line_of(problem)
+    def _look(self) -> None:
+        try:
+            judged = judge(self.cluster, self.begun)
+        except LabBroken as problem:  # the team may be booting a machine, so only the last look counts
+            self.day.trouble = first_line_of(problem)
+            return
+        self.begun, self.day.trouble = judged.begun, UNSAID
+        if judged.outlook is Outlook.SOLVED:
+            self.day.mended = time.time()
 
 
 def _record_shells(machine: Machine) -> None:
     why = said("keep what the team types, and tell them")
-    machine.run("cat > /etc/profile.d/gameday.sh", stdin=RECORDED, why=why)
+    notice = said("A game day is on: what you type on this machine is kept for the debrief.")
+    told = "".join(f"echo {shlex.quote(translated(notice, language))}\n" for language in LANGUAGES)
+    machine.run("cat > /etc/profile.d/gameday.sh", stdin=RECORDED + told, why=why)
 
 
 def _typed_on(machine: Machine) -> Sequence[Typed]:

@@ -3,9 +3,11 @@
 import time
 from dataclasses import dataclass
 
+from swarmdrill.machines.build import releases
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.training.checker import Checkup, Outlook, StillWrong
+from swarmdrill.training.checker import Checkup
 from swarmdrill.training.kept import Begun
+from swarmdrill.training.outlook import Outlook, StillWrong
 from swarmdrill.training.stage import WEB
 
 
@@ -21,7 +23,8 @@ class Judged:
 
 def judge(cluster: Cluster, begun: Begun) -> Judged:
     """Look at the swarm once, and change nothing. Raises LabBroken where a machine cannot be asked."""
-    result = Checkup(cluster, begun.state, WEB).result()
+    upgrade = begun.challenge.lab.upgrade
+    result = Checkup(cluster, begun.state, WEB, releases.release(upgrade).version if upgrade else "").result()
     now = time.time()
     begun = begun.looked_at(now, () if result.certain else tuple(str(each.what) for each in result.findings))
     passing = now - begun.passing_since

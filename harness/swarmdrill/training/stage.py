@@ -3,16 +3,22 @@
 import shlex
 from collections.abc import Mapping, Sequence
 from functools import partial
+from typing import NamedTuple
 
 from swarmdrill.base import trace
+from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.machines.ssh import GRACE_SECONDS, TIMED_OUT, Completed
 from swarmdrill.members import autolock, membership
 from swarmdrill.observe.comparison.history import OF_SERVICES
 from swarmdrill.observe.state import ClusterState, state_of
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
+from swarmdrill.swarm.engine import SOCKET
 from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.shell import CommandFailed
 from swarmdrill.swarm.views import leader_of, view_of
+from swarmdrill.training import props
 from swarmdrill.training.challenge import Challenge, Deed, Script, TrainingStep
 from swarmdrill.workload.canaries import Canaries
 from swarmdrill.workload.probes import Probed
@@ -24,8 +30,7 @@ WEB = Probed("web", "mesh")
 def begin(cluster: Cluster, challenge: Challenge) -> ClusterState:
     """Set up a healthy swarm and break it; return its state from before the break.
 
-    Raises LabBroken, ConditionNotMet or EngineRefused when the swarm does not become healthy, and CommandFailed when a
-    script of the challenge fails.
+    Raises LabBroken when the swarm does not become healthy, or a script of the challenge fails.
     """
     state = set_up(cluster, challenge)
     if challenge.breaks:
@@ -37,8 +42,17 @@ def begin(cluster: Cluster, challenge: Challenge) -> ClusterState:
 def set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
     """Make a swarm that is well, and let happen what has happened before it breaks; return what it holds.
 
-    Raises LabBroken, ConditionNotMet or EngineRefused where the swarm does not even come to be well.
+    Raises LabBroken where the swarm does not even come to be well: that is nobody's wrong solution.
     """
+    try:
+        return _set_up(cluster, challenge)
+    except ConditionNotMet as problem:
+        raise LabBroken(said("the challenge cannot be set up: {problem}", problem=problem)) from problem
+
+
+def _set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
+    if challenge.lab.upgrade:
+        cluster.on_each(partial(props.bring, props.packages_of(challenge.lab.upgrade)), cluster.machines)
     with trace.phase("a swarm that is well: a service on every machine, one with a secret and a config"):
         service = Probed.create(cluster, WEB.name, WEB.network, published=False)
         Canaries().plant(cluster, networks=[WEB.network])
@@ -52,17 +66,39 @@ def set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
 
 
 def do(cluster: Cluster, deeds: Sequence[Deed]) -> None:
-    """Run scripts one after another, each on its machines at the same time. Raises CommandFailed."""
+    """Run scripts one after another, each on its machines at the same time. Raises CommandFailed with file and line."""
     for deed in deeds:
-        why = said("a step of the challenge")
-        cluster.on_each(partial(_carry_out, deed, _told(cluster, deed.run), why, True), who(cluster, deed.on))
+        for name, done in _run(cluster, deed, said("a step of the challenge"), {}).items():
+            if done is None:
+                raise CommandFailed(
+                    said("{place}: the script did not end in time on {machine}", place=deed.place, machine=name)
+                )
+            if done.exit_status:
+                words = ["", *(done.stderr or done.stdout).strip().splitlines()][-1]
+                raise CommandFailed(
+                    said(
+                        "{place}: the script ended with status {status} on {machine}: {words}",
+                        place=deed.place,
+                        status=done.exit_status,
+                        machine=name,
+                        words=words,
+                    )
+                )
 
 
-def undone(cluster: Cluster, step: TrainingStep) -> tuple[str, ...]:
-    """The machines on which a step was not done, or not right, by name. Changes nothing."""
-    why = said("see whether the step was done")
-    ended = cluster.on_each(partial(_carry_out, step, _told(cluster, step.run), why, False), who(cluster, step.on))
-    return tuple(name for name, status in ended.items() if status != 0)
+class StepSeen(NamedTuple):
+    """The machines on which a step was not done right, and those on which its script did not end in time."""
+
+    undone: tuple[str, ...]
+    late: tuple[str, ...]
+
+
+def look_at(cluster: Cluster, step: TrainingStep) -> StepSeen:
+    """See whether a step was done. Changes nothing. Raises LabBroken."""
+    # A request at Docker's own socket would start a stopped engine.
+    ended = _run(cluster, step, said("see whether the step was done"), {"DOCKER_HOST": f"unix://{SOCKET}"})
+    undone = tuple(name for name, done in ended.items() if done is not None and done.exit_status)
+    return StepSeen(undone, tuple(name for name, done in ended.items() if done is None))
 
 
 def who(cluster: Cluster, on: str) -> tuple[Machine, ...]:
@@ -89,12 +125,21 @@ def _somebody_leads(cluster: Cluster) -> Answer[Machine]:
     return Done(cluster.machine(name)) if name else NotYet(in_turn(view.describe() for view in views.values()))
 
 
-def _carry_out(script: Script, told: Mapping[str, str], why: Message, check: bool, machine: Machine) -> int:
-    """Run it on a machine, and return how it ended."""
-    words = {"NODE": machine.name, "ADDRESS": machine.address, **told}
-    line = " ".join(f"{name}={shlex.quote(value)}" for name, value in words.items())
-    line = f"{line} /bin/bash -ec {shlex.quote(script.run)}"
-    return machine.run(line, why=why, check=check, timeout=script.timeout).exit_status
+def _run(cluster: Cluster, script: Script, why: Message, more: Mapping[str, str]) -> Mapping[str, Completed | None]:
+    """Run it on its machines, with `more` variables; how it ended on each, None where its time was up."""
+    told = _told(cluster, script.run)
+
+    def on(machine: Machine) -> Completed | None:
+        words = {"NODE": machine.name, "ADDRESS": machine.address, **told, **more}
+        if "EXPIRED_CERTIFICATE" in script.run:
+            words["EXPIRED_CERTIFICATE"] = props.expired_certificate(cluster.managers[0], machine)
+        line = " ".join(f"{name}={shlex.quote(value)}" for name, value in words.items())
+        # The machine itself ends a slow script, so that it is never taken for a machine that does not answer.
+        line += f" timeout {cluster.clock.seconds(script.timeout):g} /bin/bash -ec {shlex.quote(script.run)}"
+        done = machine.run(line, why=why, check=False, timeout=script.timeout + GRACE_SECONDS)
+        return None if done.exit_status in TIMED_OUT else done
+
+    return cluster.on_each(on, who(cluster, script.on))
 
 
 def _told(cluster: Cluster, script: str) -> Mapping[str, str]:

@@ -2,20 +2,29 @@
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import partial
 
+from swarmdrill.backup.inspector.identity import SETTINGS
+from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.members import membership
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.formation import form
 from swarmdrill.training import stage
-from swarmdrill.training.challenge import Challenge
-from swarmdrill.training.checker import Outlook
+from swarmdrill.training.challenge import Challenge, TrainingStep
 from swarmdrill.training.judging import Judged, judge
 from swarmdrill.training.kept import Begun
+from swarmdrill.training.outlook import Outlook
 from swarmdrill.workload import services
 
 SETTLED_SECONDS = 240
+_STATE = f"{SWARM_DIR}/{SETTINGS}"
+# What an engine that runs does not notice; how it is undone; what the checker has to name.
+UNTIL_THE_NEXT_START = (
+    ("systemctl mask docker.service", "systemctl unmask docker.service", "masked"),
+    (f"mv {_STATE} {_STATE}.aside", f"mv {_STATE}.aside {_STATE}", SETTINGS),
+)
 
 
 @dataclass(frozen=True)
@@ -39,21 +48,32 @@ def tried(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
             yield _expect(cluster, begun, said("this is not enough: {deed}", deed=deed.run.strip()), Outlook.WRONG)
         stage.do(cluster, challenge.solve)
     yield _expect(cluster, begun, said("its solution mends it"), Outlook.SOLVED)
+    yield from _wrong_solutions(cluster, begun)
+
+
+def _wrong_solutions(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
+    """Spoil a mended swarm in ways that `docker node ls` does not show. Each has to be refused for its own reason."""
+
+    def refused(what: Message, reason: str) -> Tried:
+        cluster.wait_ready()
+        return _expect(cluster, begun, what, Outlook.WRONG, reason)
+
     first, why = cluster.managers[0], said("mend it until the next boot only")
-    first.run("systemctl mask docker.service", why=why)
-    yield _expect(cluster, begun, said("mended until the next boot"), Outlook.WRONG)
-    first.run("systemctl unmask docker.service", why=why)
+    for spoil, undo, reason in UNTIL_THE_NEXT_START:
+        first.run(spoil, why=why)
+        yield refused(said("mended until the next boot"), reason)
+        first.run(undo, why=why)
     services.remove(first, stage.WEB.name)
-    yield _expect(cluster, begun, said("well for `docker node ls`, without a service that was there"), Outlook.WRONG)
+    yield refused(said("well for `docker node ls`, without a service that was there"), f"service/{stage.WEB.name}")
     cluster.on_each(membership.leave, cluster.machines)
     form(cluster)
-    yield _expect(cluster, begun, said("a new, empty swarm"), Outlook.WRONG)
+    yield refused(said("a new, empty swarm"), "another swarm")
 
 
-def _expect(cluster: Cluster, begun: Begun, what: Message, expected: Outlook) -> Tried:
-    """Look until the swarm is not healing any more."""
+def _expect(cluster: Cluster, begun: Begun, what: Message, expected: Outlook, reason: str = "") -> Tried:
+    """Look until the swarm is not healing any more. The checker's English words have to name the `reason`."""
     found = cluster.wait(said("the checker is certain"), _CheckerIsCertain(cluster, begun), seconds=SETTLED_SECONDS)
-    return Tried(what, found.outlook is expected, _describe(found))
+    return Tried(what, found.outlook is expected and reason in str(_describe(found)), _describe(found))
 
 
 @dataclass
@@ -75,22 +95,31 @@ def _describe(found: Judged) -> Message:
 
 def _steps(cluster: Cluster, challenge: Challenge) -> Iterator[Tried]:
     """Do each step as the solution has it. One that is never seen undone could not be refused to anybody."""
+    refused: set[int] = set()
 
-    def undone() -> dict[int, tuple[str, ...]]:
-        return {each: stage.undone(cluster, step) for each, step in enumerate(challenge.steps, 1)}
+    def note_refusals() -> None:
+        left = [(each, step) for each, step in enumerate(challenge.steps, 1) if each not in refused]
+        refused.update(each for each, step in left if stage.look_at(cluster, step).undone)
 
-    refused = {each for each, machines in undone().items() if machines}
-    for number, deed in enumerate(challenge.solve, 1):
+    note_refusals()
+    for number, (step, deed) in enumerate(zip(challenge.steps, challenge.solve, strict=True), 1):
         stage.do(cluster, [deed])
-        found = undone()
-        refused |= {each for each, machines in found.items() if machines}
-        own = found[number]
+        own = cluster.wait(
+            said("the checker is certain"), partial(_is_answered, cluster, step), seconds=SETTLED_SECONDS
+        )
+        note_refusals()
         yield Tried(said("step {number} is seen done", number=number), not own, _on(own))
     for number in range(1, len(challenge.steps) + 1):
         once = number in refused
         yield Tried(
             said("step {number} can be refused", number=number), once, said("it was") if once else said("never")
         )
+
+
+def _is_answered(cluster: Cluster, step: TrainingStep) -> Answer[tuple[str, ...]]:
+    """The step's script ends in time everywhere; the value is where the step is undone."""
+    seen = stage.look_at(cluster, step)
+    return NotYet(said("docker does not answer yet")) if seen.late else Done(seen.undone)
 
 
 def _on(machines: Sequence[str]) -> Message:

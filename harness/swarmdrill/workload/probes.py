@@ -14,7 +14,7 @@ from swarmdrill.base.messages import UNSAID, Message, first_line_of, in_turn, sa
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.machines import registry
 from swarmdrill.machines.capabilities import SERVICE_VIPS
-from swarmdrill.machines.ssh import CommandTimeout, MachineUnreachable
+from swarmdrill.machines.ssh import TIMED_OUT, CommandTimeout, MachineUnreachable
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineSilent
@@ -152,9 +152,9 @@ class Probed:
             Published(self.name, self.network, self.port).wait_served(cluster)
         return whole
 
-    def blind(self, cluster: Cluster) -> Message:
-        """Look once for machines that do not find or reach a task; UNSAID if there are none. Raises LabBroken."""
-        for probe in (self._found, _answering):
+    def blind(self, cluster: Cluster, limit: float = 0) -> Message:
+        """Look once for machines that miss a task (in `limit` seconds, if given); else UNSAID. Raises LabBroken."""
+        for probe in (partial(self._found, limit=limit), partial(_answering, limit=limit)):
             if seen := _describe(self._look(cluster, probe)):
                 return seen
         return UNSAID
@@ -177,10 +177,10 @@ class Probed:
             self._tasks[container] = ServingTask(machine.name, int(process), found)
         return self._tasks[container]
 
-    def _found(self, machine: Machine, task: ServingTask, _tasks: Sequence[ServingTask]) -> Collection[str]:
+    def _found(self, machine: Machine, task: ServingTask, _tasks: Sequence[ServingTask], limit: float = 0) -> set[str]:
         """The addresses that the name of all tasks stands for."""
         question = f"getent ahostsv4 tasks.{self.name}"
-        lines = _inside(machine, task, question, said("find all tasks by name"), nothing=NO_SUCH_NAME)
+        lines = _inside(machine, task, question, said("find all tasks by name"), limit, nothing=NO_SUCH_NAME)
         return {line.split()[0] for line in lines}
 
     def _wait(self, cluster: Cluster, what: Message, probe: Probe, seconds: float = WHOLE_SECONDS) -> Whole:
@@ -247,17 +247,19 @@ def _describe(found: Mapping[str, Blindness]) -> Message:
     return in_turn([kind.of([name for name, own in found.items() if own == kind]) for kind in kinds], none=UNSAID)
 
 
-def _answering(machine: Machine, task: ServingTask, tasks: Sequence[ServingTask]) -> Collection[str]:
+def _answering(machine: Machine, task: ServingTask, tasks: Sequence[ServingTask], limit: float = 0) -> Collection[str]:
     """The addresses that answer; all are asked at the same time."""
     addresses = " ".join(each.address for each in tasks)
     script = (
         "command -v curl >/dev/null || exit 127; "
         f"for at in {addresses}; do {CURL} http://$at 2>/dev/null && echo $at & done; wait"
     )
-    return set(_inside(machine, task, f"sh -c {shlex.quote(script)}", said("ask each task at its address")))
+    return set(_inside(machine, task, f"sh -c {shlex.quote(script)}", said("ask each task at its address"), limit))
 
 
-def _inside(machine: Machine, task: ServingTask, command: str, why: Message, *, nothing: int = 0) -> Sequence[str]:
+def _inside(
+    machine: Machine, task: ServingTask, command: str, why: Message, limit: float, *, nothing: int = 0
+) -> Sequence[str]:
     """The lines that a command prints in a task's container; `nothing` is how it ends where there are none to print.
 
     It joins the container's namespaces by itself. `docker exec` would do the same with five more processes, and a
@@ -267,8 +269,9 @@ def _inside(machine: Machine, task: ServingTask, command: str, why: Message, *, 
         CommandFailed: the container could not be entered, which it cannot once it has ended, or the command was killed.
         HarnessError: its image has no such program. Then, too, nothing is known of the network.
     """
-    done = machine.run(f"nsenter --target {task.process} --mount --net {command}", why=why, check=False)
-    if done.exit_status in (0, nothing):
+    line = f"nsenter --target {task.process} --mount --net {command}"
+    done = machine.run(f"timeout {limit:g} {line}" if limit else line, why=why, check=False)
+    if done.exit_status in (0, nothing) or (limit and done.exit_status in TIMED_OUT):
         return done.stdout.splitlines()
     if done.exit_status in NO_PROGRAM:
         raise HarnessError(

@@ -57,6 +57,7 @@ def test_the_table() -> None:
         "FAILED": 1,
         "BAD_REQUEST": 2,
         "LAB_BROKE": 3,
+        "HEALING": 4,
         "INTERRUPTED": 130,
         "UNREAD": 141,
     }

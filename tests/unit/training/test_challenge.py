@@ -5,7 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from pretended.cluster import cluster, machine
 from swarmdrill.base.errors import UsageProblem
+from swarmdrill.machines.ssh import Completed
+from swarmdrill.swarm.shell import CommandFailed
+from swarmdrill.training import stage
 from swarmdrill.training.challenge import HINTS, OWN, names, read
 
 WHOLE = """\
@@ -54,8 +58,11 @@ def test_one_of_a_trainer_is_read_from_its_folder(tmp_path: Path) -> None:
         (
             "on: manager3}]\nhints",
             "on: nobody}]\nhints",
-            "there is no nobody in its lab; there are managers, workers, all",
+            r":4:42: there is no nobody in its lab; there are managers, all",
         ),
+        ("start docker, on: manager3", "start docker, on: workers", ":7:43: there is no workers"),
+        ("version: 1", "version: 1\nlab: {managers: 4}", ":2:17: 4 managers outlive"),
+        ("version: 1", "version: 1\nlab: {upgrade: 1.2.3}", ":2:16: no engine is called 1.2.3"),
         ("version: 1", "version: 2", r":1:10: version: Input should be 1"),
         (", {en: c, ja: う}", "", r":5:8: hints: List should have at least 3 items"),
         ("break:", "steps:", r":4:\d+: steps\.0\.title is missing"),
@@ -71,3 +78,20 @@ def test_a_mistake_is_named_with_its_line(tmp_path: Path, was: str, now: str, sa
 def test_one_that_is_not_there_is_answered_with_those_that_are() -> None:
     with pytest.raises(UsageProblem, match="there is no challenge nothing; there are damaged-log, "):
         read("nothing")
+
+
+def test_a_folder_without_the_file_is_named(tmp_path: Path) -> None:
+    with pytest.raises(UsageProblem, match=r"has no challenge\.yaml"):
+        read(str(tmp_path))
+
+
+def test_a_script_that_fails_is_named_with_its_line(tmp_path: Path) -> None:
+    failing = cluster(machine("manager3", run=lambda _: Completed(127, "", "first\nnot found\n", 0)))
+    with pytest.raises(CommandFailed, match=r"yaml:7: the script ended with status 127 on manager3: not found$"):
+        stage.do(failing, read(written(tmp_path, WHOLE)).solve)
+
+
+@pytest.mark.parametrize(("status", "undone", "late"), [(0, 0, 0), (1, 1, 0), (124, 0, 1)])
+def test_a_step_without_an_answer_is_neither_done_nor_undone(status: int, undone: int, late: int) -> None:
+    one = cluster(machine("manager1", run=lambda _: Completed(status, "", "", 0)))
+    assert tuple(map(len, stage.look_at(one, read("document").steps[2]))) == (undone, late)

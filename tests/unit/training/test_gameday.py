@@ -1,12 +1,13 @@
 """A game day: what is drawn, what the team typed, and what the debrief makes of it."""
 
+from collections.abc import Container
+
 import pytest
 
-from swarmdrill.base.messages import UNSAID, said
-from swarmdrill.training.challenge import names, read
+from swarmdrill.training.challenge import names
 from swarmdrill.training.gameday import EARLIEST, LATEST, GameDay, Typed, drawn, typed_in
+from swarmdrill.training.load import UserRequest, UsersLoad, requests_in
 
-BLIND = said("manager1 cannot see manager3")
 HISTORY = """#1766318700
 docker node ls
 #1766318712
@@ -18,7 +19,7 @@ systemctl status docker |
 def test_a_seed_gives_the_same_fault_at_the_same_moment() -> None:
     assert drawn(7, 30) == drawn(7, 30)
     found = {drawn(seed, 30).challenge for seed in range(100)}
-    assert found == {name for name in names() if read(name).breaks}, "each can come, and nothing else"
+    assert found == set(names()) - {"document", "half-done-upgrade"}, "each can come, and nothing else"
     assert all(EARLIEST * 1800 <= drawn(seed, 30).after <= LATEST * 1800 for seed in range(20))
 
 
@@ -31,15 +32,20 @@ def test_what_was_typed_has_its_time() -> None:
     assert typed_in("manager1", "") == []
 
 
+def asked(failing: Container[int]) -> list[UserRequest]:
+    return [UserRequest(at, at not in failing) for at in range(100, 153)]
+
+
 @pytest.fixture
 def day() -> GameDay:
-    looks = [(100.0, UNSAID), (110.0, UNSAID), (122.0, BLIND), (130.0, BLIND), (150.0, UNSAID), (152.0, UNSAID)]
     typed = [
         Typed(105, "manager1", "docker node ls"),
         Typed(125, "manager1", "cd /root"),
         Typed(128, "manager3", "docker ps"),
     ]
-    return GameDay(100, broke=120, mended=152, looks=looks, typed=typed)
+    return GameDay(
+        100, broke=120, mended=152, ended=152, users=UsersLoad({"manager1": asked(range(122, 150))}), typed=typed
+    )
 
 
 def test_who_looked_before_it_broke_has_not_noticed(day: GameDay) -> None:
@@ -47,9 +53,49 @@ def test_who_looked_before_it_broke_has_not_noticed(day: GameDay) -> None:
     assert GameDay(100, typed=day.typed).noticed is None
 
 
-def test_users_were_away_from_the_first_bad_look_to_the_next_good_one(day: GameDay) -> None:
-    assert day.unserved == 28
-    assert GameDay(100).unserved == 0
+@pytest.mark.parametrize(
+    ("second", "told"),
+    [
+        (
+            asked(range(125, 151)),
+            ["54 of 106 requests failed", "users were not served for 29 s", "all users were served again after 31 s"],
+        ),
+        (
+            asked(range(140, 200)),
+            ["41 of 106 requests failed", "users were not served for 30 s", "the last request failed on manager2"],
+        ),
+        (
+            asked(())[:11],
+            [
+                "28 of 64 requests failed",
+                "42 s were not measured on manager2",
+                "users were not served for 28 s",
+                "nobody knows since when all users were served",
+            ],
+        ),
+    ],
+    ids=["served again", "never again", "the load ended"],
+)
+def test_users_are_served_again_when_the_last_machine_is_seen_to(
+    day: GameDay, second: list[UserRequest], told: list[str]
+) -> None:
+    day.users = UsersLoad({**day.users.requests, "manager2": second})
+    assert list(map(str, day.of_users())) == told
+
+
+def test_a_fault_may_cost_users_nothing(day: GameDay) -> None:
+    day.users = UsersLoad({"manager1": asked(())})
+    assert list(map(str, day.of_users())) == ["0 of 53 requests failed", "users did not notice the fault"]
+
+
+def test_failures_that_come_and_go_are_one_episode() -> None:
+    users = UsersLoad({"manager1": asked((110, 112, 115, 140))})
+    assert [each[:2] for each in users.episodes] == [(110, 116), (140, 141)]
+    assert users.unserved == 4
+
+
+def test_requests_are_ordered_by_when_they_were_sent() -> None:
+    assert requests_in("2.00 good\n1.50 bad\n2.25 go") == [(1.5, False), (2, True)]
 
 
 def test_the_debrief_is_in_order(day: GameDay) -> None:
@@ -57,9 +103,9 @@ def test_the_debrief_is_in_order(day: GameDay) -> None:
         "100 the clock starts",
         "105 manager1$ docker node ls",
         "120 IT BROKE",
-        "122 users: manager1 cannot see manager3",
+        "122 requests fail on manager1",
         "125 manager1$ cd /root",
         "128 manager3$ docker ps",
-        "150 users are served again",
+        "150 users are served again on manager1",
         "152 MENDED",
     ]

@@ -8,8 +8,8 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.machines.lab import Lab
 from swarmdrill.observe.state import ClusterState, SwarmObject
-from swarmdrill.training.checker import HEALING_SECONDS, Outlook, Result, StillWrong
 from swarmdrill.training.kept import Begun, begun, is_begun
+from swarmdrill.training.outlook import HEALING_SECONDS, Outlook, Result, StillWrong
 
 LONG = HEALING_SECONDS + 1
 PASSING = StillWrong("manager1", said("its leader does not hear it"), said("it gets no task"), can_pass=True)

@@ -113,6 +113,19 @@ class Replay:
             NoMessage: an entry holds something else than changes.
         """
         end = self._log.state.commit if at is None else at
+        found, members = self._up_to(end)
+        digest = next((digest_key(each) for (kind, _), each in found.items() if kind is ObjectKind.CLUSTER), b"")
+        objects = tuple(read_object(kind, message, digest) for (kind, _), message in found.items())
+        return StoredState(end, objects, tuple(members.values()))
+
+    def ca_key(self) -> bytes:
+        """The private key of the swarm's CA, in PEM; empty with an external CA. Raises as `state` does."""
+        found, _ = self._up_to(self._log.state.commit)
+        clusters = (parse("Cluster", each) for (kind, _), each in found.items() if kind is ObjectKind.CLUSTER)
+        return next((bytes(each.root_ca.ca_key) for each in clusters), b"")
+
+    def _up_to(self, end: int) -> tuple[dict[tuple[ObjectKind, str], bytes], dict[int, Member]]:
+        """Objects and members at an index, as `_at_first` has them."""
         first = self._log.entries[0].index if self._log.entries else self._log.last_index + 1
         base = next((each for each in self._snapshots if first - 1 <= each.index <= end), None)
         if not 0 <= end <= self._log.last_index or (base is None and first > 1):
@@ -131,9 +144,7 @@ class Replay:
                         found[key] = message
             else:
                 _change_members(members, parse("raftpb.ConfChange", content))
-        digest = next((digest_key(each) for (kind, _), each in found.items() if kind is ObjectKind.CLUSTER), b"")
-        objects = tuple(read_object(kind, message, digest) for (kind, _), message in found.items())
-        return StoredState(end, objects, tuple(members.values()))
+        return found, members
 
     def history(self) -> Iterator[Change]:
         """Each change that the log still holds, in their order."""

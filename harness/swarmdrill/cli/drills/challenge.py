@@ -1,7 +1,6 @@
 """`swarmdrill challenge`: a swarm in trouble for a trainee to mend, and whoever says whether it is mended."""
 
 import argparse
-import dataclasses
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -20,14 +19,14 @@ from swarmdrill.machines import registry, removal
 from swarmdrill.machines.lab import Lab, default_lab
 from swarmdrill.swarm import boot
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.training import kept, stage
+from swarmdrill.training import kept, props, stage
 from swarmdrill.training.challenge import HINTS, Challenge, Text, names, read
-from swarmdrill.training.checker import Outlook
 from swarmdrill.training.judging import judge
 from swarmdrill.training.kept import Begun
+from swarmdrill.training.outlook import Outlook
 from swarmdrill.training.trial import tried
 
-STATUS = {Outlook.SOLVED: ExitStatus.GOOD, Outlook.WRONG: ExitStatus.FAILED, Outlook.HEALING: ExitStatus.LAB_BROKE}
+STATUS = {Outlook.SOLVED: ExitStatus.GOOD, Outlook.WRONG: ExitStatus.FAILED, Outlook.HEALING: ExitStatus.HEALING}
 WORDS = ("list", "start", "check", "hint", "explain", "solve", "reset", "try")
 
 
@@ -40,11 +39,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default="list",
         choices=WORDS,
         metavar="WHAT",
-        help="list all; start one; check what is still wrong; hint: the next of three; explain it; solve it for you; "
-        "reset: start it again; try: test a challenge that you wrote",
+        help=said(
+            "list all; start one; check what is still wrong; hint: the next of three; explain it; solve it for you; "
+            "reset: start it again; try: test a challenge that you wrote"
+        ),
     )
     parser.add_argument(
-        "which", nargs="?", help="for start and try: its name, or a folder with a challenge.yaml; for check: a step"
+        "which",
+        nargs="?",
+        help=said("for start and try: its name, or a folder with a challenge.yaml; for check: a step"),
     )
     parser.add_argument("--lang", help=f"{' or '.join(LANGUAGES)} (default: the locale's)")
 
@@ -70,7 +73,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     what, which = arguments.what, arguments.which
     if what == "list":
         for name in names():
-            print(f"{name:<20}{read(name).title.in_language(teller.language)}")
+            print(f"{name:<22}{read(name).title.in_language(teller.language)}")
         return ExitStatus.GOOD
     if what in ("start", "try"):
         if which is None:
@@ -96,9 +99,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
 def _start(which: str, teller: Teller, settings: Settings, *, to_try: bool) -> ExitStatus:
     """Boot machines of its own for it: on those of the last challenge anything may have been changed."""
-    name = which if which in names() else str(Path(places.at_home(which)).resolve())
+    folder = Path(places.at_home(which))
+    name = which if which in names() or not folder.exists() else str(folder.resolve())
     challenge = read(name)
-    shape = dataclasses.replace(settings, managers=challenge.lab.managers, workers=challenge.lab.workers)
+    shape = challenge.lab.shape(settings)
     announce()
     resources.require_scratch()
     lab, clock = default_lab(), Clock(settings.timeout_scale)
@@ -107,6 +111,8 @@ def _start(which: str, teller: Teller, settings: Settings, *, to_try: bool) -> E
     if to_try and kept.is_begun(lab):
         raise UsageProblem(said("a challenge was begun here: `swarmdrill down` ends it"))
     registry.for_lab(lab, shape).require()
+    if challenge.lab.upgrade:
+        props.packages_of(challenge.lab.upgrade)
     reap(settings)
     with lab.lock():
         if kept.is_begun(lab):
@@ -121,14 +127,15 @@ def _start(which: str, teller: Teller, settings: Settings, *, to_try: bool) -> E
             lab.keep()
         finally:
             cluster.close()
-            if to_try:
+            if not lab.kept:
                 removal.take_down(lab, clock)
     print()
     teller.say(challenge.title)
     print()
     teller.say(challenge.brief)
     _steps(challenge, begun, teller)
-    print("\nenter: swarmdrill ssh manager1    ask: swarmdrill challenge check    end: swarmdrill down")
+    print()
+    teller.say(said("enter: swarmdrill ssh manager1    ask: swarmdrill challenge check    end: swarmdrill down"))
     return ExitStatus.GOOD
 
 
@@ -183,7 +190,7 @@ def _check(lab: Lab, begun: Begun, which: str | None, teller: Teller, settings: 
 
 def _check_step(cluster: Cluster, lab: Lab, begun: Begun, number: int, teller: Teller) -> ExitStatus:
     step = begun.challenge.steps[number - 1]
-    undone = stage.undone(cluster, step)
+    undone, late = stage.look_at(cluster, step)
     title = step.title.in_language(teller.language)
     if undone:
         teller.say(
@@ -191,6 +198,15 @@ def _check_step(cluster: Cluster, lab: Lab, begun: Begun, number: int, teller: T
         )
         teller.say(step.otherwise)
         return ExitStatus.FAILED
+    if late:
+        teller.say(
+            said(
+                "step {number} gets no answer on {machines} yet, as during an election: ask again",
+                number=number,
+                machines=late,
+            )
+        )
+        return ExitStatus.HEALING
     begun = begun.with_step(number)
     begun.keep(lab)
     teller.say(said("step {number} is done: {title}", number=number, title=title))

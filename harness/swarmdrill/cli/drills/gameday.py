@@ -1,12 +1,12 @@
 """`swarmdrill gameday`: a team looks after a swarm that breaks at a hidden moment, and is told what happened."""
 
 import argparse
-import dataclasses
+import math
 import random
 import sys
 import time
 
-from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.languages import LANGUAGES, chosen, translated
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.redaction import redact
@@ -27,8 +27,10 @@ MOST_SEED = 10**6
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """How long, and which fault."""
-    parser.add_argument("--seed", type=int, help="the same fault at the same moment as another day had")
-    parser.add_argument("--minutes", type=float, default=MINUTES, help=f"how long it lasts (default {MINUTES:g})")
+    parser.add_argument("--seed", type=int, help=said("the same fault at the same moment as another day had"))
+    parser.add_argument(
+        "--minutes", type=float, default=MINUTES, help=said("how long it lasts (default {minutes:g})", minutes=MINUTES)
+    )
     parser.add_argument("--lang", help=f"{' or '.join(LANGUAGES)} (default: the locale's)")
 
 
@@ -36,12 +38,12 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Boot the lab, let it break, and tell the story. It is a failure where the time was up first."""
     language = chosen(arguments.lang)
     minutes: float = arguments.minutes
-    if not minutes > 0:
+    if not 0 < minutes < math.inf:
         raise UsageProblem(said("--minutes {minutes}: say how long it lasts", minutes=minutes))
     seed = random.randrange(MOST_SEED) if arguments.seed is None else arguments.seed
     hidden = gameday.drawn(seed, minutes)
     challenge = read(hidden.challenge)
-    shape = dataclasses.replace(settings, managers=challenge.lab.managers, workers=challenge.lab.workers)
+    shape = challenge.lab.shape(settings)
     hush = announce()
     resources.require_scratch()
     lab, clock = default_lab(), Clock(settings.timeout_scale)
@@ -65,6 +67,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     _debrief(day, challenge.title.in_language(language), challenge.explain.in_language(language), language)
     again = said("the same again: swarmdrill gameday --seed={seed} --minutes={minutes:g}", seed=seed, minutes=minutes)
     _say(again, language)
+    if day.trouble:
+        raise LabBroken(day.trouble)
     return ExitStatus.GOOD if day.mended else ExitStatus.FAILED
 
 
@@ -90,7 +94,10 @@ def _debrief(day: GameDay, title: str, explain: str, language: str) -> None:
         _say(said("noticed after {seconds:.0f} s: {line}", seconds=noticed.at - day.broke, line=noticed.line), language)
     else:
         _say(said("nobody looked"), language)
-    _say(said("users were not served for {seconds:.0f} s", seconds=day.unserved), language)
-    after = (day.mended or 0) - day.broke
-    _say(said("mended after {seconds:.0f} s", seconds=after) if day.mended else said("not mended"), language)
+    for line in day.of_users():
+        _say(line, language)
+    if day.mended:
+        _say(said("mended after {seconds:.0f} s", seconds=day.mended - day.broke), language)
+    elif not day.trouble:
+        _say(said("not mended"), language)
     print(f"\n{explain}\n")

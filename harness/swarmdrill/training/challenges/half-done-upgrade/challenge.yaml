@@ -1,0 +1,62 @@
+version: 1
+title:
+  en: An upgrade that stopped half-way
+  ja: 途中で止まったアップグレード
+minutes: 20
+lab: {engine: 26.1.5, upgrade: 28.5.2}
+brief:
+  en: |
+    A colleague was upgrading Docker from 26.1.5 to 28.5.2 when the connection broke. Finish the upgrade on all three managers.
+    The packages are in /root/packages on each. Keep the configuration files that are there.
+  ja: |
+    同僚がDockerを26.1.5から28.5.2へアップグレードしている途中で、接続が切れました。3台すべてのアップグレードを完了させてください。
+    パッケージは各マシンの/root/packagesにあります。設定ファイルは今のものを残してください。
+break:
+  - on: manager3
+    timeout: 300
+    run: &upgrade |
+      DEBIAN_FRONTEND=noninteractive apt-get install --yes --option=Dpkg::Options::=--force-confold /root/packages/*.deb
+      systemctl stop docker.socket docker
+      systemctl restart containerd
+      systemctl start docker.socket docker
+      until docker node ls --format '{{.Hostname}} {{.EngineVersion}}' | grep "^$NODE 28.5.2"; do sleep 1; done
+  - on: manager2
+    timeout: 300
+    run: |
+      docker node update --availability drain manager2
+      systemctl stop docker.socket docker
+      DEBIAN_FRONTEND=noninteractive dpkg --unpack --auto-deconfigure --force-depends /root/packages/*.deb
+not_enough:
+  - on: manager2
+    run: |
+      systemctl start docker.socket docker
+      until docker node update --availability active manager2; do sleep 1; done
+hints:
+  - en: "`docker node ls` shows each engine's version, and `dpkg --audit` what was left half installed on a machine."
+    ja: "`docker node ls`で各エンジンのバージョンが、`dpkg --audit`でインストールが途中のパッケージが分かります。"
+  - en: Mend manager2 first. While it is away, a restart of manager1 costs the majority.
+    ja: 先にmanager2を直します。manager2がいない間にmanager1を再起動すると、過半数を失います。
+  - en: "On manager2: `dpkg --configure -a`, restart containerd and docker, make it active. On manager1: `apt-get install /root/packages/*.deb`, and restart both."
+    ja: "manager2で`dpkg --configure -a`を実行し、containerdとdockerを再起動してActiveに戻します。次にmanager1で`apt-get install /root/packages/*.deb`を実行し、同じく再起動します。"
+explain:
+  en: |
+    manager3 was done, manager2 was drained and had packages that were only unpacked, and manager1 was untouched.
+    Managers of two versions work together, so nothing urges anybody to finish. Upgrade one manager at a time,
+    and begin with the next when `docker node ls` shows the last one reachable, with its new version.
+  ja: |
+    manager3は完了、manager2はDrainのままパッケージが展開されただけ、manager1は手付かずでした。
+    バージョンが混在していてもSwarmは動くので、放置されがちです。マネージャは1台ずつアップグレードし、
+    `docker node ls`で新しいバージョンとReachableを確認してから次へ進んでください。
+solve:
+  - on: manager2
+    timeout: 300
+    run: |
+      DEBIAN_FRONTEND=noninteractive dpkg --configure -a --force-confold
+      systemctl stop docker.socket docker
+      systemctl restart containerd
+      systemctl start docker.socket docker
+      until docker node update --availability active manager2; do sleep 1; done
+      until docker node ls | grep 'manager2 .* Ready .*\(Reachable\|Leader\) *28.5.2'; do sleep 1; done
+  - on: manager1
+    timeout: 300
+    run: *upgrade

@@ -1,0 +1,47 @@
+version: 1
+title:
+  en: The unlock key is lost for good
+  ja: ロック解除キーを完全に失う
+minutes: 15
+brief:
+  en: |
+    Somebody switched auto-lock on and did not keep the key. Then all three managers were restarted.
+    Bring the swarm back as it was before the lock, with all that it held.
+  ja: |
+    誰かが自動ロックを有効にし、キーを控えませんでした。その後、3台のマネージャがすべて再起動されました。
+    Swarmクラスタを、内容を失わずに、ロックする前の状態へ戻してください。
+prepare:
+  - run: systemctl stop docker.socket docker
+  - run: cp -r /var/lib/docker/swarm /var/lib/docker/swarm-bk
+  - run: systemctl start docker.socket docker
+break:
+  - on: leader
+    run: docker swarm update --autolock=true > /dev/null
+  # Each manager locks its own key when the change reaches it.
+  - run: until grep -q ENCRYPTED /var/lib/docker/swarm/certificates/swarm-node.key; do sleep 0.2; done
+  - run: systemctl restart docker
+not_enough:
+  - on: manager1
+    run: docker swarm init --force-new-cluster --advertise-addr "$ADDRESS" || true
+hints:
+  - en: Only an unlocked manager tells the key. Is there one left?
+    ja: キーを教えてくれるのは、ロックが解除されたマネージャだけです。残っていますか。
+  - en: "Nothing opens this state. Look for an older one: `grep -c ENCRYPTED /var/lib/docker/*/certificates/swarm-node.key`."
+    ja: "今の状態は開けません。古い状態を探してください。`grep -c ENCRYPTED /var/lib/docker/*/certificates/swarm-node.key`"
+  - en: /var/lib/docker/swarm-bk is older than the lock. Stop docker on all managers, restore it on each, and start them.
+    ja: /var/lib/docker/swarm-bkはロック前のものです。すべてのマネージャでdockerを停止し、リストアしてから開始します。
+explain:
+  en: |
+    Once every manager is locked, the state is lost with the key; `--force-new-cluster` does not open it either. A backup needs
+    the key of its own time, and one from before the lock needs none. All changes since that backup are gone.
+    Whoever gets such a backup can read every secret in it, so guard it as you guard the key.
+  ja: |
+    すべてのマネージャがロックされた後でキーを失うと、状態も失われます。`--force-new-cluster`でも開けません。バックアップに必要なのは
+    取得した時点のキーで、ロック前のものならキーは不要です。ただし、それ以降の変更はすべて失われます。
+    ロック前のバックアップを入手すれば誰でもシークレットを読めるので、キーと同じように厳重に保管してください。
+solve:
+  - run: systemctl stop docker.socket docker
+  - run: |
+      mv /var/lib/docker/swarm /var/lib/docker/swarm-locked
+      cp -r /var/lib/docker/swarm-bk /var/lib/docker/swarm
+  - run: systemctl start docker.socket docker

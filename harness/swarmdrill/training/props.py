@@ -1,0 +1,71 @@
+"""What a challenge needs and no script on a machine can make: an expired certificate, another engine's packages."""
+
+from collections.abc import Sequence
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+
+from swarmdrill.backup.inspector import identity
+from swarmdrill.backup.inspector.keys import Sealed, read_keys
+from swarmdrill.backup.inspector.replay import Replay, snapshots_in
+from swarmdrill.backup.layout import SNAPSHOTS, SWARM_DIR
+from swarmdrill.base import programs
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.machines.build import packages, releases
+from swarmdrill.observe.logs_held import held_by
+from swarmdrill.swarm.files import make_directory, read_enough
+from swarmdrill.swarm.machine import Machine
+
+PACKAGES = "/root/packages"
+COPY_SECONDS = 600
+# A forced new cluster takes an expired certificate only if the root was valid at its end (swarmkit,
+# ca.ValidateCertChain). The root of a lab is valid from five minutes before the swarm was made.
+EXPIRED_FOR = timedelta(minutes=1)
+
+
+def expired_certificate(manager: Machine, machine: Machine) -> str:
+    """A machine's certificate with dates in the past, signed by its swarm's CA, whose key is in the manager's log.
+
+    Raises UsageProblem where the swarm is locked, LabBroken where a file cannot be read.
+    """
+    keys = read_keys(manager.shell.quietly(f"cat {SWARM_DIR}/{identity.PRIVATE_KEY}").encode())
+    why = said("read the cluster's state")
+    snapshots, _ = snapshots_in(read_enough(manager, f"{SWARM_DIR}/{SNAPSHOTS}", ".snap", needed=False, why=why))
+    try:
+        ca_key = Replay(held_by(manager), snapshots, keys).ca_key()
+    except Sealed:
+        raise UsageProblem(said("EXPIRED_CERTIFICATE cannot be made in a swarm that is locked")) from None
+    own = machine.shell.quietly(f"cat {SWARM_DIR}/{identity.CERTIFICATE}").encode()
+    return backdated(own, ca_key, datetime.now(UTC) - EXPIRED_FOR).decode()
+
+
+def backdated(certificate: bytes, ca_key: bytes, end: datetime) -> bytes:
+    """The same certificate, issued so much earlier that it ends at `end`; all are in PEM."""
+    old, key = x509.load_pem_x509_certificate(certificate), serialization.load_pem_private_key(ca_key, None)
+    assert isinstance(key, ec.EllipticCurvePrivateKey)  # swarmkit, ca.RootKeyAlgo
+    new = (
+        x509.CertificateBuilder(old.issuer, old.subject, old.public_key(), x509.random_serial_number())
+        .not_valid_before(end - identity.read_identity(certificate).lifetime)
+        .not_valid_after(end)
+    )
+    for extension in old.extensions:
+        new = new.add_extension(extension.value, extension.critical)
+    return new.sign(key, hashes.SHA256()).public_bytes(serialization.Encoding.PEM)
+
+
+def packages_of(engine: str) -> Sequence[Path]:
+    """An engine's packages, downloaded once. Raises UsageProblem where there are none, LabBroken where that fails."""
+    if files := packages.of(releases.release(engine)):
+        return files
+    raise UsageProblem(said("this challenge needs the packages of Docker {version}; apt has none here", version=engine))
+
+
+def bring(files: Sequence[Path], machine: Machine) -> None:
+    """Put packages into `PACKAGES` on a machine. Raises LabBroken."""
+    make_directory(machine, PACKAGES)
+    there = f"{machine.name}:{PACKAGES}"
+    programs.call("scp", "-F", str(machine.remote.ssh_config), *map(str, files), there, timeout=COPY_SECONDS)
