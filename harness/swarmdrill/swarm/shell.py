@@ -74,6 +74,10 @@ class Shell:
             )
         return done
 
+    def limited(self, command: str, seconds: float) -> str:
+        """The same command, ended by the machine after `seconds` (scaled): that is an exit status then, no error."""
+        return f"timeout {self.clock.seconds(seconds):g} {command}"
+
     def quietly(self, command: str, stdin: str = "", *, timeout: float = COMMAND_SECONDS) -> str:
         """Run a command line whose output must not pass through the trace, and return it.
 

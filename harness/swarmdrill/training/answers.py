@@ -87,7 +87,7 @@ class EngineAnswers:
 def answers_of(machine: Machine) -> EngineAnswers:
     """Ask all three at the same time. Raises LabBroken where the machine cannot be reached."""
     engine = machine.engine
-    with ThreadPoolExecutor() as pool:
+    with ThreadPoolExecutor(2) as pool:
         view = meanwhile(pool, lambda: view_of(engine))
         version = meanwhile(pool, lambda: _one(engine, _VERSION, said("read the version of the engine")))
         swarm = _one(engine, _SWARM, said("read its own part in the swarm"))

@@ -33,7 +33,7 @@ class Checkup:
 
     def __init__(self, cluster: Cluster, before: ClusterState, service: Probed, version: str = "") -> None:
         self._cluster, self._before, self._service, self._version = hurried(cluster), before, service, version
-        with ThreadPoolExecutor() as pool:
+        with ThreadPoolExecutor(1) as pool:
             answers = meanwhile(pool, lambda: cluster.on_each(answers_of, self._cluster.machines))
             self._facts: Mapping[str, Facts] = cluster.on_each(partial(facts_of, cluster.machines), cluster.machines)
         self._answers = {name: each for name, each in answers.result().items() if self._facts[name].runs}
@@ -46,7 +46,7 @@ class Checkup:
         Raises LabBroken where a machine cannot be asked.
         """
         youngest = min((each.seconds for each in self._facts.values() if each.runs), default=0)
-        with ThreadPoolExecutor() as pool:
+        with ThreadPoolExecutor(1) as pool:
             swarm = meanwhile(pool, lambda: list(self._of_swarm()))
             machines = [found for each in self._cluster.machines for found in self._first_of(each)]
             # Where a machine or an object is missing, users are served again when that is mended, and not before.
@@ -209,7 +209,7 @@ class Checkup:
 
     def _of_users(self) -> Iterator[StillWrong]:
         try:
-            blind = self._service.blind(self._cluster, self._cluster.clock.seconds(PATIENCE))
+            blind = self._service.blind(self._cluster, PATIENCE)
         except LabBroken as problem:
             # A task or an engine may have ended meanwhile. Anything else is the lab's.
             causes = problem.causes.values() if isinstance(problem, MachineErrors) else [problem]

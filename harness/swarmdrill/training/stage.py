@@ -68,13 +68,13 @@ def _set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
 def do(cluster: Cluster, deeds: Sequence[Deed]) -> None:
     """Run scripts one after another, each on its machines at the same time. Raises CommandFailed with file and line."""
     for deed in deeds:
-        for name, done in _run(cluster, deed, said("a step of the challenge"), {}).items():
+        for name, done in _run_script(cluster, deed, said("a step of the challenge"), {}).items():
             if done is None:
                 raise CommandFailed(
                     said("{place}: the script did not end in time on {machine}", place=deed.place, machine=name)
                 )
             if done.exit_status:
-                words = ["", *(done.stderr or done.stdout).strip().splitlines()][-1]
+                words = " / ".join(line.strip() for line in (done.stderr or done.stdout).strip().splitlines()[-3:])
                 raise CommandFailed(
                     said(
                         "{place}: the script ended with status {status} on {machine}: {words}",
@@ -96,7 +96,7 @@ class StepSeen(NamedTuple):
 def look_at(cluster: Cluster, step: TrainingStep) -> StepSeen:
     """See whether a step was done. Changes nothing. Raises LabBroken."""
     # A request at Docker's own socket would start a stopped engine.
-    ended = _run(cluster, step, said("see whether the step was done"), {"DOCKER_HOST": f"unix://{SOCKET}"})
+    ended = _run_script(cluster, step, said("see whether the step was done"), {"DOCKER_HOST": f"unix://{SOCKET}"})
     undone = tuple(name for name, done in ended.items() if done is not None and done.exit_status)
     return StepSeen(undone, tuple(name for name, done in ended.items() if done is None))
 
@@ -125,7 +125,9 @@ def _somebody_leads(cluster: Cluster) -> Answer[Machine]:
     return Done(cluster.machine(name)) if name else NotYet(in_turn(view.describe() for view in views.values()))
 
 
-def _run(cluster: Cluster, script: Script, why: Message, more: Mapping[str, str]) -> Mapping[str, Completed | None]:
+def _run_script(
+    cluster: Cluster, script: Script, why: Message, more: Mapping[str, str]
+) -> Mapping[str, Completed | None]:
     """Run it on its machines, with `more` variables; how it ended on each, None where its time was up."""
     told = _told(cluster, script.run)
 
@@ -135,7 +137,7 @@ def _run(cluster: Cluster, script: Script, why: Message, more: Mapping[str, str]
             words["EXPIRED_CERTIFICATE"] = props.expired_certificate(cluster.managers[0], machine)
         line = " ".join(f"{name}={shlex.quote(value)}" for name, value in words.items())
         # The machine itself ends a slow script, so that it is never taken for a machine that does not answer.
-        line += f" timeout {cluster.clock.seconds(script.timeout):g} /bin/bash -ec {shlex.quote(script.run)}"
+        line += " " + machine.shell.limited(f"/bin/bash -ec {shlex.quote(script.run)}", script.timeout)
         done = machine.run(line, why=why, check=False, timeout=script.timeout + GRACE_SECONDS)
         return None if done.exit_status in TIMED_OUT else done
 

@@ -54,20 +54,22 @@ def tried(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
 def _wrong_solutions(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
     """Spoil a mended swarm in ways that `docker node ls` does not show. Each has to be refused for its own reason."""
 
-    def refused(what: Message, reason: str) -> Tried:
+    def is_seen_through(what: Message, reason: str) -> Tried:
         cluster.wait_ready()
         return _expect(cluster, begun, what, Outlook.WRONG, reason)
 
     first, why = cluster.managers[0], said("mend it until the next boot only")
     for spoil, undo, reason in UNTIL_THE_NEXT_START:
         first.run(spoil, why=why)
-        yield refused(said("mended until the next boot"), reason)
+        yield is_seen_through(said("mended until the next boot"), reason)
         first.run(undo, why=why)
     services.remove(first, stage.WEB.name)
-    yield refused(said("well for `docker node ls`, without a service that was there"), f"service/{stage.WEB.name}")
+    yield is_seen_through(
+        said("well for `docker node ls`, without a service that was there"), f"service/{stage.WEB.name}"
+    )
     cluster.on_each(membership.leave, cluster.machines)
     form(cluster)
-    yield refused(said("a new, empty swarm"), "another swarm")
+    yield is_seen_through(said("a new, empty swarm"), "another swarm")
 
 
 def _expect(cluster: Cluster, begun: Begun, what: Message, expected: Outlook, reason: str = "") -> Tried:

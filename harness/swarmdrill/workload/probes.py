@@ -270,7 +270,7 @@ def _inside(
         HarnessError: its image has no such program. Then, too, nothing is known of the network.
     """
     line = f"nsenter --target {task.process} --mount --net {command}"
-    done = machine.run(f"timeout {limit:g} {line}" if limit else line, why=why, check=False)
+    done = machine.run(machine.shell.limited(line, limit) if limit else line, why=why, check=False)
     if done.exit_status in (0, nothing) or (limit and done.exit_status in TIMED_OUT):
         return done.stdout.splitlines()
     if done.exit_status in NO_PROGRAM:

@@ -87,7 +87,9 @@ def test_a_folder_without_the_file_is_named(tmp_path: Path) -> None:
 
 def test_a_script_that_fails_is_named_with_its_line(tmp_path: Path) -> None:
     failing = cluster(machine("manager3", run=lambda _: Completed(127, "", "first\nnot found\n", 0)))
-    with pytest.raises(CommandFailed, match=r"yaml:7: the script ended with status 127 on manager3: not found$"):
+    with pytest.raises(
+        CommandFailed, match=r"yaml:7: the script ended with status 127 on manager3: first / not found$"
+    ):
         stage.do(failing, read(written(tmp_path, WHOLE)).solve)
 
 

@@ -36,22 +36,24 @@ hints:
     ja: "`docker node ls`で各エンジンのバージョンが、`dpkg --audit`でインストールが途中のパッケージが分かります。"
   - en: Mend manager2 first. While it is away, a restart of manager1 costs the majority.
     ja: 先にmanager2を直します。manager2がいない間にmanager1を再起動すると、過半数を失います。
-  - en: "On manager2: `dpkg --configure -a`, restart containerd and docker, make it active. On manager1: `apt-get install /root/packages/*.deb`, and restart both."
-    ja: "manager2で`dpkg --configure -a`を実行し、containerdとdockerを再起動してActiveに戻します。次にmanager1で`apt-get install /root/packages/*.deb`を実行し、同じく再起動します。"
+  - en: "On manager2: `apt-get install --fix-broken`, restart containerd and docker, make it active. On manager1: `apt-get install /root/packages/*.deb`, and restart both."
+    ja: "manager2で`apt-get install --fix-broken`を実行し、containerdとdockerを再起動してActiveに戻します。次にmanager1で`apt-get install /root/packages/*.deb`を実行し、同じく再起動します。"
 explain:
   en: |
     manager3 was done, manager2 was drained and had packages that were only unpacked, and manager1 was untouched.
+    `dpkg --configure -a` is not enough there: the new tini-static breaks the old tini, which apt removes.
     Managers of two versions work together, so nothing urges anybody to finish. Upgrade one manager at a time,
     and begin with the next when `docker node ls` shows the last one reachable, with its new version.
   ja: |
     manager3は完了、manager2はDrainのままパッケージが展開されただけ、manager1は手付かずでした。
+    新しいtini-staticが古いtiniと競合するため、`dpkg --configure -a`だけでは直りません。aptなら古いtiniを削除してくれます。
     バージョンが混在していてもSwarmは動くので、放置されがちです。マネージャは1台ずつアップグレードし、
     `docker node ls`で新しいバージョンとReachableを確認してから次へ進んでください。
 solve:
   - on: manager2
     timeout: 300
     run: |
-      DEBIAN_FRONTEND=noninteractive dpkg --configure -a --force-confold
+      DEBIAN_FRONTEND=noninteractive apt-get install --fix-broken --yes --option=Dpkg::Options::=--force-confold
       systemctl stop docker.socket docker
       systemctl restart containerd
       systemctl start docker.socket docker
