@@ -203,7 +203,12 @@ class Checkup:
         firsts = {each.subject: each for each in reversed(changed)}
         why = said("it was so before this began, and somebody needs it")
         for subject in sorted(firsts)[:NAMED]:
-            yield StillWrong("", firsts[subject].shortly(), why)
+            if subject in before.names:
+                yield StillWrong("", firsts[subject].shortly(), why)
+            else:
+                # An engine lists a network that was removed until its last task there has ended.
+                can_pass = subject.startswith("network/")
+                yield StillWrong("", firsts[subject].shortly(), said("it was not there before this began"), can_pass)
         if len(firsts) > NAMED:
             yield StillWrong("", said("{number} more objects are not as they were", number=len(firsts) - NAMED), why)
 

@@ -91,3 +91,12 @@ def test_a_machine_that_goes_during_the_look_is_not_healing(swarm: OneManager, m
     monkeypatch.setattr(Probed, "blind", gone)
     with pytest.raises(MachineUnreachable):
         swarm.look()
+
+
+@pytest.mark.parametrize(("kind", "at_first"), [("network", Outlook.HEALING), ("service", Outlook.WRONG)])
+def test_only_a_network_too_many_may_go_by_itself(
+    swarm: OneManager, monkeypatch: pytest.MonkeyPatch, kind: str, at_first: Outlook
+) -> None:
+    monkeypatch.setattr(checker, "state_of", lambda _: ClusterState((*STATE.objects, SwarmObject(kind, "a", "b", {}))))
+    assert swarm.look().outlook(0) is at_first
+    assert swarm.look().outlook(HEALING_SECONDS) is Outlook.WRONG
