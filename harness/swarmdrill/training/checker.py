@@ -13,7 +13,7 @@ from swarmdrill.observe.state import ClusterState, compared, state_of
 from swarmdrill.raft.model import Fate
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import EngineError, EngineSilent
+from swarmdrill.swarm.replies import EngineError, EngineSilent, leaderless
 from swarmdrill.swarm.shell import CommandFailed
 from swarmdrill.swarm.views import NodeView, leader_of
 from swarmdrill.training.answers import PATIENCE, answers_of, hurried, meanwhile
@@ -98,13 +98,14 @@ class Checkup:
             yield said("docker does not answer yet"), said("nobody knows what it holds"), True
         elif state.says("locked"):
             yield said("its swarm is locked"), said("it takes no part until somebody gives it the key"), False
-        elif state.error:
-            # While nobody leads, every manager says so; only one that gave up does not come back.
+        elif state.error and not (state.says("active") and leaderless(state.error)):
+            # Only one that gave up does not come back.
             yield said("docker says {error}", error=state.error), self._missing(machine), not state.says("error")
         elif facts.swarm and facts.swarm != self._before.cluster_id:
             yield said("it is in another swarm"), said("nothing that yours held is in that one"), False
-        elif not state.state:
-            yield said("it gets no answer from a leader"), self._missing(machine), True
+        elif state.error or not state.state:
+            why = said("a majority of the managers has to reach each other to elect one")
+            yield said("it gets no answer from a leader"), why, True
         elif not state.says("active"):
             yield said("it is in no swarm"), self._missing(machine), state.says("pending")
 
