@@ -12,7 +12,9 @@ break:
   - on: manager2
     run: |
       systemctl stop docker.socket docker
-      dd if=/dev/zero of=/var/lib/docker/swarm/worker/tasks.db bs=4096 seek=2 count=1 conv=notrunc status=none
+      # All pages after bolt's two meta pages: any single one may be free, and then nothing breaks.
+      store=/var/lib/docker/swarm/worker/tasks.db
+      dd if=/dev/zero of=$store bs=4096 seek=2 count=$(($(stat --format=%s $store) / 4096 - 2)) conv=notrunc status=none
       systemctl start docker.socket docker || true
 not_enough:
   - on: manager2
