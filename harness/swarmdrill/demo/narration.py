@@ -19,7 +19,7 @@ class Narration(NamedTuple):
 # The first that matches counts. A test demands one for every phase of every scenario.
 NARRATIONS = (
     Narration(
-        r"boot |build |download |hand |golden",
+        r"^(boot|build|download|hand) |golden",
         said("The drill needs machines that it may break."),
         said("Three things make a manager: its engine, its log and its certificate."),
     ),
@@ -27,6 +27,16 @@ NARRATIONS = (
         r"lab\b|reset to|remove .*(box|images)",
         said("Nothing of the drill stays on this computer."),
         said("The drill is over, so this changes no result."),
+    ),
+    Narration(
+        r"^beside the document: .*volume",
+        said("The data of a volume is on one machine's disk, and in no manager's log."),
+        said("No state changes by this step. Can a restore bring a volume back?"),
+    ),
+    Narration(
+        r"^make a new one",
+        said("This is what an operator without a backup does: a new swarm, with a new log."),
+        said("What is missing, because no compose file has it?"),
     ),
     Narration(
         r"state directory exists",
@@ -67,7 +77,7 @@ NARRATIONS = (
     Narration(
         r"^start |, and start it$",
         said("An engine reads its own log and looks for a leader. Without one, the managers elect one."),
-        said("Who stands for election first? Nobody votes for a log that is older than its own."),
+        said("Is there an election, and who stands first? Nobody votes for a log that is older than its own."),
         elects=True,
     ),
     Narration(
@@ -91,7 +101,7 @@ NARRATIONS = (
         said("A list says what the leader believes. Only a request shows what runs."),
     ),
     Narration(
-        r"damage|\blos[et]|^kill |cut off|fails|forgets|^delete the list",
+        r"damage|^lose |loses|lost$|^kill |cut off|fails|forgets|^delete the list",
         said("This is the fault, made on purpose."),
         said("What is left, and on which machine?"),
     ),
@@ -106,7 +116,7 @@ NARRATIONS = (
         said("How many managers count now, and how many of them run?"),
     ),
     Narration(
-        r"remove|change|newest|\bnew\b|\bgo(es)?\b|anew|something else|^rotate|does not have",
+        r"remove|^(many |one more )?change|changes one|newest|\bnew\b|\bgo(es)?\b|anew|something else|^rotate|does not have",
         said("The swarm goes on. No earlier backup has this change."),
         said("Each change makes the log longer, and so newer."),
     ),
@@ -137,7 +147,8 @@ EXPLANATIONS: Mapping[str, Message] = {
     ),
     "D6": said(
         "To Raft, a restored manager is one that has missed some entries. The others do not vote for its "
-        "older log, and their leader sends it what it lacks. That undoes the restore."
+        "older log, and their leader sends it what it lacks. That undoes the restore. "
+        "It takes a majority that has the newest state: if another manager is behind too, the old state can win."
     ),
     "moby#29180": said(
         "The leader remembers how far this follower's log went, and tells it to commit up to there. The "

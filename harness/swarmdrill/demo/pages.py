@@ -5,11 +5,11 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from swarmdrill.base.messages import Message, as_message, quoted, said
-from swarmdrill.base.text import wrapped
+from swarmdrill.base.text import aligned, wrapped
 from swarmdrill.report.chronicle.captions import probes_told
 from swarmdrill.report.chronicle.scenes import DOWN, EngineRole, Machines, MachineState
 
-INDENT = "   "
+INDENT, TABLE = "   ", "   | "
 _NOTHING = quoted("-")
 
 
@@ -29,7 +29,8 @@ class Page:
     """What is told at a time.
 
     Args:
-        prose: sentences, which may be wrapped. `lines` are commands, output and tables, which stay as they are.
+        prose: sentences, which may be wrapped. `lines` are commands and output, which stay as they are.
+        table: a row of headings and one for each machine, or nothing; `legend` explains its new letters.
         choices: of a question. The next answer's `solution` is the number of the right one; 0: nobody can tell.
         step: the number of the step that it belongs to, from 1.
         machines: what each is by then; `states` says what their letters stand for.
@@ -39,6 +40,8 @@ class Page:
     heading: str = ""
     prose: tuple[str, ...] = ()
     lines: tuple[str, ...] = ()
+    table: tuple[tuple[str, ...], ...] = ()
+    legend: tuple[str, ...] = ()
     choices: tuple[str, ...] = ()
     solution: int = 0
     step: int = 0
@@ -56,6 +59,8 @@ class Page:
         choices = [f"{number}) {choice}" for number, choice in enumerate(self.choices, 1)]
         yield from (INDENT + line for each in (*self.prose, *choices) for line in wrapped(each, room))
         yield from (INDENT + line for line in self.lines)
+        if self.table:
+            yield from (TABLE + line for line in (*aligned(self.table), *self.legend))
 
     def marked(self, choice: int) -> Message | None:
         """Whether a choice was right, by this answer; None where nothing was chosen, or nobody can tell."""

@@ -12,7 +12,7 @@ from typing import Any
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.events import Event, ScenarioStarted
+from swarmdrill.base.events import Event, ScenarioStarted, StepStarted
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.report.event_stream import event_of, events_in
 from swarmdrill.results.names import id_of, label
@@ -22,7 +22,10 @@ ENDING = ".jsonl.gz"
 FORMAT = 2
 KEPT_LINES = 40
 # What the harness runs to know more, and nobody types.
-LOOKS = ("GET ", "cat /var/log/docker", "cd ", "others=", "test -d /var/lib/docker/swarm-bk/", "echo 'ended by")
+_LOOKS = ("GET ", "cat /var/log/docker", "cd ", "others=", "test -d /var/lib/docker/swarm-bk/", "echo 'ended by")
+_CHANGES = re.compile(
+    r"(cp|rm|mv|send|systemctl) (?!.*/run/swarmdrill)|docker \w+ (create|rm|update|init|join|leave) (?!entry-)"
+)
 _OF_THE_RUN = re.compile(r"/tmp/(?:[^\s/]+/)*")
 _TOLD = (
     "ScenarioStarted",
@@ -44,6 +47,11 @@ class RecordedRun:
     title: Message
     events: tuple[Event, ...]
     about: Message = UNSAID
+
+    @property
+    def steps(self) -> int:
+        """How many a story has."""
+        return sum(isinstance(each, StepStarted) and each.phase for each in self.events)
 
     @property
     def seconds(self) -> float:
@@ -100,6 +108,11 @@ def write(file: Path, about: Mapping[str, Any], records: Iterable[Mapping[str, A
         packed.write("\n".join([*lines, ""]).encode())
 
 
+def is_told(command: str, *, in_phase: bool) -> bool:
+    """Whether a story shows it. Of those in waits and other inner steps it shows only what changes something."""
+    return not command.startswith(_LOOKS) if in_phase else bool(_CHANGES.match(command))
+
+
 def needed(records: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
     """The records that a story needs: phases, their commands, observations and verdicts.
 
@@ -110,6 +123,6 @@ def needed(records: Sequence[Mapping[str, Any]]) -> Iterator[Mapping[str, Any]]:
         kind = each["event"]
         if kind in _TOLD or (kind in ("StepStarted", "StepFinished") and each["phase"]):
             yield each
-        elif kind == "CommandFinished" and each["step"] in phases and not each["command"].startswith(LOOKS):
+        elif kind == "CommandFinished" and is_told(each["command"], in_phase=each["step"] in phases):
             output = {name: "".join(each[name].splitlines(keepends=True)[:KEPT_LINES]) for name in ("stdout", "stderr")}
             yield {**each, **output, "command": _OF_THE_RUN.sub("", each["command"])}

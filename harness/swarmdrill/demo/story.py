@@ -19,14 +19,14 @@ from swarmdrill.base.events import (
     VerdictGiven,
 )
 from swarmdrill.base.languages import translated
-from swarmdrill.base.messages import Message, recalled, said
-from swarmdrill.base.text import aligned
-from swarmdrill.demo.narration import EXPLANATIONS, narration_of
+from swarmdrill.base.messages import said
+from swarmdrill.demo.narration import narration_of
 from swarmdrill.demo.pages import Page, PageKind, facts_of
-from swarmdrill.demo.recorded import LOOKS
+from swarmdrill.demo.reasons import is_asked, summary, why_it_leads
+from swarmdrill.demo.recorded import is_told
 from swarmdrill.demo.shares import share_of
 from swarmdrill.report.chronicle.captions import captioned
-from swarmdrill.report.chronicle.scenes import Chronicle, EngineRole, leaders_of
+from swarmdrill.report.chronicle.scenes import Chronicle, EngineRole, Machines, leaders_of
 from swarmdrill.results.claims import Claim
 
 SHOWN_LINES = 8
@@ -40,8 +40,8 @@ _ENDINGS = {
     "failed": said("The drill failed: the lab was well, and something did not come about as expected."),
     "broken": said("The lab broke. What was not decided before that says nothing about Docker."),
     "skipped": said("The drill was skipped: it cannot be done on these machines."),
+    "cut off": said("The run was cut off here. How it would have ended is not known."),
 }
-_CUT_OFF = said("The run was cut off here. How it would have ended is not known.")
 
 
 def pages_of(events: Iterable[Event], claims: Mapping[str, Claim], language: str) -> Iterator[Page]:
@@ -51,7 +51,7 @@ def pages_of(events: Iterable[Event], claims: Mapping[str, Claim], language: str
         is_open = not isinstance(event, ScenarioFinished) and (is_open or isinstance(event, ScenarioStarted))
         yield from map(teller.placed, teller.tell(event))
     if is_open:
-        yield from map(teller.placed, teller.end(_CUT_OFF))
+        yield from map(teller.placed, teller.end("cut off"))
 
 
 class _Storyteller:
@@ -59,11 +59,11 @@ class _Storyteller:
         self._say, self._claims = partial(translated, language=language), claims
         self._chronicle, self._scenario, self._step = Chronicle(), "", 0
         self._phases: dict[int, list[CommandFinished]] = {}
-        self._explained: set[str] = set()
+        self._verdicts: list[VerdictGiven] = []
         # What was seen, until it is known whether somebody is asked about it first.
         self._seen: list[str] = []
-        # The states to choose from, by the step at whose end the answer is known.
-        self._asked: dict[int, list[str]] = {}
+        # The states to choose from and the machines then, by the step at whose end the answer is known.
+        self._asked: dict[int, tuple[list[str], Machines]] = {}
         self._shown: object = []
         self._told: set[object] = set()
 
@@ -78,21 +78,22 @@ class _Storyteller:
                 self._scenario = event.name
                 yield Page(PageKind.TITLE, self._say(event.title))
             case ScenarioFinished():
-                yield from self.end(_ENDINGS[event.status])
+                yield from self.end(event.status)
             case StepStarted(phase=True):
                 yield from self._rest()
                 yield from self._began(event)
             case StepFinished(phase=True):
                 page = self._who_won(event) if event.id in self._asked else Page(PageKind.RESULT)
-                yield replace(page, lines=(*self._ended(event), *self._machines()))
-            case CommandFinished() if event.step in self._phases and not event.command.startswith(LOOKS):
-                self._phases[event.step].append(event)
+                yield self._with_machines(replace(page, lines=tuple(self._ended(event))))
+            case CommandFinished() if is_told(event.command, in_phase=event.step in self._phases):
+                if self._phases:
+                    self._phases.get(event.step, self._phases[max(self._phases)]).append(event)
+                else:
+                    self._seen += self._commands([event])
             case Observation():
                 self._seen += [f"{self._say(event.title)}:", *self._quoted(event.text)]
             case VerdictGiven():
-                question = said("Does it come about? {expected}", expected=event.expected)
-                yield Page(PageKind.QUESTION, self._say(question), choices=tuple(map(self._say, _YES_NO.values())))
-                yield self._judged(event)
+                yield from self._judged(event)
             case TrialObserved():
                 factors = [f"{self._say(name)}: {self._say(value)}" for name, value in event.factors.items()]
                 self._seen += [line for line in (*factors, self._say(event.outcome)) if self._is_new(line)]
@@ -100,9 +101,10 @@ class _Storyteller:
                 spans = [f"{span.seconds:7.1f} s  {self._say(span.what)}" for span in event.whole]
                 self._seen += [f"{self._say(event.title)}:", *spans]
 
-    def end(self, how: Message) -> Iterator[Page]:
+    def end(self, status: str) -> Iterator[Page]:
         yield from self._rest()
-        yield Page(PageKind.ENDING, self._say(how))
+        found = summary(self._verdicts, self._claims, has_passed=status == "passed")
+        yield self._with_machines(Page(PageKind.ENDING, self._say(_ENDINGS[status]), tuple(map(self._say, found))))
 
     def _rest(self) -> Iterator[Page]:
         if seen := self._taken():
@@ -127,7 +129,7 @@ class _Storyteller:
         machines, states = self._chronicle.machines, self._chronicle.states
         held = sorted({each.state for each in machines.values() if each.state})
         if told and told.elects and len(held) > 1 and not self._asked:
-            self._asked[event.id] = held
+            self._asked[event.id] = held, machines
             choices = [
                 said(
                     "state {letter}, now on {machines}: {objects}",
@@ -142,7 +144,7 @@ class _Storyteller:
 
     def _who_won(self, event: StepFinished) -> Page:
         """Machines are looked at after a step that went well. After any other the last look may be an old one."""
-        held, machines = self._asked.pop(event.id), self._chronicle.machines
+        (held, before), machines = self._asked.pop(event.id), self._chronicle.machines
         leaders = leaders_of(machines)
         is_known = event.status is StepStatus.OK and all(m.role is not EngineRole.UNKNOWN for m in machines.values())
         if is_known and not leaders:
@@ -150,14 +152,17 @@ class _Storyteller:
         if not is_known or len(leaders) > 1 or not (state := machines[leaders[0]].state):
             return Page(PageKind.ANSWER, self._say(_NOBODY_TELLS))
         answer = said("{leader} leads, and holds state {state}.", leader=leaders[0], state=state)
-        why = said("A follower answers with its leader's state, whatever its own log holds.")
+        why = (
+            why_it_leads(leaders[0], before, machines),
+            said("A follower answers with its leader's state, whatever its own log holds."),
+        )
         solution = held.index(state) + 1 if state in held else 0
-        return Page(PageKind.ANSWER, self._say(answer), (self._say(why),), solution=solution)
+        return Page(PageKind.ANSWER, self._say(answer), tuple(map(self._say, why)), solution=solution)
 
-    def _ended(self, event: StepFinished) -> Iterator[str]:
+    def _commands(self, commands: Iterable[CommandFinished]) -> Iterator[str]:
         """What was typed, once where several machines got the same, with the last answer of each that failed."""
         typed: dict[str, dict[str, CommandFinished]] = {}
-        for each in self._phases.pop(event.id, ()):
+        for each in commands:
             typed.setdefault(_typed(each.command), {})[each.machine] = each
         for command, runs in typed.items():
             first, *more = command.splitlines() or [""]
@@ -169,24 +174,33 @@ class _Storyteller:
                 if name == loudest or (runs[name].exit_status != 0 and not are_alike):
                     yield from [] if are_alike else [f"  ({name})"]
                     yield from self._quoted(answer)
+                    if status := runs[name].exit_status:
+                        yield f"  ({self._say(said('exit {status}', status=status))})"
+
+    def _ended(self, event: StepFinished) -> Iterator[str]:
+        """A step that is done may have made an engine fail, as it was meant to: so it is not called ok."""
+        status = said("done") if event.status is StepStatus.OK else event.status
+        yield from self._commands(self._phases.pop(event.id, ()))
         yield from self._taken()
         error = f": {self._say(event.error)}" if event.error else ""
-        yield self._say(said("[{status}] {seconds:.1f} s", status=event.status, seconds=event.duration)) + error
+        yield self._say(said("[{status}] {seconds:.1f} s", status=status, seconds=event.duration)) + error
 
-    def _machines(self) -> Iterator[str]:
-        """What the engines said of Raft; and a table of the machines, where a role, a state or a backup has changed."""
-        machines = self._chronicle.machines
-        for scene, caption in captioned(self._chronicle, _OF_RAFT):
-            if self._is_new((scene.at, caption)):
-                yield f"* {self._say(caption)}"
+    def _with_machines(self, page: Page) -> Page:
+        """With what engines said of Raft, and a table of the machines where a role, a state or a backup has changed."""
+        machines, heard = self._chronicle.machines, captioned(self._chronicle, _OF_RAFT)
+        news = [f"* {self._say(caption)}" for scene, caption in heard if self._is_new((scene.at, caption))]
+        page = replace(page, lines=(*page.lines, *news))
         before, self._shown = self._shown, [(each.role, each.state, each.copies) for each in machines.values()]
-        if before != self._shown:
-            facts = {name: facts_of(each) for name, each in machines.items()}
-            rows = [("", *next(iter(facts.values()))), *((name, *each.values()) for name, each in facts.items())]
-            yield from (f"| {line}" for line in aligned([*map(self._say, row)] for row in rows))
-            for letter, objects in self._chronicle.states.items():
-                if self._is_new(("state", letter)):
-                    yield f"| {self._say(said('state {letter}: {objects}', letter=letter, objects=objects))}"
+        if before == self._shown:
+            return page
+        facts = {name: facts_of(each) for name, each in machines.items()}
+        rows = [("", *next(iter(facts.values()))), *((name, *each.values()) for name, each in facts.items())]
+        legend = [
+            self._say(said("state {letter}: {objects}", letter=letter, objects=objects))
+            for letter, objects in self._chronicle.states.items()
+            if self._is_new(("state", letter))
+        ]
+        return replace(page, table=tuple(tuple(map(self._say, row)) for row in rows), legend=tuple(legend))
 
     def _quoted(self, text: str) -> Sequence[str]:
         """The words of others as they are; of many lines the first."""
@@ -194,22 +208,22 @@ class _Storyteller:
         more = [f"  ... (+{len(lines) - SHOWN_LINES})"] if len(lines) > SHOWN_LINES else []
         return [*(f"  {line}" for line in lines[:SHOWN_LINES]), *more]
 
-    def _judged(self, event: VerdictGiven) -> Page:
-        """The observation, how often it is so, and what is known of each claim that was not explained yet."""
+    def _judged(self, event: VerdictGiven) -> Iterator[Page]:
+        """A question; then the observation, and how often it is so. Claims are told at the end, by all verdicts."""
+        self._verdicts.append(event)
+        if not is_asked(event, self._claims):
+            return
+        question = said("Does it come about? {expected}", expected=event.expected)
+        yield Page(PageKind.QUESTION, self._say(question), choices=tuple(map(self._say, _YES_NO.values())))
         prose = [said("seen: {observed}", observed=event.observed)]
         if share := share_of(self._scenario, event.expected):
             came, runs = share
             prose.append(said("This varies: it came about in {came} of {runs} stored runs.", came=came, runs=runs))
-        for claim in (self._claims[id_] for id_ in event.claims if id_ in self._claims.keys() - self._explained):
-            prose.append(said("This tests {id}: {text}", id=claim.id, text=recalled(claim.text)))
-            # An explanation is of what is expected, and would explain a surprise away.
-            is_expected = claim.expected_outcome(event.engine) in (event.outcome, Outcome.VARIED)
-            if is_expected and event.outcome in _YES_NO and (why := EXPLANATIONS.get(claim.id, claim.because)):
-                prose.append(said("Background: {why}", why=recalled(why)))
-        self._explained.update(event.claims)
         solution = [*_YES_NO].index(event.outcome) + 1 if event.outcome in _YES_NO else 0
         word = self._say(_YES_NO.get(event.outcome, _NOBODY_TELLS))
-        return Page(PageKind.ANSWER, word, tuple(map(self._say, prose)), self._taken(), solution=solution)
+        yield self._with_machines(
+            Page(PageKind.ANSWER, word, tuple(map(self._say, prose)), self._taken(), solution=solution)
+        )
 
 
 def _typed(command: str) -> str:

@@ -18,7 +18,7 @@ from textual.widgets import Static
 
 from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import UNSAID, Message, said
-from swarmdrill.demo.pages import PageKind, facts_of
+from swarmdrill.demo.pages import TABLE, PageKind, facts_of
 from swarmdrill.demo.player import Reel, ShownLab
 from swarmdrill.report.chronicle.drawing import colour_of
 from swarmdrill.report.chronicle.scenes import EngineRole, Machines, MachineState, end_of
@@ -131,7 +131,7 @@ class StoryScreen(App[None]):
         for place in range(max(reel.place - SHOWN_PAGES, 0), reel.place + 1):
             style = "bold #f0e442" if reel.pages[place].kind is PageKind.QUESTION else "bold"
             # The table of the machines is above.
-            lines = [line for line in reel.text(place, self.size.width) if not line.startswith("   | ")]
+            lines = [line for line in reel.text(place, self.size.width) if not line.startswith(TABLE)]
             story.append("".join(f"{line}\n" for line in lines), style if place == reel.place else "")
         story.append(localized(self._note), _BAD)
         explained = Text("\n".join(map(localized, self._explanation())))

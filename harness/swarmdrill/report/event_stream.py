@@ -25,7 +25,7 @@ from swarmdrill.base.events import (
     VerdictGiven,
     Waiting,
 )
-from swarmdrill.base.messages import UNSAID, Message, from_record, quoted
+from swarmdrill.base.messages import UNSAID, Message, from_record, quoted, recalled
 
 Record = Mapping[str, Any]
 
@@ -98,12 +98,14 @@ def _verdict(record: Record, common: dict[str, Any]) -> Event:
 
 
 def _trial(record: Record, common: dict[str, Any]) -> Event:
-    factors = {_key(name): quoted(str(value)) for name, value in record["factors"].items()}
+    factors = {recalled(name): recalled(str(value)) for name, value in record["factors"].items()}
     return TrialObserved(**common, outcome=from_record(record), factors=factors, details=record.get("details", ""))
 
 
 def _timed(record: Record, common: dict[str, Any]) -> Event:
-    spans = tuple(Span(_key(each["what"]), each["began"], each["ended"], each["machine"]) for each in record["spans"])
+    spans = tuple(
+        Span(recalled(each["what"]), each["began"], each["ended"], each["machine"]) for each in record["spans"]
+    )
     title = _argument(from_record(record), "title")
     return Timed(**common, title=title, spans=spans)
 
@@ -137,11 +139,6 @@ def _log(record: Record) -> SeenLog:
 def _argument(message: Message, name: str) -> Message:
     value = message.args[name]
     return value if isinstance(value, Message) else quoted(str(value))
-
-
-def _key(text: str) -> Message:
-    """A sentence without placeholders is its own key."""
-    return quoted(text) if "{" in text else Message(text, {})
 
 
 _KINDS: Mapping[str, Callable[[Record, dict[str, Any]], Event]] = {

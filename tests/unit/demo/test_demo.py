@@ -115,7 +115,8 @@ def test_without_a_name_every_scenario_is_listed(capsys: pytest.CaptureFixture[s
     [
         (["--replay=nothing"], "there is no run nothing"),
         (["nothing"], "there is no scenario nothing"),
-        (["full-flow", "--auto=-1"], "say how many seconds"),
+        (["full-flow", "--auto=1e300"], "say 0 to 3600 seconds"),
+        (["--from=99", f"--replay={NAMES[0]}"], "that run has"),
         (["full-flow", "--serve=70000"], "say a port from"),
         (["nothing", f"--replay={NAMES[0]}"], "say one of its scenarios too: damaged-restore"),
         (["--replay=list", "--lang=fr"], "--lang fr: choose en, ja"),

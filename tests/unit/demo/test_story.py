@@ -67,12 +67,37 @@ def test_a_step_that_broke_is_no_answer() -> None:
     assert any(line.endswith(" s: no route") for line in answer.lines)
 
 
-@pytest.mark.parametrize(("outcome", "solution"), [(Outcome.HELD, 1), (Outcome.REFUTED, 2), (Outcome.UNKNOWN, 0)])
-def test_a_surprise_is_not_explained_away(outcome: Outcome, solution: int) -> None:
-    answers = told(changed(VerdictGiven, outcome=outcome), PageKind.ANSWER)
-    (answer,) = (page for page in answers if "This tests D6" in "".join(page.prose))
-    assert answer.solution == solution
-    assert (narration.EXPLANATIONS["D6"] in "".join(answer.prose)) is (outcome is Outcome.HELD)
+@pytest.mark.parametrize("outcome", [Outcome.HELD, Outcome.REFUTED, Outcome.UNKNOWN])
+def test_a_surprise_is_not_explained_away(outcome: Outcome) -> None:
+    (ending,) = told(changed(VerdictGiven, outcome=outcome), PageKind.ENDING)
+    assert f"D6 {outcome}" in "".join(ending.prose)
+    assert (narration.EXPLANATIONS["D6"] in "".join(ending.prose)) is (outcome is Outcome.HELD)
+
+
+def test_no_claim_holds_in_a_lab_that_broke() -> None:
+    (ending,) = told(changed(ScenarioFinished, status="broken"), PageKind.ENDING)
+    assert "D6 unknown" in "".join(ending.prose)
+
+
+def test_a_claim_is_not_told_by_its_precondition() -> None:
+    pages = told(recorded.named("restore-some-managers-2-of-3-not-the-second-follower").events, *PageKind)
+    text = [line for page in pages for line in (*page.prose, *page.lines)]
+    assert [line.split(":")[0] for line in text if "R1" in line] == ["In this run, R1 refuted"]
+    assert any(line.startswith("A newer log was on manager3") for line in text)
+    assert "manager1 $ docker config rm backed-up" in text
+
+
+@pytest.mark.parametrize(
+    ("key", "why"),
+    [
+        ("make objects that have something to lose", "The swarm gets something"),
+        ("reboot {stuck:,}", "A restart shows"),
+        ("make a new one, and deploy from the compose file", "This is what an operator"),
+        ("beside the document: remove the volume", "The data of a volume"),
+    ],
+)
+def test_a_word_does_not_bring_the_reason_of_another_step(key: str, why: str) -> None:
+    assert narration.by_key(key).why.startswith(why)
 
 
 def test_no_two_endings_are_told_alike() -> None:

@@ -1,7 +1,6 @@
 """`swarmdrill demo`: a scenario told as a story while it runs, or a run that was recorded told again."""
 
 import argparse
-import math
 import sys
 from pathlib import Path
 
@@ -25,6 +24,7 @@ from swarmdrill.results.seconds import known_seconds
 from swarmdrill.results.sources import titles
 
 LIST = "list"
+LONGEST_PAUSE = 3600
 # What a run is written as: the ending of the file, and the help, by option.
 _WRITTEN = {
     "lesson": (".html", said("with --replay: write a page to learn from, with questions and an animated timeline")),
@@ -55,14 +55,16 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Tell it. The exit status of a live demo is that of its drill; a replay has judged nothing."""
     files = _files(arguments)
-    if arguments.auto is not None and not 0 <= arguments.auto < math.inf:
-        raise UsageProblem(said("--auto {seconds}: say how many seconds", seconds=arguments.auto))
+    if arguments.auto is not None and not 0 <= arguments.auto <= LONGEST_PAUSE:
+        raise UsageProblem(said("--auto {seconds}: say 0 to 3600 seconds", seconds=arguments.auto))
     if arguments.replay == LIST or not (arguments.replay or arguments.scenario):
         print(*aligned(_recorded() if arguments.replay else _scenarios(settings.provider)), sep="\n")
         return ExitStatus.GOOD
     found = recorded.named(arguments.replay, arguments.scenario) if arguments.replay else None
     if found is None and id_of(arguments.scenario) not in titles():
         raise UsageProblem(said("there is no scenario {name}; `swarmdrill demo` lists them", name=arguments.scenario))
+    if found and not 0 <= arguments.first <= found.steps:
+        raise UsageProblem(said("--from {step}: that run has {steps} steps", step=arguments.first, steps=found.steps))
     if found and files:
         _write(found, files)
         return ExitStatus.GOOD

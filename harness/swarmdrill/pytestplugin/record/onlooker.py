@@ -57,7 +57,8 @@ class Onlooker:
         unsubscribe = trace.TRACE.subscribe(self._hear)
         try:
             yield
-        except Exception:
+        except Exception as problem:
+            self.chronicle.ending = trace.status_of(problem).value
             self._draw()
             raise
         else:

@@ -19,6 +19,7 @@ LEFT, END, ROW, THIN, MARKS, GAP = 120, 36, 20, 16, 12, 8
 RIGHT = WIDTH - 10 - END
 _MARKED = {"backup": said("backup"), "restore": said("restore"), "candidate": said("stands for election")}
 _DESCRIBED = ("backup", "restore", "leader", "panic", "killed", "conflict", LOOK)
+_ENDINGS = {"failed": said("THE DRILL FAILED"), "broken": said("THE LAB BROKE")}
 _RECOVERED = {said("discovery whole"): said("discovery"), said("served"): said("users")}
 
 
@@ -34,6 +35,8 @@ def _seconds(chronicle: Chronicle) -> float:
 
 def as_svg(chronicle: Chronicle, title: Message, language: str = "en") -> str:
     """The picture of a chronicle that has a look at least. The same events give the same bytes."""
+    if chronicle.ending in _ENDINGS:
+        title = said("{title}: {status}", title=title, status=_ENDINGS[chronicle.ending])
     sheet = _Sheet(chronicle, language)
     sheet.steps()
     sheet.leader()
@@ -80,7 +83,15 @@ class _Sheet:
             if not any(other.began < step.began and step.ended < other.ended for other in steps):
                 left, right, title = self._place(step.began), self._place(step.ended), self.say(step.what).strip()
                 short = f"{cut(title, max(int((right - left) / LETTER) - 4, 6))}..."
-                self._box(left, right, THIN, "step", title, short, str(step.what.args.get("number", "")))
+                self._box(
+                    left,
+                    right,
+                    THIN,
+                    "step",
+                    title,
+                    short,
+                    str(step.what.args.get("number", "")) if "who" in step.what.args else "",
+                )
         if steps:
             self._end_row(said("steps"), THIN)
 

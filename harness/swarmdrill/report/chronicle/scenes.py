@@ -9,7 +9,17 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from string import ascii_uppercase
 
-from swarmdrill.base.events import EngineMoment, Event, Looked, LooksBegan, SeenLog, Span, StepFinished, Timed
+from swarmdrill.base.events import (
+    EngineMoment,
+    Event,
+    Looked,
+    LooksBegan,
+    ScenarioFinished,
+    SeenLog,
+    Span,
+    StepFinished,
+    Timed,
+)
 from swarmdrill.base.messages import Message, said
 
 NAMED_OBJECTS = 3
@@ -96,6 +106,8 @@ class Chronicle:
         self.began = LooksBegan(at=0, step=0, machines=())
         self.looks: list[Looked] = []
         self.steps: list[Span] = []
+        # passed, failed, broken or skipped; empty where that is not known.
+        self.ending = ""
         self.timed: list[Timed] = []
         self._letters: dict[frozenset[tuple[str, str]], str] = {}
         self._scenes: list[RunScene] | None = None
@@ -109,6 +121,8 @@ class Chronicle:
                 self.began, self.steps = event, []
             case StepFinished(phase=True):
                 self.steps.append(Span(event.title, event.at - event.duration, event.at))
+            case ScenarioFinished():
+                self.ending = event.status
             case Timed():
                 self.timed.append(event)
             case Looked():

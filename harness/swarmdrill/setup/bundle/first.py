@@ -6,6 +6,7 @@ from pathlib import Path
 
 from swarmdrill.base import programs
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.setup import steps
 from swarmdrill.setup.bundle import contents
@@ -50,7 +51,11 @@ def main(file: str, parts: str, options: Sequence[str]) -> int:
         return ExitStatus.BAD_REQUEST if isinstance(problem, UsageProblem) else ExitStatus.FAILED
     status = programs.on_this_terminal([environment / "bin" / "swarmdrill", "setup", f"--bundle={file}", *options])
     if not status:
-        print(said("in each new terminal, in this directory: . {directory}/bin/activate", directory=ENVIRONMENT))
+        print(
+            localized(
+                said("in each new terminal, in this directory: . {directory}/bin/activate", directory=ENVIRONMENT)
+            )
+        )
     return status
 
 

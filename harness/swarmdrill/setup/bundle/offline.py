@@ -7,6 +7,7 @@ from functools import partial
 from pathlib import Path
 
 from swarmdrill.base import places, programs
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.host.host import this_host
 from swarmdrill.host.tools import ToolFinding
@@ -39,7 +40,11 @@ def table(file: Path, index: BundleIndex, docker_host: str) -> list[Requirement]
             if packed and each.needs in (other.name for other in found):
                 found.append(replace(each, make=partial(_generator, file)))
             elif not each.examine().ok:
-                print(said("left out: the HTML report, which needs Node.js and its generator; a class needs neither"))
+                print(
+                    localized(
+                        said("left out: the HTML report, which needs Node.js and its generator; a class needs neither")
+                    )
+                )
         elif not each.packages or each.examine().ok:
             found.append(replace(each, packages=()))
     for engine, tag in index.images.items():

@@ -65,3 +65,8 @@ def test_the_pictures_of_the_documentation_are_those_of_the_recorded_runs() -> N
         assert file.read_text(encoding="utf-8") == lanes.as_svg(
             chronicle_of(name), recorded.named(name).title, language
         )
+
+
+def test_a_lab_that_broke_is_said_in_the_picture() -> None:
+    *events, end = recorded.named(PANIC).events
+    assert "it: THE LAB BROKE" in lanes.as_svg(Chronicle([*events, replace(end, status="broken")]), quoted("it"))

@@ -1,0 +1,61 @@
+"""What a story makes of outcomes: which are worth a question, why a leader won, and what became of each claim."""
+
+from collections.abc import Iterator, Mapping, Sequence
+
+from swarmdrill.base.events import Outcome, VerdictGiven
+from swarmdrill.base.messages import Message, recalled, said
+from swarmdrill.demo.narration import EXPLANATIONS
+from swarmdrill.report.chronicle.scenes import EngineRole, Machines, end_of
+from swarmdrill.results.claims import Claim, verdict_words
+
+# How the keys of the drill's own cross-checks begin.
+_CHECKS = (
+    "what the model allows",
+    "nothing that was read",
+    "the managers hold what is read",
+    "who does not hold",
+    "a manager leads after",
+    "in the end every machine",
+)
+
+
+def is_asked(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
+    """No room can foresee a cross-check that holds, or whether a trouble comes up that the drill mends by the way."""
+    if verdict.claims and all(id_ in claims and claims[id_].mended for id_ in verdict.claims):
+        return False
+    return not (verdict.outcome is Outcome.HELD and verdict.expected.key.startswith(_CHECKS))
+
+
+def why_it_leads(leader: str, before: Machines, now: Machines) -> Message:
+    """By the logs that the managers had before a step."""
+    if before[leader].role is EngineRole.LEADER and before[leader].term == now[leader].term:
+        return said("There was no election: a manager that starts does not unseat a leader.")
+    ends = {name: end_of(each.log) for name, each in before.items() if each.log}
+    if newer := [name for name, end in ends.items() if end > ends.get(leader, (0, 0))]:
+        return said(
+            "A newer log was on {names}. But a majority is enough, and it had none that was newer.", names=newer
+        )
+    return said("No log was newer than its own, so nobody could refuse it for its log.")
+
+
+def summary(verdicts: Sequence[VerdictGiven], claims: Mapping[str, Claim], *, has_passed: bool) -> Iterator[Message]:
+    """Each claim with its outcome in this run, and the explanation where that is the expected one.
+
+    One verdict refutes a claim, or reproduces a trouble. The opposite takes all of them, and so a run that passed.
+    """
+    for claim in (
+        claims[id_] for id_ in dict.fromkeys(id_ for each in verdicts for id_ in each.claims) if id_ in claims
+    ):
+        own = [each for each in verdicts if claim.id in each.claims]
+        outcomes, outcome = {each.outcome for each in own}, Outcome.REFUTED if claim.kind == "claim" else Outcome.HELD
+        if outcome not in outcomes:
+            outcome = own[0].outcome if has_passed and len(outcomes) == 1 else Outcome.UNKNOWN
+        yield said(
+            "In this run, {verdict}: {text}", verdict=verdict_words((claim.id,), outcome), text=recalled(claim.text)
+        )
+        expected, why = claim.expected_outcome(own[0].engine), recalled(EXPLANATIONS.get(claim.id, claim.because))
+        if why and outcome is not Outcome.UNKNOWN and not claim.mended:
+            if expected is Outcome.VARIED:
+                yield said("Why another run can end otherwise: {why}", why=why)
+            elif expected is outcome:
+                yield said("Background: {why}", why=why)
