@@ -116,7 +116,8 @@ NARRATIONS = (
         said("How many managers count now, and how many of them run?"),
     ),
     Narration(
-        r"remove|^(many |one more )?change|changes one|newest|\bnew\b|\bgo(es)?\b|anew|something else|^rotate|does not have",
+        r"remove|^(many |one more )?change|changes one|newest|"
+        r"\bnew\b|\bgo(es)?\b|anew|something else|^rotate|does not have",
         said("The swarm goes on. No earlier backup has this change."),
         said("Each change makes the log longer, and so newer."),
     ),

@@ -94,9 +94,9 @@ class _Storyteller:
                 self._seen += [f"{self._say(event.title)}:", *self._quoted(event.text)]
             case VerdictGiven():
                 yield from self._judged(event)
-            case TrialObserved():
-                factors = [f"{self._say(name)}: {self._say(value)}" for name, value in event.factors.items()]
-                self._seen += [line for line in (*factors, self._say(event.outcome)) if self._is_new(line)]
+            # Its factors are for statistics over many runs, and are stored without keys.
+            case TrialObserved() if self._is_new(event.outcome):
+                self._seen.append(self._say(said("trial: {outcome}", outcome=event.outcome)))
             case Timed():
                 spans = [f"{span.seconds:7.1f} s  {self._say(span.what)}" for span in event.whole]
                 self._seen += [f"{self._say(event.title)}:", *spans]

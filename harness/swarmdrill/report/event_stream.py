@@ -98,7 +98,7 @@ def _verdict(record: Record, common: dict[str, Any]) -> Event:
 
 
 def _trial(record: Record, common: dict[str, Any]) -> Event:
-    factors = {recalled(name): recalled(str(value)) for name, value in record["factors"].items()}
+    factors = {recalled(name): quoted(str(value)) for name, value in record["factors"].items()}
     return TrialObserved(**common, outcome=from_record(record), factors=factors, details=record.get("details", ""))
 
 
