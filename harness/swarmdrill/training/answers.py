@@ -83,6 +83,11 @@ class EngineAnswers:
     swarm: SwarmState
     view: View
 
+    @property
+    def denies_a_leader(self) -> bool:
+        """Whether it said that there is none, which a time-out does not show."""
+        return "does not have a leader" in self.view.error + self.swarm.error
+
 
 def answers_of(machine: Machine) -> EngineAnswers:
     """Ask all three at the same time. Raises LabBroken where the machine cannot be reached."""

@@ -169,6 +169,9 @@ class Checkup:
             yield said("its state directory lacks {files}", files=lacks), said("its next start loses the swarm"), joins
         elif facts.has_bad_settings:
             yield said("daemon.json is no JSON, or has live-restore"), said("docker will not start again"), False
+        elif facts.refusal:
+            what = said("dockerd refuses daemon.json: {words}", words=facts.refusal)
+            yield what, said("docker will not start again"), False
         elif facts.unconfigured:
             yield said("{packages} are half installed", packages=facts.unconfigured), unfinished, False
         elif self._version not in ("", version := self._answers[machine.name].version):
@@ -186,12 +189,24 @@ class Checkup:
             needed=len(managers) // 2 + 1,
         )
 
+    def _only_timed_out(self) -> bool:
+        """Whether enough managers take part or are silent to have a leader, and none said that there is none."""
+        managers = self._cluster.managers
+        voters = sum(self._is_member(each) or each.name in self._silent for each in managers)
+        return voters > len(managers) // 2 and not any(each.denies_a_leader for each in self._answers.values())
+
     def _of_swarm(self) -> Iterator[StillWrong]:
         """What the swarm held and does not hold any more, or otherwise. Members are looked at one by one."""
         if self._leader is None:
             why = said("nothing can be changed, and nothing that ends is replaced")
+            if self._only_timed_out():
+                why = said("this rests on time-outs alone; on a busy host, raise --timeout-scale")
             yield StillWrong("", said("no manager names a leader"), why, can_pass=True)
             return
+        why = said("an entry that nobody stands behind counts as a member that is down, and perhaps as a vote")
+        for node in self._nodes:
+            if node.hostname not in self._facts:
+                yield StillWrong("", said("{node} is listed, and is no machine of this lab", node=node.hostname), why)
         try:
             now = state_of(self._leader.engine).without((*OF_SERVICES, *OF_THE_VERSION))
         except (EngineError, ConditionNotMet) as problem:

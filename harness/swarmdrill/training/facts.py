@@ -29,6 +29,7 @@ echo $(for file in {identity.SETTINGS} {identity.CERTIFICATE} {identity.PRIVATE_
 done)
 echo $(dpkg-query --show --showformat='${{db:Status-Status}} ${{Package}}\\n' | sed -En 's/^(unpacked|half-\\S+) //p')
 cat {DAEMON_FILE} 2>/dev/null | tr -d '\\r\\n'; echo
+echo $([ -n "$pid" ] && [ -s {DAEMON_FILE} ] && dockerd --validate 2>&1 | sed -n 's/^unable to configure[^:]*: //p')
 date +%%s
 cat {SWARM_DIR}/{identity.CERTIFICATE} 2>/dev/null || true
 """
@@ -49,6 +50,7 @@ class Facts:
         missing: the files of a manager's state directory that it does not have.
         unconfigured: the packages that are half installed.
         settings: the text of daemon.json.
+        refusal: why dockerd would refuse that file; always empty before Docker 23, which has no `--validate`.
     """
 
     unit: tuple[str, ...]
@@ -61,6 +63,7 @@ class Facts:
     missing: tuple[str, ...] = ()
     unconfigured: tuple[str, ...] = ()
     settings: str = ""
+    refusal: str = ""
 
     @property
     def has_bad_settings(self) -> bool:
@@ -86,7 +89,8 @@ def facts_of(machines: Sequence[Machine], machine: Machine) -> Facts:
     """Look at one machine, and from there at the ports of all. Raises LabBroken."""
     questions = _QUESTIONS % " ".join(each.address for each in machines)
     asked = machine.run(questions, why=said("look at its docker service, its certificate and its ways to the others"))
-    unit, seconds, started, listens, closed, missing, unconfigured, settings, now, pem = asked.stdout.split("\n", 9)
+    lines = asked.stdout.split("\n", 10)
+    unit, seconds, started, listens, closed, missing, unconfigured, settings, refusal, now, pem = lines
     try:
         own = identity.read_identity(pem.encode())
         swarm, expired = own.cluster_id, own.valid_until.timestamp() < int(now)
@@ -103,4 +107,5 @@ def facts_of(machines: Sequence[Machine], machine: Machine) -> Facts:
         tuple(missing.split()),
         tuple(unconfigured.split()),
         settings,
+        refusal,
     )

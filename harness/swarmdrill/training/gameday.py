@@ -5,7 +5,7 @@ import shlex
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cache, partial
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
@@ -17,18 +17,20 @@ from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.training import load, stage
 from swarmdrill.training.challenge import names, read
+from swarmdrill.training.classroom import scores
 from swarmdrill.training.judging import judge
 from swarmdrill.training.kept import Begun
 from swarmdrill.training.load import UserRequest, UsersLoad
-from swarmdrill.training.outlook import Outlook
+from swarmdrill.training.outlook import Outlook, StillWrong
 
 # It breaks between these shares of the time, so that there is some left to mend it.
 EARLIEST, LATEST = 0.05, 0.4
 ASKED_SECONDS = 15
 HISTORY = "/var/log/gameday"
 # What a shell does that somebody opens (bash(1), HISTTIMEFORMAT and PROMPT_COMMAND).
+# PS0 writes a command down before it runs. It does so in a subshell, so the next prompt writes it again.
 RECORDED = f"""
-export HISTFILE={HISTORY} HISTTIMEFORMAT='%F %T ' PROMPT_COMMAND='history -a'
+export HISTFILE={HISTORY} HISTTIMEFORMAT='%F %T ' PROMPT_COMMAND='history -a' PS0='$(history -a)'
 """
 # A command with one of these words shows that the player is looking at docker.
 LOOKS = ("docker", "journalctl", "systemctl", "service", "/var/log")
@@ -75,6 +77,7 @@ class GameDay:
         users: their requests.
         trouble: what was wrong with the lab in the end; then the day says nothing of the team.
         typed: what the team typed, on all machines, in order.
+        wrong: what the last look found, if it was sure that something is left to do.
     """
 
     began: float
@@ -84,6 +87,14 @@ class GameDay:
     users: UsersLoad = field(default_factory=lambda: UsersLoad({}))
     trouble: Message = UNSAID
     typed: Sequence[Typed] = ()
+    wrong: Sequence[StillWrong] = ()
+
+    @property
+    def outlook(self) -> Outlook:
+        """How it ended. Without a look that was sure, it is neither mended nor not."""
+        if self.mended:
+            return Outlook.SOLVED
+        return Outlook.WRONG if self.wrong else Outlook.HEALING
 
     @property
     def noticed(self) -> Typed | None:
@@ -139,7 +150,7 @@ def ready(cluster: Cluster, hidden: Hidden) -> Begun:
         _wait_asked(cluster, 0, lambda request: request.good)
     except ConditionNotMet as problem:
         raise LabBroken(said("the challenge cannot be set up: {problem}", problem=problem)) from problem
-    return Begun.now(hidden.challenge, time.time(), state)
+    return replace(Begun.now(hidden.challenge, time.time(), state), hidden=True)
 
 
 def play(
@@ -220,8 +231,10 @@ class _BrokenAndMended:
             self.day.trouble = first_line_of(problem)
             return
         self.begun, self.day.trouble = judged.begun, UNSAID
+        self.day.wrong = judged.findings if judged.outlook is Outlook.WRONG else ()
         if judged.outlook is Outlook.SOLVED:
             self.day.mended = time.time()
+            scores.note(self.lab, self.begun, "solved")
 
 
 def _record_shells(machine: Machine) -> None:
@@ -244,4 +257,4 @@ def typed_in(machine: str, history: str) -> Sequence[Typed]:
             at = float(line[1:])
         elif line.strip():
             found.append(Typed(at, machine, line.strip()))
-    return found
+    return list(dict.fromkeys(found))

@@ -2,12 +2,16 @@
 
 import time
 from dataclasses import dataclass
+from functools import partial
 
+from swarmdrill.base.messages import said
 from swarmdrill.machines.build import releases
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.training.answers import answers_of, hurried
 from swarmdrill.training.checker import Checkup
+from swarmdrill.training.facts import facts_of
 from swarmdrill.training.kept import Begun
-from swarmdrill.training.outlook import Outlook, StillWrong
+from swarmdrill.training.outlook import Outlook, Result, StillWrong
 from swarmdrill.training.stage import WEB
 
 
@@ -25,6 +29,23 @@ def judge(cluster: Cluster, begun: Begun) -> Judged:
     """Look at the swarm once, and change nothing. Raises LabBroken where a machine cannot be asked."""
     upgrade = begun.challenge.lab.upgrade
     result = Checkup(cluster, begun.state, WEB, releases.release(upgrade).version if upgrade else "").result()
+    return _judged(begun, result)
+
+
+def judge_unanswered(cluster: Cluster, begun: Begun, number: int, late: tuple[str, ...]) -> Judged:
+    """Say why a step got no answer on the `late` machines. Raises LabBroken where engines run and stay silent."""
+    facts = cluster.on_each(partial(facts_of, cluster.machines), cluster.machines)
+    what = said("step {number} cannot be checked on {machines}", number=number, machines=late)
+    if stopped := [name for name, each in facts.items() if not each.runs]:
+        why = said("docker does not run on {machines}", machines=stopped)
+        return _judged(begun, Result((StillWrong("", what, why),), 0))
+    denied = any(each.denies_a_leader for each in cluster.on_each(answers_of, hurried(cluster).managers).values())
+    why = said("no manager names a leader") if denied else said("docker does not answer yet")
+    youngest = min(each.seconds for each in facts.values())
+    return _judged(begun, Result((StillWrong("", what, why, can_pass=True),), youngest, () if denied else late))
+
+
+def _judged(begun: Begun, result: Result) -> Judged:
     now = time.time()
     begun = begun.looked_at(now, () if result.certain else tuple(str(each.what) for each in result.findings))
     passing = now - begun.passing_since

@@ -1,5 +1,6 @@
 """What is remembered of a challenge beside its lab, from one command to the next."""
 
+import os
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -37,6 +38,7 @@ class Begun:
         passing_since: since when they found just that.
         hints: how many were told.
         done: the steps that were seen done, from 1.
+        hidden: whether it is the fault of a game day, whose name no board may show.
     """
 
     name: str
@@ -46,6 +48,7 @@ class Begun:
     done: frozenset[int] = frozenset()
     passing: tuple[str, ...] = ()
     passing_since: float = 0
+    hidden: bool = False
 
     @classmethod
     def now(cls, name: str, at: float, state: ClusterState) -> "Begun":
@@ -75,8 +78,10 @@ class Begun:
         return replace(self, passing=passing, passing_since=self.passing_since if passing == self.passing else at)
 
     def keep(self, lab: Lab) -> None:
-        """Write it down."""
-        (lab.directory / FILE).write_bytes(_FORM.dump_json(self))
+        """Write it down. Another command reads the old record or the new one, never a part."""
+        unfinished = lab.directory / f"{FILE}.{os.getpid()}"
+        unfinished.write_bytes(_FORM.dump_json(self))
+        unfinished.replace(lab.directory / FILE)
 
 
 _FORM = TypeAdapter(Begun)

@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
-from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.errors import ExitStatus, LabBroken
 from swarmdrill.base.messages import Message, said
 
 # After an engine's start, until its leader hears it and tasks find each other. 92 s were seen (docs/claims.md, A17).
@@ -16,6 +16,9 @@ class Outlook(StrEnum):
     SOLVED = "solved"
     HEALING = "healing"
     WRONG = "wrong"
+
+
+STATUS = {Outlook.SOLVED: ExitStatus.GOOD, Outlook.WRONG: ExitStatus.FAILED, Outlook.HEALING: ExitStatus.HEALING}
 
 
 @dataclass(frozen=True)

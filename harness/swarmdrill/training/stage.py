@@ -16,6 +16,7 @@ from swarmdrill.observe.state import ClusterState, state_of
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.engine import SOCKET
 from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import is_silent, leaderless
 from swarmdrill.swarm.shell import CommandFailed
 from swarmdrill.swarm.views import leader_of, view_of
 from swarmdrill.training import props
@@ -87,7 +88,7 @@ def do(cluster: Cluster, deeds: Sequence[Deed]) -> None:
 
 
 class StepSeen(NamedTuple):
-    """The machines on which a step was not done right, and those on which its script did not end in time."""
+    """The machines on which a step was not done right, and those on which its script got no answer, or none in time."""
 
     undone: tuple[str, ...]
     late: tuple[str, ...]
@@ -97,8 +98,11 @@ def look_at(cluster: Cluster, step: TrainingStep) -> StepSeen:
     """See whether a step was done. Changes nothing. Raises LabBroken."""
     # A request at Docker's own socket would start a stopped engine.
     ended = _run_script(cluster, step, said("see whether the step was done"), {"DOCKER_HOST": f"unix://{SOCKET}"})
-    undone = tuple(name for name, done in ended.items() if done is not None and done.exit_status)
-    return StepSeen(undone, tuple(name for name, done in ended.items() if done is None))
+    failed = {name: done for name, done in ended.items() if done is None or done.exit_status}
+    late = tuple(
+        name for name, done in failed.items() if done is None or is_silent(done.stderr) or leaderless(done.stderr)
+    )
+    return StepSeen(tuple(name for name in failed if name not in late), late)
 
 
 def who(cluster: Cluster, on: str) -> tuple[Machine, ...]:

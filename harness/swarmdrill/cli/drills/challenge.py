@@ -22,12 +22,11 @@ from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.training import kept, props, stage
 from swarmdrill.training.challenge import HINTS, Challenge, Text, names, read
 from swarmdrill.training.classroom import scores
-from swarmdrill.training.judging import judge
+from swarmdrill.training.judging import Judged, judge, judge_unanswered
 from swarmdrill.training.kept import Begun
-from swarmdrill.training.outlook import Outlook
+from swarmdrill.training.outlook import STATUS, Outlook
 from swarmdrill.training.trial import tried
 
-STATUS = {Outlook.SOLVED: ExitStatus.GOOD, Outlook.WRONG: ExitStatus.FAILED, Outlook.HEALING: ExitStatus.HEALING}
 WORDS = ("list", "start", "check", "hint", "explain", "solve", "reset", "try")
 
 
@@ -92,7 +91,6 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         case "explain":
             teller.say(begun.challenge.explain)
         case "solve":
-            scores.note(lab, begun, "shown")
             _solve(lab, begun, teller, settings)
         case "reset":
             return _start(begun.name, teller, settings, to_try=False)
@@ -169,6 +167,10 @@ def _check(lab: Lab, begun: Begun, which: str | None, teller: Teller, settings: 
             said("it has {number} steps", number=len(challenge.steps)) if challenge.steps else said("it has no steps")
         )
         raise UsageProblem(said("there is no step {which}: {steps}", which=which, steps=steps))
+    if which is not None and int(which) in begun.done:  # later steps undo what it was known by
+        teller.say(said("step {number} was seen done earlier", number=int(which)))
+        _steps(challenge, begun, teller)
+        return ExitStatus.GOOD
     with _entered(lab, settings) as cluster:
         if which is not None or left:
             return _check_step(cluster, lab, begun, int(which or left[0]), teller)
@@ -180,6 +182,11 @@ def _check(lab: Lab, begun: Begun, which: str | None, teller: Teller, settings: 
         for each in judged.findings:
             if not each.machine:
                 teller.line("-", each.describe())
+    return _conclude(lab, judged, teller)
+
+
+def _conclude(lab: Lab, judged: Judged, teller: Teller) -> ExitStatus:
+    begun = judged.begun
     match judged.outlook:
         case Outlook.SOLVED:
             scores.note(lab, begun, "solved")
@@ -197,20 +204,17 @@ def _check_step(cluster: Cluster, lab: Lab, begun: Begun, number: int, teller: T
     undone, late = stage.look_at(cluster, step)
     title = step.title.in_language(teller.language)
     if undone:
+        begun.looked_at(time.time(), ()).keep(lab)
         teller.say(
             said("step {number} is not done on {machines}: {title}", number=number, machines=undone, title=title)
         )
         teller.say(step.otherwise)
         return ExitStatus.FAILED
     if late:
-        teller.say(
-            said(
-                "step {number} gets no answer on {machines} yet, as during an election: ask again",
-                number=number,
-                machines=late,
-            )
-        )
-        return ExitStatus.HEALING
+        judged = judge_unanswered(cluster, begun, number, late)
+        judged.begun.keep(lab)
+        teller.say(judged.findings[0].describe())
+        return _conclude(lab, judged, teller)
     begun = begun.with_step(number)
     begun.keep(lab)
     teller.say(said("step {number} is done: {title}", number=number, title=title))
@@ -227,6 +231,8 @@ def _steps(challenge: Challenge, begun: Begun, teller: Teller) -> None:
                 said("next, step {number} of {all}: {title}", number=number, all=len(challenge.steps), title=title)
             )
             return
+    if challenge.steps:
+        teller.say(said("all steps are done: one more `swarmdrill challenge check` looks at the whole swarm"))
 
 
 def _hint(lab: Lab, begun: Begun, teller: Teller) -> None:
@@ -242,11 +248,27 @@ def _hint(lab: Lab, begun: Begun, teller: Teller) -> None:
 def _solve(lab: Lab, begun: Begun, teller: Teller, settings: Settings) -> None:
     """Do it as a person would type it, and show that."""
     with _entered(lab, settings) as cluster:
-        for number, deed in enumerate(begun.challenge.solve, 1):
+        done = _steps_behind(cluster, begun)
+        for number in range(1, done + 1):
+            begun = begun.with_step(number)
+            begun.keep(lab)
+        for number, deed in enumerate(begun.challenge.solve[done:], done + 1):
             teller.say(said("on {machines}:", machines=[each.name for each in stage.who(cluster, deed.on)]))
             print("    " + deed.run.strip().replace("\n", "\n    "))
             stage.do(cluster, [deed])
             if begun.challenge.steps:
                 begun = begun.with_step(number)
                 begun.keep(lab)
+    if done < len(begun.challenge.solve):
+        scores.note(lab, begun, "shown")
     teller.say(begun.challenge.explain)
+    _steps(begun.challenge, begun, teller)
+
+
+def _steps_behind(cluster: Cluster, begun: Begun) -> int:
+    """How many steps from the first on were seen done, or are now. To do one twice can spoil the backup."""
+    steps = begun.challenge.steps
+    for number, step in enumerate(steps, 1):
+        if number not in begun.done and any(stage.look_at(cluster, step)):
+            return number - 1
+    return len(steps)

@@ -20,6 +20,7 @@ from swarmdrill.swarm import boot
 from swarmdrill.training import gameday
 from swarmdrill.training.challenge import read
 from swarmdrill.training.gameday import GameDay
+from swarmdrill.training.outlook import STATUS
 
 MINUTES = 30.0
 MOST_SEED = 10**6
@@ -68,7 +69,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     _say(again, language)
     if day.trouble:
         raise LabBroken(day.trouble)
-    return ExitStatus.GOOD if day.mended else ExitStatus.FAILED
+    return STATUS[day.outlook]
 
 
 def _tick(left: float) -> None:
@@ -97,6 +98,10 @@ def _debrief(day: GameDay, title: str, explain: str, language: str) -> None:
         _say(line, language)
     if day.mended:
         _say(said("mended after {seconds:.0f} s", seconds=day.mended - day.broke), language)
-    elif not day.trouble:
+    elif day.wrong and not day.trouble:
         _say(said("not mended"), language)
+        for each in day.wrong:
+            print(redact(f"{each.machine or '-':<10}{translated(each.describe(), language)}"))
+    elif not day.trouble:
+        _say(said("undecided: when the time was up, the swarm may have been healing by itself"), language)
     print(f"\n{explain}\n")

@@ -61,7 +61,7 @@ def _journal(seat: str) -> Path:
 def note(lab: Lab, begun: Begun, what: Happening) -> None:
     """Write down what happens now in a trainee's lab; of other labs nothing is kept."""
     if lab.of_trainee and places.classroom().is_dir():
-        entry = ScoreEntry(Path(begun.name).name, begun.at, what, time.time())
+        entry = ScoreEntry("gameday" if begun.hidden else Path(begun.name).name, begun.at, what, time.time())
         with _journal(lab.directory.name).open("ab", buffering=0) as journal:
             journal.write(_FORM.dump_json(entry) + b"\n")
 
@@ -85,7 +85,7 @@ def attempts(seat: str, journal: Sequence[ScoreEntry], now: float | None) -> lis
 
 def _attempt(seat: str, journal: Sequence[ScoreEntry], now: float | None) -> TraineeAttempt:
     first, hints = journal[0], 0
-    # A game day notes no start: the board would tell the room what is about to break.
+    # A game day notes no start: its time counts from the start of its clock.
     started = first.at if first.what == "started" else first.attempt
     for entry in journal:
         if entry.what == "solved" or entry.what == "shown":

@@ -218,7 +218,7 @@ steps:
       node=$(docker stack ps test --filter desired-state=running --format '{{.Node}}' | head -1)
       test -n "$node"
       container=$(docker ps -q --filter label=com.docker.stack.namespace=test | head -1)
-      test "$node" != "$NODE" || docker exec $container curl -s localhost | grep -q .
+      test "$node" != "$NODE" || docker exec $container curl -fs localhost | grep -q .
     otherwise:
       en: |
         The container gives no page.
@@ -319,7 +319,7 @@ solve:
     run: |
       node=$(docker stack ps test --filter desired-state=running --format '{{.Node}}' | head -1)
       container=$(docker ps -q --filter label=com.docker.stack.namespace=test | head -1)
-      [ "$node" != "$NODE" ] || until docker exec $container curl -s localhost; do sleep 1; done
+      [ "$node" != "$NODE" ] || until docker exec $container curl -fs localhost; do sleep 1; done
   - on: manager1
     run: |
       until docker stack rm test; do sleep 1; done
