@@ -97,3 +97,13 @@ def test_a_script_that_fails_is_named_with_its_line(tmp_path: Path) -> None:
 def test_a_step_without_an_answer_is_neither_done_nor_undone(status: int, undone: int, late: int) -> None:
     one = cluster(machine("manager1", run=lambda _: Completed(status, "", "", 0)))
     assert tuple(map(len, stage.look_at(one, read("document").steps[2]))) == (undone, late)
+
+
+@pytest.mark.parametrize("words", ["Cannot connect to the Docker daemon", "The swarm does not have a leader"])
+def test_a_docker_that_cannot_answer_says_nothing_of_a_step(words: str) -> None:
+    one = cluster(machine("manager1", run=lambda _: Completed(1, "", words, 0)))
+    assert stage.look_at(one, read("document").steps[9]) == stage.StepSeen((), ("manager1",))
+
+
+def test_an_error_page_is_not_the_page() -> None:
+    assert "curl -fs " in read("document").steps[18].run

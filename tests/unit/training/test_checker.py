@@ -53,6 +53,7 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> OneManager:
         ({"settings": "{,}"}, "daemon.json"),
         ({"unconfigured": ("docker.io", "runc")}, "half installed"),
         ({"by_hand": True}, "by hand"),
+        ({"refusal": "no such option: live_restore"}, "dockerd refuses"),
         ({"swarm": "theirs"}, "another swarm"),
     ],
 )
@@ -100,3 +101,15 @@ def test_only_a_network_too_many_may_go_by_itself(
     monkeypatch.setattr(checker, "state_of", lambda _: ClusterState((*STATE.objects, SwarmObject(kind, "a", "b", {}))))
     assert swarm.look().outlook(0) is at_first
     assert swarm.look().outlook(HEALING_SECONDS) is Outlook.WRONG
+
+
+def test_a_dead_member_of_another_name_is_wrong(swarm: OneManager) -> None:
+    swarm.engine.knows("node ls", "id manager1 Ready Active Leader\nid2 old Down Active Unreachable")
+    assert swarm.look().outlook(0) is Outlook.WRONG
+    assert "old is listed" in str(swarm.look().findings[0].what)
+
+
+@pytest.mark.parametrize("words", [LATE[1], "Error response from daemon: The swarm does not have a leader."])
+def test_no_leader_says_when_it_rests_on_time_outs(swarm: OneManager, words: str) -> None:
+    swarm.engine.knows("node ls", (1, words))
+    assert ("--timeout-scale" in str(swarm.look().findings[-1].why)) is (words == LATE[1])

@@ -109,3 +109,7 @@ def test_the_debrief_is_in_order(day: GameDay) -> None:
         "150 users are served again on manager1",
         "152 MENDED",
     ]
+
+
+def test_a_command_that_was_written_before_and_after_it_ran_counts_once() -> None:
+    assert [each.at for each in typed_in("manager1", "#1\nls\n#1\nls\n#5\nls\n")] == [1, 5]

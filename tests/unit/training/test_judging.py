@@ -58,3 +58,10 @@ def test_a_record_that_is_none_is_named(tmp_path: Path) -> None:
     (tmp_path / "challenge.json").write_text("{}")
     with pytest.raises(UsageProblem, match=r"challenge\.json: "):
         begun(Lab(tmp_path))
+
+
+def test_a_reader_keeps_a_whole_record_while_another_is_written(tmp_path: Path) -> None:
+    Begun("old", 1, ()).keep(Lab(tmp_path))
+    with (tmp_path / "challenge.json").open("rb") as reader:
+        Begun("new", 1, ()).keep(Lab(tmp_path))
+        assert b'"old"' in reader.read()

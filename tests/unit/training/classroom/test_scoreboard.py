@@ -64,3 +64,8 @@ def test_the_journal_outlives_the_lab(people: ClassRoster) -> None:
     journal.write_text("{}\n")
     with pytest.raises(UsageProblem, match=r"trainee02\.jsonl"):
         scoreboard.of(people)
+
+
+def test_the_fault_of_a_game_day_is_not_named(people: ClassRoster) -> None:
+    scores.note(people.seats[0].lab, Begun("lost-key", 1, (), hidden=True), "hint")
+    assert [each.challenge for each in scoreboard.of(people)] == ["gameday"]

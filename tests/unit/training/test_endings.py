@@ -1,0 +1,93 @@
+"""How a step, a solution and a game day end: the words, the exit status, and what the board is told."""
+
+import argparse
+from contextlib import nullcontext
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from pretended import cluster as pretended
+from pretended.engine import PretendedEngine
+from swarmdrill.base.errors import ExitStatus, LabBroken
+from swarmdrill.base.messages import said
+from swarmdrill.base.settings import Settings
+from swarmdrill.cli.drills import challenge
+from swarmdrill.cli.drills.gameday import _debrief
+from swarmdrill.machines.lab import Lab
+from swarmdrill.training import gameday, judging, kept, stage
+from swarmdrill.training.challenge import read
+from swarmdrill.training.classroom import scores
+from swarmdrill.training.facts import Facts
+from swarmdrill.training.outlook import STATUS, Outlook, StillWrong
+
+
+class Halfway:
+    """`document` after step 13, on silent engines. `happened` has the scripts that ran, and the board's notes."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+        engines = {name: PretendedEngine(name) for name in ("manager1",)}
+        engines["manager1"].fails("context deadline exceeded")
+        self.lab, self.cluster = Lab(tmp_path), pretended.managers(engines)
+        self.facts = Facts((), 1000, False, True, (), "ours")
+        self.happened: list[str] = []
+        kept.Begun("document", 1, (), done=frozenset(range(1, 14))).keep(self.lab)
+        monkeypatch.setattr(challenge, "default_lab", lambda: self.lab)
+        monkeypatch.setattr(challenge, "_entered", lambda *_: nullcontext(self.cluster))
+        monkeypatch.setattr(judging, "facts_of", lambda *_: self.facts)
+        monkeypatch.setattr(stage, "look_at", lambda *_: stage.StepSeen((), ("manager1",)))
+        monkeypatch.setattr(stage, "do", lambda _, deeds: self.happened.append(deeds[0].run))
+        monkeypatch.setattr(scores, "note", lambda *told: self.happened.append(told[-1]))
+
+    def run(self, what: str, which: str | None = None) -> ExitStatus:
+        return challenge.run(argparse.Namespace(what=what, which=which, lang="en"), Settings())
+
+
+@pytest.fixture
+def halfway(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Halfway:
+    return Halfway(monkeypatch, tmp_path)
+
+
+def test_a_step_is_not_waited_for_for_ever(halfway: Halfway) -> None:
+    assert halfway.run("check") is ExitStatus.HEALING
+    replace(kept.begun(halfway.lab), passing_since=1).keep(halfway.lab)
+    with pytest.raises(LabBroken, match="does not answer"):
+        halfway.run("check")
+
+
+def test_a_stopped_engine_is_the_trainees(halfway: Halfway, capsys: pytest.CaptureFixture[str]) -> None:
+    halfway.facts = replace(halfway.facts, seconds=-1)
+    assert halfway.run("check") is ExitStatus.FAILED
+    assert "cannot be checked on manager1: docker does not run" in capsys.readouterr().out
+
+
+def test_a_step_stays_done(halfway: Halfway) -> None:
+    assert halfway.run("check", "8") is ExitStatus.GOOD
+
+
+def test_the_solution_goes_on_and_is_noted_after_it_ran(halfway: Halfway, capsys: pytest.CaptureFixture[str]) -> None:
+    halfway.run("solve")
+    assert halfway.happened == [*(each.run for each in read("document").solve[13:]), "shown"]
+    assert "one more `swarmdrill challenge check`" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("outlook", "status", "words"),
+    [(Outlook.SOLVED, 0, "mended after"), (Outlook.WRONG, 1, "not mended"), (Outlook.HEALING, 4, "undecided")],
+)
+def test_a_game_day_ends_as_its_last_look(
+    halfway: Halfway,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+    outlook: Outlook,
+    status: int,
+    words: str,
+) -> None:
+    begun, day = kept.begun(halfway.lab), gameday.GameDay(1, broke=2)
+    found = (StillWrong("", said("what"), said("why")),)
+    monkeypatch.setattr(gameday, "judge", lambda *_: judging.Judged(begun, outlook, found, 0))
+    gameday._BrokenAndMended(halfway.cluster, halfway.lab, begun, gameday.Hidden("", 0), 0, lambda _: None, day)()
+    _debrief(day, "", "", "en")
+    assert STATUS[day.outlook] == status
+    assert f"\n{words}" in capsys.readouterr().out
+    assert halfway.happened == ([] if status else ["solved"])
