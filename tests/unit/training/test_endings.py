@@ -4,6 +4,7 @@ import argparse
 from contextlib import nullcontext
 from dataclasses import replace
 from pathlib import Path
+from typing import cast
 
 import pytest
 
@@ -26,7 +27,7 @@ class Halfway:
     """`document` after step 13, on silent engines. `happened` has the scripts that ran, and the board's notes."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-        engines = {name: PretendedEngine(name) for name in ("manager1",)}
+        engines = {"manager1": PretendedEngine("manager1")}
         engines["manager1"].fails("context deadline exceeded")
         self.lab, self.cluster = Lab(tmp_path), pretended.managers(engines)
         self.facts = Facts((), 1000, False, True, (), "ours")
@@ -40,7 +41,7 @@ class Halfway:
         monkeypatch.setattr(scores, "note", lambda *told: self.happened.append(told[-1]))
 
     def run(self, what: str, which: str | None = None) -> ExitStatus:
-        return challenge.run(argparse.Namespace(what=what, which=which, lang="en"), Settings())
+        return challenge.run(argparse.Namespace(what=what, which=which, lang="en"), cast(Settings, None))
 
 
 @pytest.fixture
