@@ -10,6 +10,7 @@ BESIDE = {
     "harness/": "the package `swarmdrill`, listed below",
     "scenarios/": "what is drilled: one folder for each subject",
     "tests/unit/": "tests of the package, folder by folder as the package; they see nothing of this host",
+    "tests/browser/": "tests of the lessons in Chromium",
     "tests/programs/": "tests that run programs of this host: make, sh, ssh, Vagrant",
     "tests/package/": "tests of the wheel, where there is no checkout",
     "tests/builds/": "the wheel, built and installed for them",

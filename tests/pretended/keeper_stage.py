@@ -88,6 +88,7 @@ def asked_for(*, keep: str = "never", reuse: bool = False) -> Settings:
         managers=3,
         workers=0,
         even_managers=False,
+        record_states=False,
         subnet="auto",
         registry=False,
         keep=keep,

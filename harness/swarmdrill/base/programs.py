@@ -5,7 +5,7 @@ import shlex
 import signal
 import subprocess
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO, Protocol
@@ -45,6 +45,20 @@ class ClientFailed(LabBroken):
     def __init__(self, command: str, words: Message) -> None:
         self.words = str(words)
         super().__init__(said("{command}: {words}", command=command, words=words))
+
+
+def forked(work: Callable[[], None]) -> Callable[[], int | None]:
+    """Do `work` in a copy of this process, which has no thread yet. What is returned waits for its exit status."""
+    import multiprocessing  # noqa: PLC0415  (only a live demo needs it)
+
+    process = multiprocessing.get_context("fork").Process(target=work)
+    process.start()
+
+    def status() -> int | None:
+        process.join()
+        return process.exitcode
+
+    return status
 
 
 def on_this_terminal(command: Command) -> int:

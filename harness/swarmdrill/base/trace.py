@@ -12,10 +12,12 @@ from swarmdrill.base.errors import is_expectation
 from swarmdrill.base.events import (
     CommandFinished,
     Event,
+    Looked,
     Observation,
     Outcome,
     ScenarioFinished,
     ScenarioStarted,
+    SeenLog,
     Span,
     StepFinished,
     StepStarted,
@@ -280,3 +282,12 @@ def timed(title: Message, spans: Iterable[Span]) -> None:
     """Say how long the parts of something took; reports show them as a table and as a timeline."""
     told = tuple(replace(span, what=as_message(span.what).redacted()) for span in spans)
     TRACE.emit(Timed(at=time.time(), step=_current_step.get(), title=as_message(title).redacted(), spans=told))
+
+
+def looked(look: Looked) -> None:
+    """Emit a look at a machine, with the names of its objects redacted."""
+
+    def clean(log: SeenLog) -> SeenLog:
+        return replace(log, objects=log.objects and {redact(name): each for name, each in log.objects.items()})
+
+    TRACE.emit(replace(look, log=clean(look.log) if look.log else None, copies=tuple(map(clean, look.copies))))

@@ -4,13 +4,13 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from swarmdrill.base.messages import Message, as_message, quoted, said
+from swarmdrill.base.messages import Message, as_message, said
 from swarmdrill.base.text import aligned, wrapped
 from swarmdrill.report.chronicle.captions import probes_told
 from swarmdrill.report.chronicle.scenes import DOWN, EngineRole, Machines, MachineState
 
 INDENT, TABLE = "   ", "   | "
-_NOTHING = quoted("-")
+_NOTHING = "-"
 
 
 class PageKind(StrEnum):
@@ -71,18 +71,18 @@ class Page:
         return said("You chose {choice}; in this run it was {solution}.", choice=choice, solution=self.solution)
 
 
-def facts_of(machine: MachineState) -> dict[Message, Message]:
+def facts_of(machine: MachineState) -> dict[Message, Message | str]:
     """What a room wants to know of a machine, by the name of each fact."""
     log, look = machine.log, machine.look
     has_term = machine.term and machine.role not in (*DOWN, EngineRole.RUNS, EngineRole.UNKNOWN)
     is_reached = look is not None and look.runs is not None
     return {
         said("engine"): as_message(machine.role),
-        said("term"): quoted(str(machine.term)) if has_term else _NOTHING,
-        said("last index"): quoted(str(log.last_index)) if log else _NOTHING,
-        said("committed"): quoted(str(log.commit)) if log else _NOTHING,
-        said("state"): quoted(machine.state or "?") if log else _NOTHING,
-        said("backup"): quoted(" ".join(each or "?" for each in machine.copies) or "-"),
-        said("tasks"): quoted(str(look.tasks)) if look and is_reached else _NOTHING,
+        said("term"): str(machine.term) if has_term else _NOTHING,
+        said("last index"): str(log.last_index) if log else _NOTHING,
+        said("committed"): str(log.commit) if log else _NOTHING,
+        said("state"): (machine.state or "?") if log else _NOTHING,
+        said("backup"): " ".join(each or "?" for each in machine.copies) or _NOTHING,
+        said("tasks"): str(look.tasks) if look and is_reached else _NOTHING,
         said("probes"): probes_told(*look.probes) if look and look.probes[1] else _NOTHING,
     }

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from swarmdrill.base.events import Span, Timed
 from swarmdrill.base.languages import translated
-from swarmdrill.base.messages import Message, quoted, said
+from swarmdrill.base.messages import Message, said
 from swarmdrill.base.text import aligned, columns
 from swarmdrill.report import templates
 
@@ -63,7 +63,9 @@ def table(event: Timed, say: Callable[[Message], str] = str) -> list[str]:
 
 def svg(event: Timed, language: str = "en") -> str:
     """The picture: the whole in the first lane, each machine in one of its own, seconds from the beginning below."""
-    event = replace(event, spans=tuple(replace(s, what=quoted(translated(s.what, language))) for s in event.spans))
+    event = replace(
+        event, spans=tuple(replace(s, what=said("{text}", text=translated(s.what, language))) for s in event.spans)
+    )
     began, ended = _limits(event)
     seconds = ended - began or 1.0
     scale = (WIDTH - LABELS - 10) / seconds

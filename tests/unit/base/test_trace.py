@@ -14,10 +14,13 @@ from swarmdrill.base.errors import ClaimRefuted, ConditionNotMet, LabBroken, Unf
 from swarmdrill.base.events import (
     CommandFinished,
     Event,
+    Looked,
+    LooksBegan,
     Observation,
     Outcome,
     ScenarioFinished,
     ScenarioStarted,
+    SeenLog,
     Span,
     StepFinished,
     StepStarted,
@@ -190,10 +193,13 @@ def command() -> None:
     trace.command_finished("m", DIRTY, exit_status=1, stdout=DIRTY, stderr=DIRTY, duration=1, why=quoted(DIRTY))
 
 
+LOG = SeenLog(1, 1, (), {DIRTY: ""})
 # Who emits each kind of event, with secrets wherever free text goes.
 EMITTERS: dict[type[Event], Callable[[], None]] = {
     ScenarioStarted: lambda: trace.scenario_started("a", None, quoted(DIRTY)),
     ScenarioFinished: lambda: trace.scenario_finished("a", None, quoted(DIRTY), status="failed"),
+    LooksBegan: lambda: trace.TRACE.emit(LooksBegan(at=0, step=0, machines=("m",))),
+    Looked: lambda: trace.looked(Looked(at=0, step=0, machine="m", runs=True, log=LOG, copies=(LOG,))),
     StepStarted: failing_step,
     StepFinished: failing_step,
     CommandFinished: command,

@@ -66,9 +66,9 @@ def test_a_step_stays_done(halfway: Halfway) -> None:
     assert halfway.run("check", "8") is ExitStatus.GOOD
 
 
-def test_the_solution_goes_on_and_is_noted_after_it_ran(halfway: Halfway, capsys: pytest.CaptureFixture[str]) -> None:
+def test_the_solution_goes_on_and_is_noted_first(halfway: Halfway, capsys: pytest.CaptureFixture[str]) -> None:
     halfway.run("solve")
-    assert halfway.happened == [*(each.run for each in read("document").solve[13:]), "shown"]
+    assert halfway.happened == ["shown", *(each.run for each in read("document").solve[13:])]
     assert "one more `swarmdrill challenge check`" in capsys.readouterr().out
 
 

@@ -32,7 +32,7 @@ WORDS = ("list", "start", "check", "hint", "explain", "solve", "reset", "try")
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What to do, and with which challenge or step."""
-    parser.usage = f"{parser.prog} {{{' | '.join(WORDS)}}} [CHALLENGE | STEP] [options]"
+    parser.usage = said("{synopsis} [options]", synopsis=f"{parser.prog} {{{' | '.join(WORDS)}}} [CHALLENGE | STEP]")
     parser.add_argument(
         "what",
         nargs="?",
@@ -252,6 +252,9 @@ def _solve(lab: Lab, begun: Begun, teller: Teller, settings: Settings) -> None:
         for number in range(1, done + 1):
             begun = begun.with_step(number)
             begun.keep(lab)
+        # Before it is printed: who interrupts it, or is seen mended meanwhile, has not solved it alone.
+        if done < len(begun.challenge.solve):
+            scores.note(lab, begun, "shown")
         for number, deed in enumerate(begun.challenge.solve[done:], done + 1):
             teller.say(said("on {machines}:", machines=[each.name for each in stage.who(cluster, deed.on)]))
             print("    " + deed.run.strip().replace("\n", "\n    "))
@@ -259,8 +262,6 @@ def _solve(lab: Lab, begun: Begun, teller: Teller, settings: Settings) -> None:
             if begun.challenge.steps:
                 begun = begun.with_step(number)
                 begun.keep(lab)
-    if done < len(begun.challenge.solve):
-        scores.note(lab, begun, "shown")
     teller.say(begun.challenge.explain)
     _steps(begun.challenge, begun, teller)
 

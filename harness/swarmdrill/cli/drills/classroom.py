@@ -34,7 +34,9 @@ FOLLOW_SECONDS = 2
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What to do, and the options of each."""
-    parser.usage = f"{parser.prog} {{up --labs=N | serve | start CHALLENGE | board | down}} [options]"
+    parser.usage = said(
+        "{synopsis} [options]", synopsis=f"{parser.prog} {{up --labs=N | serve | start CHALLENGE | board | down}}"
+    )
     add = parser.add_argument
     what = said("up: boot the labs; serve the logins; start a challenge for all; show the board; down: end the class")
     add("what", nargs="?", default="board", choices=WORDS, metavar="WHAT", help=what)

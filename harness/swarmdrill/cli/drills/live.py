@@ -3,15 +3,14 @@
 That process has no terminal. When the one that tells ends, by a kill too, it takes its lab down as after Ctrl-C.
 """
 
-import multiprocessing
 import os
+import pickle
 import signal
 import socket
 import sys
 from collections.abc import Generator, Iterator
 from contextlib import suppress
 from dataclasses import replace
-from multiprocessing.connection import Connection
 from pathlib import Path
 from queue import SimpleQueue
 from tempfile import TemporaryFile
@@ -49,14 +48,11 @@ class LiveDrill:
         self._output = TemporaryFile()  # noqa: SIM115  (`close` reads it)
         self._socket, theirs = socket.socketpair()
         with theirs:
-            self._process = multiprocessing.get_context("fork").Process(
-                target=self._drill, args=(theirs, scenario, settings)
-            )
-            self._process.start()
+            self._ended = programs.forked(lambda: self._drill(theirs, scenario, settings))
         self._heard, self._looks = SimpleQueue[Event | _Waits | None](), SimpleQueue[Event]()
         self._chronicle = Chronicle()
         self._ssh_config: Path | None = None
-        self._line = Connection(os.dup(self._socket.fileno()))
+        self._line = self._socket.makefile("rb")
         # Always read: a drill that cannot write would miss its own deadlines, and take that for Docker's fault.
         Thread(target=self._listen, daemon=True).start()
 
@@ -65,7 +61,7 @@ class LiveDrill:
         while each := self._heard.get():
             if isinstance(each, _Waits):
                 with suppress(OSError):
-                    self._line.send(None)
+                    self._socket.sendall(b".")
             else:
                 yield each
 
@@ -85,16 +81,16 @@ class LiveDrill:
     def close(self) -> tuple[ExitStatus, str]:
         """End the drill if it goes on, and wait until its lab is gone; return how it ended, and what pytest said."""
         self._socket.shutdown(socket.SHUT_WR)
-        self._process.join()
+        ended = self._ended()
         with self._socket, self._output as output:
             output.seek(0)
             statuses: dict[int | None, ExitStatus] = {int(each): each for each in ExitStatus}
-            return statuses.get(self._process.exitcode, ExitStatus.LAB_BROKE), output.read().decode(errors="replace")
+            return statuses.get(ended, ExitStatus.LAB_BROKE), output.read().decode(errors="replace")
 
     def _listen(self) -> None:
         try:
-            with suppress(EOFError, OSError):
-                while heard := self._line.recv():
+            with self._line, suppress(EOFError, OSError, pickle.UnpicklingError):
+                while heard := pickle.load(self._line):
                     if isinstance(heard, _Waits):
                         self._ssh_config = heard.ssh_config
                     elif isinstance(heard, Looked | LooksBegan):
@@ -114,7 +110,7 @@ class LiveDrill:
         wanted, ending = {f"--swarmdrill-scenario={scenario}": "swarmdrill_scenario=SCENARIO"}, Ending()
         try:
             words = pytest_arguments(["-n0", "-q", "-rs", "--tb=short"], wanted, settings, places.scenarios())
-            sys.exit(ending.status(pytest.main(words, plugins=[ending, _Told(Connection(line.detach()))])))
+            sys.exit(ending.status(pytest.main(words, plugins=[ending, _Told(line)])))
         except KeyboardInterrupt:
             sys.exit(ExitStatus.INTERRUPTED)
         except Exception as problem:  # Python's own status would be that of a refuted claim
@@ -125,7 +121,7 @@ class LiveDrill:
 class _Told:
     """The plugin that sends each event to the story, and waits for it."""
 
-    def __init__(self, line: Connection) -> None:
+    def __init__(self, line: socket.socket) -> None:
         self._line, self._lock, self._may_go = line, Lock(), Semaphore(0)
         self._is_over = False
         Thread(target=self._listen, daemon=True).start()
@@ -160,12 +156,11 @@ class _Told:
 
     def _send(self, what: Event | _Waits) -> None:
         with self._lock, suppress(OSError):
-            self._line.send(what)
+            self._line.sendall(pickle.dumps(what))
 
     def _listen(self) -> None:
-        with suppress(EOFError, OSError):
-            while True:
-                self._line.recv()
+        with suppress(OSError):
+            while self._line.recv(1):
                 self._may_go.release()
         if not self._is_over:
             os.killpg(0, signal.SIGINT)

@@ -93,7 +93,7 @@ class Onlooker:
                 is_known = last and look == replace(last, at=look.at, moments=(), after_step=True)
                 if not is_known or (last and after_step and not last.after_step):
                     self._last[name] = replace(look, after_step=after_step)
-                    trace.TRACE.emit(self._last[name])
+                    trace.looked(self._last[name])
 
     def _draw(self) -> None:
         self.look()
