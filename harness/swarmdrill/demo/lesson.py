@@ -86,7 +86,7 @@ def _scenes(chronicle: Chronicle, language: str) -> Iterator[LessonScene]:
     room = PICTURE_BYTES
     for scene, what in captioned(chronicle):
         caption = said("{seconds:.0f} s, {what}", seconds=scene.at - chronicle.began.at, what=what)
-        picture = logs.as_svg(chronicle, scene, caption, language) if room > 0 else ""
+        picture = logs.scene_svg(chronicle, scene, caption, language) if room > 0 else ""
         room -= len(picture.encode())
         yield LessonScene(caption, lanes.place_of(scene.at, chronicle), Markup(picture), scene.kind == "restore")
 

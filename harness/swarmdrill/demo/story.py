@@ -19,7 +19,7 @@ from swarmdrill.base.events import (
     VerdictGiven,
 )
 from swarmdrill.base.languages import translated
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import quoted, said
 from swarmdrill.demo.narration import narration_of
 from swarmdrill.demo.pages import Page, PageKind, facts_of
 from swarmdrill.demo.reasons import is_asked, summary, why_it_leads
@@ -204,7 +204,7 @@ class _Storyteller:
 
     def _quoted(self, text: str) -> Sequence[str]:
         """The words of others as they are; of many lines the first."""
-        lines = self._say(text).strip("\n").splitlines()
+        lines = self._say(quoted(text)).strip("\n").splitlines()
         more = [f"  ... (+{len(lines) - SHOWN_LINES})"] if len(lines) > SHOWN_LINES else []
         return [*(f"  {line}" for line in lines[:SHOWN_LINES]), *more]
 

@@ -165,7 +165,7 @@ class TestProfile:
 
     def test_it_can_be_read(self) -> None:
         containers = ["catalogue", "fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "lab"]
-        containers += ["procedures", "upgrades", "challenges", "unit"]
+        containers += ["browser", "procedures", "upgrades", "challenges", "unit"]
         assert list(profile.steps()) == [*containers, "vm-answers", "drill-vm", "vm-scenarios", "vm-procedures"]
 
     def test_the_catalogue_is_whole(self) -> None:

@@ -15,7 +15,7 @@ from swarmdrill.report.timeline import WIDTH, picture
 NAME, ROLE, STATE, LOG, LONGEST, ROW, HIGH = 70, 145, 305, 345, 560, 46, 24
 
 
-def as_svg(chronicle: Chronicle, scene: RunScene, caption: Message, language: str) -> str:
+def scene_svg(chronicle: Chronicle, scene: RunScene, caption: Message, language: str) -> str:
     """The picture. All of a chronicle have one size and one scale, so that they can be shown one after the other."""
     say = partial(translated, language=language)
     logs = [(each.machine, each.now.log.last_index) for each in chronicle.scenes if each.now.log]
