@@ -7,6 +7,7 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import LANGUAGES, VARIABLE, chosen
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import OPTIONS
+from swarmdrill.cli.help_page import argparse_translated
 
 
 def add_language(parser: argparse.ArgumentParser) -> None:
@@ -27,10 +28,12 @@ def take_language(words: Sequence[str]) -> tuple[str, list[str]]:
     It is read first, since the help and every complaint about the other words are in it.
     """
     end = words.index("--") if "--" in words else len(words)
-    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False, exit_on_error=False)
-    add_language(parser)
     try:
-        parsed, others = parser.parse_known_args(words[:end])
+        # Else argparse looks for catalogues of its own on the host.
+        with argparse_translated():
+            parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False, exit_on_error=False)
+            add_language(parser)
+            parsed, others = parser.parse_known_args(words[:end])
     except argparse.ArgumentError:
         raise UsageProblem(said("--lang: choose {languages:,}", languages=LANGUAGES)) from None
     return chosen(parsed.lang), [*others, *words[end:]]
