@@ -1,6 +1,7 @@
 """A drill on other hosts: real workers of pytest-xdist behind a pretended `ssh`, whose hosts are directories here."""
 
 import json
+import re
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -164,9 +165,11 @@ def test_what_hosts_find_comes_back(hosts: Hosts) -> None:
     assert stored["run"]["host"]["system"] == "Odd 1"
     reports = hosts.project / "reports"
     assert len(list(reports.glob("allure-results/*-result.json"))) == 2
-    told = "".join(path.read_text(encoding="utf-8") for path in reports.glob("transcript-gw*.txt"))
-    assert "All is well" in told
-    assert "@alpha" in text
+    # Whichever worker is ready first gets it. Each host has two, in the order in which the hosts were named.
+    worker = re.search(r"^(\S+) +D1 held", text, re.MULTILINE)
+    assert worker is not None, text
+    assert worker[1] in ("gw0@alpha", "gw1@alpha", "gw2@beta", "gw3@beta")
+    assert "All is well" in (reports / f"transcript-{worker[1].partition('@')[0]}.txt").read_text(encoding="utf-8")
 
 
 def test_what_a_lost_host_was_at_begins_again_elsewhere_and_counts_once(hosts: Hosts) -> None:
