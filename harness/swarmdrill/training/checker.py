@@ -190,10 +190,11 @@ class Checkup:
         )
 
     def _only_timed_out(self) -> bool:
-        """Whether enough managers take part or are silent to have a leader, and none said that there is none."""
+        """Whether enough managers take part or are silent to have a leader, and none said or logged otherwise."""
         managers = self._cluster.managers
         voters = sum(self._is_member(each) or each.name in self._silent for each in managers)
-        return voters > len(managers) // 2 and not any(each.denies_a_leader for each in self._answers.values())
+        denied = any(each.denies_a_leader or self._facts[name].leaderless for name, each in self._answers.items())
+        return voters > len(managers) // 2 and not denied
 
     def _of_swarm(self) -> Iterator[StillWrong]:
         """What the swarm held and does not hold any more, or otherwise. Members are looked at one by one."""
@@ -201,6 +202,7 @@ class Checkup:
             why = said("nothing can be changed, and nothing that ends is replaced")
             if self._only_timed_out():
                 why = said("this rests on time-outs alone; on a busy host, raise --timeout-scale")
+                self._silent = tuple(each.name for each in self._cluster.managers if each.name in self._answers)
             yield StillWrong("", said("no manager names a leader"), why, can_pass=True)
             return
         why = said("an entry that nobody stands behind counts as a member that is down, and perhaps as a vote")

@@ -8,7 +8,7 @@ from swarmdrill.backup.inspector import identity
 from swarmdrill.backup.layout import SWARM_DIR, WAL
 from swarmdrill.base.messages import said
 from swarmdrill.faults.engines import DAEMON_FILE
-from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.machine import ENGINE_LOG, Machine
 
 # By it the machines of a swarm find each other's tasks; managers reach each other at 2377.
 GOSSIP_PORT = 7946
@@ -30,6 +30,7 @@ done)
 echo $(dpkg-query --show --showformat='${{db:Status-Status}} ${{Package}}\\n' | sed -En 's/^(unpacked|half-\\S+) //p')
 cat {DAEMON_FILE} 2>/dev/null | tr -d '\\r\\n'; echo
 echo $([ -n "$pid" ] && [ -s {DAEMON_FILE} ] && dockerd --validate 2>&1 | sed -n 's/^unable to configure[^:]*: //p')
+echo $(tac {ENGINE_LOG} | grep -m 1 -oE 'newRaft|(elected|changed|lost) leader')
 date +%%s
 cat {SWARM_DIR}/{identity.CERTIFICATE} 2>/dev/null || true
 """
@@ -51,6 +52,7 @@ class Facts:
         unconfigured: the packages that are half installed.
         settings: the text of daemon.json.
         refusal: why dockerd would refuse that file; always empty before Docker 23, which has no `--validate`.
+        leaderless: whether its engine's log has named no leader since it started, or since it lost one.
     """
 
     unit: tuple[str, ...]
@@ -64,6 +66,7 @@ class Facts:
     unconfigured: tuple[str, ...] = ()
     settings: str = ""
     refusal: str = ""
+    leaderless: bool = False
 
     @property
     def has_bad_settings(self) -> bool:
@@ -89,8 +92,8 @@ def facts_of(machines: Sequence[Machine], machine: Machine) -> Facts:
     """Look at one machine, and from there at the ports of all. Raises LabBroken."""
     questions = _QUESTIONS % " ".join(each.address for each in machines)
     asked = machine.run(questions, why=said("look at its docker service, its certificate and its ways to the others"))
-    lines = asked.stdout.split("\n", 10)
-    unit, seconds, started, listens, closed, missing, unconfigured, settings, refusal, now, pem = lines
+    lines = asked.stdout.split("\n", 11)
+    unit, seconds, started, listens, closed, missing, unconfigured, settings, refusal, raft, now, pem = lines
     try:
         own = identity.read_identity(pem.encode())
         swarm, expired = own.cluster_id, own.valid_until.timestamp() < int(now)
@@ -108,4 +111,5 @@ def facts_of(machines: Sequence[Machine], machine: Machine) -> Facts:
         tuple(unconfigured.split()),
         settings,
         refusal,
+        raft in ("newRaft", "lost leader"),
     )

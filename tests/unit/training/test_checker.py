@@ -72,6 +72,7 @@ def test_an_upgrade_is_done_when_the_new_engine_runs(swarm: OneManager) -> None:
 
 
 def test_a_manager_that_waits_for_a_leader_heals_and_then_is_wrong(swarm: OneManager) -> None:
+    swarm.facts = replace(WELL, leaderless=True)
     swarm.engine.knows("info", LATE)
     swarm.engine.knows("node ls", LATE)
     assert swarm.look().outlook(0) is Outlook.HEALING
@@ -113,3 +114,9 @@ def test_a_dead_member_of_another_name_is_wrong(swarm: OneManager) -> None:
 def test_no_leader_says_when_it_rests_on_time_outs(swarm: OneManager, words: str) -> None:
     swarm.engine.knows("node ls", (1, words))
     assert ("--timeout-scale" in str(swarm.look().findings[-1].why)) is (words == LATE[1])
+
+
+def test_time_outs_alone_are_never_a_wrong_solution(swarm: OneManager) -> None:
+    swarm.engine.knows("node ls", LATE)
+    with pytest.raises(LabBroken, match="does not answer"):
+        swarm.look().outlook(HEALING_SECONDS)
