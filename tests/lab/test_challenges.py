@@ -1,13 +1,16 @@
 """Each challenge tries itself: its trouble is seen, its solution is enough, and what only looks mended is refused."""
 
 import re
+import signal
 import statistics
 import time
 from pathlib import Path
 
 import pytest
 
+from product.leftovers import machines
 from product.running import Product, wait_until
+from swarmdrill.machines.lab import Lab
 from swarmdrill.training.challenge import names
 from swarmdrill.training.gameday import drawn
 from swarmdrill.training.outlook import HEALING_SECONDS
@@ -29,15 +32,42 @@ def test_a_team_mends_what_broke_and_is_told_when(product: Product, tmp_path: Pa
     lab = state / "labs" / "default"
     seeds = [seed for seed in range(1000) if drawn(seed, 10).challenge == "missing-manager"]
     seed = min(seeds, key=lambda seed: drawn(seed, 10).after)
-    day = product.start("gameday", f"--seed={seed}", "--minutes=10", "--lang=en", f"--state-dir={state}")
+    reports = f"--reports-dir={tmp_path / 'days'}"
+    day = product.start("gameday", f"--seed={seed}", "--minutes=10", "--lang=en", f"--state-dir={state}", reports)
     day.wait_until((lab / "challenge.json").exists, "a fault")
     assert "manager3" not in day.text().partition("the team enters")[2]
+    looked = product.swarmdrill("ssh", "--lang=en", f"--state-dir={state}", "--", "docker ps")
+    assert "kept for the debrief" in looked.stderr
     assert product.swarmdrill("challenge", "solve", f"--state-dir={state}").returncode == 0
     assert day.wait() == 0, day.text()
     assert re.search(r"\nmended after \d+ s\n", day.text()), day.text()
     assert re.search(r"\n[1-9]\d* of \d+ requests failed\n", day.text()), day.text()
     assert re.search(r"\nall users were served again after \d+ s\n", day.text()), day.text()
+    assert re.search(r"\nnoticed after \d+ s: docker ps\n", day.text()), day.text()
     assert not lab.exists()
+    (stored,) = tmp_path.glob("days/gameday/*")
+    again = product.swarmdrill("gameday", f"--debrief={stored}", "--lang=en")
+    assert (again.returncode, "MENDED" in again.stdout, again.stdout in day.text()) == (0, True, True)
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize(
+    ("words", "text"), [(["gameday"], "the team enters"), (["challenge", "start", "missing-manager"], "✓ boot")]
+)
+def test_the_next_command_removes_what_a_kill_left(
+    product: Product, tmp_path: Path, words: list[str], text: str
+) -> None:
+    state = f"--state-dir={tmp_path / 'state'}"
+    run = product.start(*words, "--lang=en", state, f"--reports-dir={tmp_path / 'days'}")
+    run.wait_until(lambda: text in run.text(), text)
+    lab = Lab(tmp_path / "state" / "labs" / "default")
+    name = lab.plan().id
+    assert len([each for each in machines("default") if name in each]) == 3
+    run.signal(signal.SIGKILL)
+    run.wait()
+    product.swarmdrill("status", state)
+    assert not [each for each in machines("default") if name in each]
+    assert not lab.directory.exists()
 
 
 @pytest.mark.nightly

@@ -108,9 +108,9 @@ def start(service: str, machine: Machine) -> None:
     machine.run(_START % service, stdin=program, why=said("let users ask {service}", service=service))
 
 
-def requests_on(machine: Machine) -> Sequence[UserRequest]:
-    """Those that have ended so far. Raises LabBroken."""
-    return requests_in(machine.shell.quietly(f"cat {LOG} 2>/dev/null || true"))
+def log_of(machine: Machine) -> str:
+    """A line for each request that has ended so far. Raises LabBroken."""
+    return machine.shell.quietly(f"cat {LOG} 2>/dev/null || true")
 
 
 def requests_in(log: str) -> Sequence[UserRequest]:

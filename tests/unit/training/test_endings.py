@@ -10,6 +10,7 @@ import pytest
 
 from pretended import cluster as pretended
 from pretended.engine import PretendedEngine
+from swarmdrill.base import trace
 from swarmdrill.base.errors import ExitStatus, LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
@@ -19,6 +20,7 @@ from swarmdrill.machines.lab import Lab
 from swarmdrill.training import gameday, judging, kept, stage
 from swarmdrill.training.challenge import read
 from swarmdrill.training.classroom import scores
+from swarmdrill.training.debrief import GameDay
 from swarmdrill.training.facts import Facts
 from swarmdrill.training.outlook import STATUS, Outlook, StillWrong
 
@@ -84,10 +86,11 @@ def test_a_game_day_ends_as_its_last_look(
     status: int,
     words: str,
 ) -> None:
-    begun, day = kept.begun(halfway.lab), gameday.GameDay(1, broke=2)
+    begun, day = kept.begun(halfway.lab), GameDay(1, broke=2)
+    monkeypatch.setattr(trace.TRACE, "emit", day.take)
     found = (StillWrong("", said("what"), said("why")),)
     monkeypatch.setattr(gameday, "judge", lambda *_: judging.Judged(begun, outlook, found, 0))
-    gameday._BrokenAndMended(halfway.cluster, halfway.lab, begun, gameday.Hidden("", 0), 0, lambda _: None, day)()
+    gameday._BrokenAndMended(halfway.cluster, halfway.lab, begun, gameday.Hidden("", 0), 0, lambda _: None, True)()
     _debrief(day, "", "", "en")
     assert STATUS[day.outlook] == status
     assert f"\n{words}" in capsys.readouterr().out

@@ -1,12 +1,18 @@
 """A game day: what is drawn, what the team typed, and what the debrief makes of it."""
 
 from collections.abc import Container
+from pathlib import Path
 
 import pytest
 
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.cli.drills.gameday import _kept_in
 from swarmdrill.training.challenge import names
-from swarmdrill.training.gameday import EARLIEST, LATEST, GameDay, Typed, drawn, typed_in
+from swarmdrill.training.debrief import GameDay, Happened, stored
+from swarmdrill.training.gameday import EARLIEST, LATEST, drawn
 from swarmdrill.training.load import UserRequest, UsersLoad, requests_in
+from swarmdrill.training.shells import Typed, typed_in
 
 HISTORY = """#1766318700
 docker node ls
@@ -113,3 +119,21 @@ def test_the_debrief_is_in_order(day: GameDay) -> None:
 
 def test_a_command_that_was_written_before_and_after_it_ran_counts_once() -> None:
     assert [each.at for each in typed_in("manager1", "#1\nls\n#1\nls\n#5\nls\n")] == [1, 5]
+
+
+def test_a_day_comes_back_from_its_events_without_secrets(tmp_path: Path) -> None:
+    token = f"SWMTKN-1-{'a' * 50}-{'b' * 25}"
+    with _kept_in(tmp_path):
+        Happened.BEGAN.emit(at=100)
+        Happened.BROKE.emit(at=120)
+        Happened.TYPED.emit(f"docker swarm join --token {token}", machine="manager1", at=130)
+        Happened.TYPED.emit("docker ps", machine="manager2", at=125)
+        Happened.REQUESTS.emit("99.0 bad\n101.0 good\n121.0 bad\n", machine="manager1")
+        Happened.TROUBLE.emit(said("{machine} is gone", machine="manager3"))
+        with pytest.raises(UsageProblem, match="played to its end"):
+            stored(tmp_path)
+        Happened.ENDED.emit("missing-manager", at=150)
+    day = stored(tmp_path)
+    assert (day.noticed, day.users.failed, day.users.sent) == (Typed(125, "manager2", "docker ps"), 1, 2)
+    assert (day.fault, day.trouble.key) == ("missing-manager", "{machine} is gone")
+    assert not any(token in file.read_text(encoding="utf-8") for file in tmp_path.glob("*.*"))

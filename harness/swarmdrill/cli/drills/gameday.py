@@ -5,8 +5,13 @@ import math
 import random
 import sys
 import time
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
 
+from swarmdrill.base import places, trace
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
+from swarmdrill.base.events import Observation
 from swarmdrill.base.languages import chosen, translated
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.redaction import redact
@@ -16,10 +21,11 @@ from swarmdrill.cli.progress import announce, reap
 from swarmdrill.host import resources
 from swarmdrill.machines import registry, removal
 from swarmdrill.machines.lab import default_lab
+from swarmdrill.report.transcript import Transcript
 from swarmdrill.swarm import boot
 from swarmdrill.training import gameday
 from swarmdrill.training.challenge import read
-from swarmdrill.training.gameday import GameDay
+from swarmdrill.training.debrief import GameDay, stored
 from swarmdrill.training.outlook import STATUS
 
 MINUTES = 30.0
@@ -32,18 +38,20 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--minutes", type=float, default=MINUTES, help=said("how long it lasts (default {minutes:g})", minutes=MINUTES)
     )
+    parser.add_argument("--debrief", metavar="DIR", help=said("tell a day again from its events, without a lab"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Boot the lab, let it break, and tell the story. It is a failure where the time was up first."""
     language = chosen(arguments.lang)
+    if arguments.debrief:
+        return _told(stored(places.at_home(arguments.debrief)), language)
     minutes: float = arguments.minutes
     if not 0 < minutes < math.inf:
         raise UsageProblem(said("--minutes {minutes}: say how long it lasts", minutes=minutes))
     seed = random.randrange(MOST_SEED) if arguments.seed is None else arguments.seed
     hidden = gameday.drawn(seed, minutes)
-    challenge = read(hidden.challenge)
-    shape = challenge.lab.shape(settings)
+    shape = read(hidden.challenge).lab.shape(settings)
     hush = announce()
     resources.require_scratch()
     lab, clock = default_lab(), Clock(settings.timeout_scale)
@@ -51,22 +59,41 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         raise UsageProblem(said("a lab is up here: `swarmdrill down` takes it down"))
     registry.for_lab(lab, shape).require()
     reap(settings)
-    with lab.lock():
+    directory = settings.reports_dir / "gameday" / places.seat() / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    with lab.lock(), _kept_in(directory):
         cluster = boot.boot(lab, shape, clock)
         try:
-            begun = gameday.ready(cluster, hidden)
+            begun = gameday.ready(cluster, lab, hidden)
             # From here on, the output would tell the player at this terminal what breaks.
             hush()
             enter = said("the team enters with `swarmdrill ssh manager1`; what it types there is kept for the debrief")
             _say(enter, language)
-            day = gameday.play(cluster, lab, begun, hidden, minutes, _tick)
+            gameday.play(cluster, lab, begun, hidden, minutes, _tick)
         finally:
             cluster.close()
             removal.take_down(lab, clock)
     print()
-    _debrief(day, challenge.title.in_language(language), challenge.explain.in_language(language), language)
     again = said("the same again: swarmdrill gameday --seed={seed} --minutes={minutes:g}", seed=seed, minutes=minutes)
-    _say(again, language)
+    retold = said("this debrief again: swarmdrill gameday --debrief={directory}", directory=directory)
+    return _told(stored(directory), language, again, retold)
+
+
+@contextmanager
+def _kept_in(directory: Path) -> Iterator[None]:
+    """Write the observations of the block down. The checker's own commands, thousands a day, are left out."""
+    with closing(Transcript(directory)) as transcript:
+        leave = trace.TRACE.subscribe(lambda event: transcript(event) if isinstance(event, Observation) else None)
+        try:
+            yield
+        finally:
+            leave()
+
+
+def _told(day: GameDay, language: str, *last: Message) -> ExitStatus:
+    challenge = read(day.fault)
+    _debrief(day, challenge.title.in_language(language), challenge.explain.in_language(language), language)
+    for line in last:
+        _say(line, language)
     if day.trouble:
         raise LabBroken(day.trouble)
     return STATUS[day.outlook]
@@ -100,8 +127,8 @@ def _debrief(day: GameDay, title: str, explain: str, language: str) -> None:
         _say(said("mended after {seconds:.0f} s", seconds=day.mended - day.broke), language)
     elif day.wrong and not day.trouble:
         _say(said("not mended"), language)
-        for each in day.wrong:
-            print(redact(f"{each.machine or '-':<10}{translated(each.describe(), language)}"))
+        for machine, what in day.wrong:
+            print(redact(f"{machine or '-':<10}{translated(what, language)}"))
     elif not day.trouble:
         _say(said("undecided: when the time was up, the swarm may have been healing by itself"), language)
     print(f"\n{explain}\n")

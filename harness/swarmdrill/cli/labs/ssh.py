@@ -7,6 +7,7 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.machines.lab import running_lab
+from swarmdrill.training import shells
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -23,4 +24,5 @@ def run(arguments: argparse.Namespace, _: Settings) -> None:
         raise UsageProblem(
             said("there is no machine '{machine}'; this lab has {names:,}", machine=arguments.machine, names=names)
         )
+    shells.sending(lab, arguments.machine, " ".join(arguments.command))
     os.execvp("ssh", ["ssh", "-F", str(lab.ssh_config), arguments.machine, *arguments.command])

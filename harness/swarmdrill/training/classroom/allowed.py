@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.machines.lab import Lab
-from swarmdrill.training import kept
+from swarmdrill.training import kept, shells
 from swarmdrill.training.challenge import names
 from swarmdrill.training.classroom.roster import SWARMDRILL
 
@@ -50,5 +50,6 @@ def _ssh(lab: Lab, machine: str, command: str) -> tuple[str, ...]:
         raise UsageProblem(
             said("there is no machine '{machine}'; this lab has {names:,}", machine=machine, names=there)
         )
+    shells.sending(lab, machine, command)
     # The client runs on the host. Its escape key would open tunnels there, and an option would run a program there.
     return ("ssh", "-F", str(lab.ssh_config), "-e", "none", "--", machine, *([command] if command else []))
