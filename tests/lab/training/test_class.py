@@ -59,6 +59,8 @@ def test_a_class_needs_no_network(there: Shell) -> None:
     recorded = says("swarmdrill demo --replay list").split()[0]
     says(f"swarmdrill demo --replay {recorded} --auto 0 > /dev/null")
 
+    says("swarmdrill challenge try half-done-upgrade")  # the one that needs packages
+
     says("swarmdrill class up --labs=2 --memory=400")
     says("setsid swarmdrill class serve > logins 2>&1 &")
     wait_until(lambda: there("grep -q Ctrl-C logins").returncode == 0, "logins")
