@@ -1,5 +1,6 @@
 """Each challenge tries itself: its trouble is seen, its solution is enough, and what only looks mended is refused."""
 
+import json
 import re
 import signal
 import statistics
@@ -14,6 +15,7 @@ from swarmdrill.machines.lab import Lab
 from swarmdrill.training.challenge import names
 from swarmdrill.training.gameday import drawn
 from swarmdrill.training.outlook import HEALING_SECONDS
+from swarmdrill.workload.stuck_networks import LEFT_OVER
 
 
 @pytest.mark.nightly
@@ -137,3 +139,24 @@ def test_check_answers_within_five_seconds_and_changes_nothing(product: Product,
     finally:
         product.swarmdrill("down", state)
     assert max(medians.values()) < 5, medians
+
+
+@pytest.mark.nightly
+def test_a_network_that_is_left_over_is_mended_in_the_set_up_and_named_later(product: Product, tmp_path: Path) -> None:
+    """libnetwork#1765, planted: an interface has the VXLAN id of the service's network when docker starts."""
+    planted = """
+        id=$(docker network inspect -f '{{index .Options "com.docker.network.driver.overlay.vxlanid_list"}}' mesh)
+        systemctl stop docker.socket docker
+        until ip link add left type vxlan id $id dstport 4789; do sleep 0.2; done
+        systemctl start docker.socket docker
+    """
+    text, deeds = {"en": "x", "ja": "x"}, [{"on": "manager3", "run": planted}]
+    challenge = dict.fromkeys(("title", "brief", "explain"), text) | dict.fromkeys(("prepare", "break", "solve"), deeds)
+    (tmp_path / "challenge.yaml").write_text(json.dumps({"version": 1, "hints": [text] * 3, **challenge}))
+    words = (f"--state-dir={tmp_path / 'state'}", "--lang=en")
+    try:
+        begun = product.swarmdrill("challenge", "start", str(tmp_path), *words)
+        assert (begun.returncode, "free manager3" in begun.stdout) == (0, True), begun.stdout + begun.stderr
+        wait_until(lambda: LEFT_OVER in product.swarmdrill("challenge", "check", *words).stdout, "Docker's words")
+    finally:
+        product.swarmdrill("down", *words)

@@ -2,10 +2,11 @@
 
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import cached_property, partial
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, MachineErrors
-from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.base.messages import Message, first_line_of, in_turn, said
 from swarmdrill.observe import logs_held
 from swarmdrill.observe.comparison.history import OF_SERVICES
 from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
@@ -20,6 +21,7 @@ from swarmdrill.training.answers import PATIENCE, answers_of, hurried, meanwhile
 from swarmdrill.training.facts import GOSSIP_PORT, LOG, Facts, facts_of
 from swarmdrill.training.outlook import Result, StillWrong
 from swarmdrill.workload.probes import Probed
+from swarmdrill.workload.stuck_networks import task_errors
 
 # Of what became of the users' objects, before the rest is only counted.
 NAMED = 3
@@ -241,4 +243,12 @@ class Checkup:
             self._silent += tuple(each.machine for each in causes if isinstance(each, EngineSilent))
             blind = first_line_of(problem)
         if blind:
-            yield StillWrong("", blind, said("users who ask there get no answer"), can_pass=True)
+            why = in_turn([said("users who ask there get no answer"), *self._task_errors()])
+            yield StillWrong("", blind, why, can_pass=True)
+
+    def _task_errors(self) -> Iterator[Message]:
+        """Why tasks do not start, if the leader says so in time: a right solution can meet a fault of Docker's."""
+        assert self._leader is not None
+        with suppress(EngineError):
+            for error in dict.fromkeys(task_errors(self._leader, self._service.name).values()):
+                yield said("docker says {error}", error=error)

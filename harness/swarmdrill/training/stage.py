@@ -2,6 +2,7 @@
 
 import shlex
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
@@ -12,6 +13,8 @@ from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.machines.ssh import GRACE_SECONDS, TIMED_OUT, Completed
 from swarmdrill.members import autolock, membership
 from swarmdrill.observe.comparison.history import OF_SERVICES
+from swarmdrill.observe.recovery.rejections import listed_errors, stuck_with
+from swarmdrill.observe.recovery.timing import STUCK_SECONDS
 from swarmdrill.observe.state import ClusterState, state_of
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.engine import SOCKET
@@ -21,6 +24,7 @@ from swarmdrill.swarm.shell import CommandFailed
 from swarmdrill.swarm.views import leader_of, view_of
 from swarmdrill.training import props
 from swarmdrill.training.challenge import Challenge, Deed, Script, TrainingStep
+from swarmdrill.workload import stuck_networks
 from swarmdrill.workload.canaries import Canaries
 from swarmdrill.workload.probes import Probed
 
@@ -62,8 +66,25 @@ def _set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
         with trace.phase("what has happened before"):
             do(cluster, challenge.prepare)
             cluster.wait_ready()
+            _wait_running(cluster, service)
             service.wait_whole(cluster)
     return state_of(cluster.client).without(OF_SERVICES)
+
+
+def _wait_running(cluster: Cluster, service: Probed) -> None:
+    """A restart can leave an engine without its network (libnetwork#1765), which is not the trainee's trouble."""
+    with suppress(ConditionNotMet):
+        service.wait_running(cluster, STUCK_SECONDS)
+        return
+    if stuck := stuck_with(cluster, service, stuck_networks.LEFT_OVER):
+        with trace.phase("free {machines:,} of networks that are left over", machines=stuck):
+            stuck_networks.free(cluster, stuck)
+            cluster.wait_ready()
+    try:
+        service.wait_running(cluster)
+    except ConditionNotMet as problem:
+        errors = in_turn([problem, *listed_errors(cluster, service).values()])
+        raise LabBroken(said("the challenge cannot be set up: {problem}", problem=errors)) from problem
 
 
 def do(cluster: Cluster, deeds: Sequence[Deed]) -> None:
