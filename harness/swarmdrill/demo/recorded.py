@@ -8,14 +8,15 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
-from typing import Any
+from typing import Any, get_args
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.events import Event, ScenarioStarted, StepStarted
+from swarmdrill.base.events import Event, ScenarioFinished, ScenarioStarted, StepStarted
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.report.event_stream import event_of, events_in
 from swarmdrill.results.names import id_of, label
+from swarmdrill.results.records import ScenarioStatus
 
 RUNS = Path(__file__).with_name("runs")
 ENDING = ".jsonl.gz"
@@ -74,11 +75,15 @@ def named(name: str, scenario: str | None = None) -> RecordedRun:
     files = [path] if path.is_file() else sorted(path.glob("events*.jsonl"))
     if not files:
         raise UsageProblem(said("there is no run {name}; `--replay list` names those that there are", name=name))
-    runs = {called: run for file in files for called, run in _read(file)}
-    chosen = [run for called, run in runs.items() if scenario in (None, called, id_of(called))]
+    runs = [each for file in files for each in _read(file)]
+    if not runs:
+        raise UsageProblem(said("{name} has no scenario", name=name))
+    chosen = [(called, run) for called, run in runs if scenario in (None, called, id_of(called))]
+    if len(chosen) > 1 and len(dict(chosen)) == 1:
+        raise UsageProblem(said("{name} has that scenario more than once: name one file of events", name=name))
     if len(chosen) != 1:
-        raise UsageProblem(said("{name}: say one of its scenarios too: {there:;}", name=name, there=sorted(runs)))
-    return chosen[0]
+        raise UsageProblem(said("{name}: say one of its scenarios too: {there:;}", name=name, there=sorted(dict(runs))))
+    return chosen[0][1]
 
 
 def _read(file: Path) -> Iterator[tuple[str, RecordedRun]]:
@@ -86,6 +91,8 @@ def _read(file: Path) -> Iterator[tuple[str, RecordedRun]]:
         about, events = _unpacked(file) if file.name.endswith(ENDING) else (UNSAID, list(events_in(file)))
     except _UNREADABLE as problem:
         raise UsageProblem(said("{file} is no recorded run: {problem}", file=file, problem=problem)) from None
+    if any(isinstance(each, ScenarioFinished) and each.status not in get_args(ScenarioStatus) for each in events):
+        raise UsageProblem(said("{file} is of a newer swarmdrill", file=file))
     starts = {at: event for at, event in enumerate(events) if isinstance(event, ScenarioStarted)}
     for at, end in pairwise([*starts, len(events)]):
         yield label(starts[at].name, starts[at].trial), RecordedRun(starts[at].title, tuple(events[at:end]), about)

@@ -20,6 +20,7 @@ from swarmdrill.swarm.views import NodeView, leader_of
 from swarmdrill.training.answers import PATIENCE, answers_of, hurried, meanwhile
 from swarmdrill.training.facts import GOSSIP_PORT, LOG, Facts, facts_of
 from swarmdrill.training.outlook import Result, StillWrong
+from swarmdrill.workload.network import ProbeSilent
 from swarmdrill.workload.probes import Probed
 from swarmdrill.workload.stuck_networks import task_errors
 
@@ -171,6 +172,8 @@ class Checkup:
             yield said("its state directory lacks {files}", files=lacks), said("its next start loses the swarm"), joins
         elif facts.has_bad_settings:
             yield said("daemon.json is no JSON, or has live-restore"), said("docker will not start again"), False
+        elif facts.moves_its_data:
+            yield said("daemon.json names another data-root"), said("its next start loses the swarm"), False
         elif facts.refusal:
             what = said("dockerd refuses daemon.json: {words}", words=facts.refusal)
             yield what, said("docker will not start again"), False
@@ -238,9 +241,9 @@ class Checkup:
         except LabBroken as problem:
             # A task or an engine may have ended meanwhile. Anything else is the lab's.
             causes = problem.causes.values() if isinstance(problem, MachineErrors) else [problem]
-            if not all(isinstance(each, CommandFailed | EngineSilent) for each in causes):
+            if not all(isinstance(each, CommandFailed | EngineSilent | ProbeSilent) for each in causes):
                 raise
-            self._silent += tuple(each.machine for each in causes if isinstance(each, EngineSilent))
+            self._silent += tuple(each.machine for each in causes if isinstance(each, EngineSilent | ProbeSilent))
             blind = first_line_of(problem)
         if blind:
             why = in_turn([said("users who ask there get no answer"), *self._task_errors()])

@@ -1,5 +1,6 @@
 """A game day as its events tell it: while it is played, or from the file that it left."""
 
+import re
 import time
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
@@ -16,8 +17,11 @@ from swarmdrill.training.load import UsersLoad, requests_in
 from swarmdrill.training.outlook import Outlook
 from swarmdrill.training.shells import Typed
 
-# A command with one of these words shows that the player is looking at docker.
-LOOKS = ("docker", "journalctl", "systemctl", "service", "/var/log")
+# A command that looks at docker, its processes, its files or its network.
+LOOKS = re.compile(
+    r"\b(ls|ps|info|inspect|logs|events|version|status|is-\w+|journalctl|pgrep|top|ss|df|tail|less|cat|grep|curl|ping)\b"
+    r"|iptables.* -\w*[LS]|challenge check"
+)
 
 
 class Happened(StrEnum):
@@ -30,6 +34,8 @@ class Happened(StrEnum):
     REQUESTS = said("the users' requests")
     WRONG = said("not mended")
     TROUBLE = said("the lab broke")
+    UNREAD = said("its commands could not be read")
+    GIVEN_UP = said("the day was ended before its time")
     ENDED = said("the clock stops")
 
     def emit(self, text: Message | str = "", *, machine: str = "", at: float | None = None) -> None:
@@ -53,6 +59,8 @@ class GameDay:
         typed: what the team typed, on all machines, in order.
         wrong: what the last look found, with its machine, if it was sure that something is left to do.
         fault: the name of the challenge that was drawn.
+        unread: the machines whose commands are not known.
+        given_up: whether somebody interrupted it.
     """
 
     began: float = 0
@@ -64,6 +72,8 @@ class GameDay:
     typed: Sequence[Typed] = ()
     wrong: Sequence[tuple[str, Message]] = ()
     fault: str = ""
+    unread: Sequence[str] = ()
+    given_up: bool = False
 
     def take(self, event: Event) -> None:
         """As a subscriber: note what the event says of the day, if anything."""
@@ -85,6 +95,10 @@ class GameDay:
                 self.users = UsersLoad({**self.users.requests, event.machine: own})
             case Happened.WRONG:
                 self.wrong = [*self.wrong, (event.machine, quoted(event.text))]
+            case Happened.UNREAD:
+                self.unread = [*self.unread, event.machine]
+            case Happened.GIVEN_UP:
+                self.given_up = True
             case Happened.TROUBLE:
                 self.trouble = quoted(event.text)
 
@@ -99,7 +113,7 @@ class GameDay:
     def noticed(self) -> Typed | None:
         """The first command after it broke that looks at what docker does."""
         after = (each for each in self.typed if self.broke and each.at >= self.broke)
-        return next((each for each in after if any(word in each.line for word in LOOKS)), None)
+        return next((each for each in after if LOOKS.search(each.line)), None)
 
     def of_users(self) -> Iterator[Message]:
         """What the day cost its users, and when they were served again. Nothing is said of what was not measured."""
@@ -119,7 +133,7 @@ class GameDay:
             seconds = max(each.until for each in spells) - broke
             yield said("all users were served again after {seconds:.0f} s", seconds=seconds)
         else:
-            yield said("users did not notice the fault")
+            yield said("no request failed after it broke")
 
     def told(self) -> Iterator[tuple[float, Message]]:
         """All that belongs into a debrief, in its order, each with its moment."""

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 
 from swarmdrill.backup.inspector import identity
 from swarmdrill.backup.layout import SWARM_DIR, WAL
@@ -78,6 +79,12 @@ class Facts:
         return not isinstance(found, dict) or bool(found.get("live-restore"))
 
     @property
+    def moves_its_data(self) -> bool:
+        """Whether daemon.json, which has to be a JSON object, names another directory than the one with its swarm."""
+        usual = PurePosixPath(SWARM_DIR).parent
+        return PurePosixPath(str(json.loads(self.settings.strip() or "{}").get("data-root", usual))) != usual
+
+    @property
     def runs(self) -> bool:
         """Whether it has an engine."""
         return self.seconds >= 0
@@ -85,7 +92,7 @@ class Facts:
     @property
     def starts_again(self) -> bool:
         """Whether its engine would come back after a boot, as far as systemd knows."""
-        return not {"masked", "disabled"} & set(self.unit)
+        return "loaded" in self.unit and not {"masked", "disabled"} & set(self.unit)
 
 
 def facts_of(machines: Sequence[Machine], machine: Machine) -> Facts:

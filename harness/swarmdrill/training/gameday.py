@@ -78,6 +78,8 @@ def play(
         cluster.wait(said("the swarm is mended"), mended, seconds=2 * minutes * 60 / cluster.clock.scale)
     except (LabBroken, ConditionNotMet) as problem:  # the fault could not be made, or the last look failed
         Happened.TROUBLE.emit(first_line_of(problem))
+    except KeyboardInterrupt:  # a team that gives up gets its debrief
+        Happened.GIVEN_UP.emit()
     ended = time.time()
     _collect(cluster, lab, ended)
     Happened.ENDED.emit(hidden.challenge, at=ended)
@@ -94,7 +96,7 @@ def _collect(cluster: Cluster, lab: Lab, ended: float) -> None:
             for each in shells.typed_on(lab, machine):
                 Happened.TYPED.emit(each.line, machine=each.machine, at=each.at)
         except LabBroken as problem:
-            Happened.TROUBLE.emit(first_line_of(problem))
+            Happened.UNREAD.emit(first_line_of(problem), machine=machine.name)
         Happened.REQUESTS.emit(requests, machine=machine.name)
 
 
@@ -128,9 +130,9 @@ class _BrokenAndMended:
             is_over = self._look()
         else:
             if time.time() - self.begun.at >= self.hidden.after:
-                self.is_broken = True
-                Happened.BROKE.emit()
+                self.is_broken, began = True, time.time()
                 stage.do(self.cluster, self.begun.challenge.breaks)
+                Happened.BROKE.emit(at=began)
                 self.begun.keep(self.lab)
             is_over = self._left() <= 0
         return Done(None) if is_over else NotYet(said("it is not mended"))

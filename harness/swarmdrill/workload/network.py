@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import partial
 
+from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet, once, reached
 from swarmdrill.swarm.api.lists import CONTAINERS
@@ -17,6 +18,14 @@ from swarmdrill.workload import services
 
 SERVED_SECONDS = 90
 CURL = "curl --silent --show-error --fail --output /dev/null --max-time 5"
+
+
+class ProbeSilent(LabBroken):
+    """A task has not even found itself in the time that it had. That says nothing of the network."""
+
+    def __init__(self, machine: str) -> None:
+        super().__init__(said("the probe on {machine} did not end in time", machine=machine))
+        self.machine = machine
 
 
 @dataclass(frozen=True)

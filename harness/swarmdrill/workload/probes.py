@@ -20,7 +20,7 @@ from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineSilent
 from swarmdrill.swarm.shell import CommandFailed
 from swarmdrill.workload import objects, services
-from swarmdrill.workload.network import CURL, Published
+from swarmdrill.workload.network import CURL, ProbeSilent, Published
 
 WHOLE_SECONDS = 180
 PORT = 8080
@@ -271,6 +271,8 @@ def _inside(
     """
     line = f"nsenter --target {task.process} --mount --net {command}"
     done = machine.run(machine.shell.limited(line, limit) if limit else line, why=why, check=False)
+    if limit and done.exit_status in TIMED_OUT and not done.stdout:
+        raise ProbeSilent(machine.name)
     if done.exit_status in (0, nothing) or (limit and done.exit_status in TIMED_OUT):
         return done.stdout.splitlines()
     if done.exit_status in NO_PROGRAM:

@@ -5,6 +5,7 @@ import gzip
 import io
 import unicodedata
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -13,13 +14,14 @@ from babel.messages.mofile import write_mo
 from babel.messages.pofile import read_po
 
 from swarmdrill.base.errors import ExitStatus
-from swarmdrill.base.events import Event, Timed
+from swarmdrill.base.events import Event, ScenarioFinished, ScenarioStarted, Timed
 from swarmdrill.base.languages import DOMAIN, LANGUAGES, LOCALE, chosen, translated
-from swarmdrill.base.messages import Message, placeholders
+from swarmdrill.base.messages import Message, placeholders, said
 from swarmdrill.cli import main
 from swarmdrill.demo import player, recorded
 from swarmdrill.demo.pages import Page, PageKind
 from swarmdrill.demo.player import Reel
+from swarmdrill.report.transcript import Transcript
 from swarmdrill.results.claims import all_claims
 
 PO = LOCALE / "ja" / "LC_MESSAGES" / f"{DOMAIN}.po"
@@ -172,3 +174,17 @@ def test_whoever_looks_goes_back_seeks_and_answers(
 def test_the_language_is_the_locales(monkeypatch: pytest.MonkeyPatch, variable: str, language: str) -> None:
     monkeypatch.setenv("LANG", variable)
     assert chosen(None) == language
+
+
+@pytest.mark.parametrize(
+    ("endings", "problem"), [(["failed", "passed"], "more than once"), (["novel"], "of a newer"), ([], "no scenario")]
+)
+def test_no_ending_is_told_in_place_of_another(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], endings: list[str], problem: str
+) -> None:
+    with closing(Transcript(tmp_path)) as transcript:
+        for status in endings:
+            transcript(ScenarioStarted(at=0, step=0, name="one", trial=None, title=said("One")))
+            transcript(ScenarioFinished(at=1, step=0, name="one", trial=None, title=said("One"), status=status))
+    assert main.main(["demo", f"--replay={tmp_path}"]) == ExitStatus.BAD_REQUEST
+    assert problem in capsys.readouterr().err

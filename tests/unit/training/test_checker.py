@@ -15,6 +15,7 @@ from swarmdrill.training import checker
 from swarmdrill.training.facts import LOG, Facts
 from swarmdrill.training.outlook import HEALING_SECONDS, Outlook, Result
 from swarmdrill.training.stage import WEB
+from swarmdrill.workload.network import ProbeSilent
 from swarmdrill.workload.probes import Probed
 
 STATE = ClusterState((SwarmObject("cluster", "", "ours", {}),))
@@ -52,6 +53,8 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> OneManager:
         ({"settings": '{"live-restore": true}'}, "daemon.json"),
         ({"settings": "{,}"}, "daemon.json"),
         ({"unconfigured": ("docker.io", "runc")}, "half installed"),
+        ({"settings": '{"data-root": "/srv/empty"}'}, "data-root"),
+        ({"unit": ("not-found", "active")}, "not-found"),
         ({"by_hand": True}, "by hand"),
         ({"refusal": "no such option: live_restore"}, "dockerd refuses"),
         ({"swarm": "theirs"}, "another swarm"),
@@ -118,5 +121,15 @@ def test_no_leader_says_when_it_rests_on_time_outs(swarm: OneManager, words: str
 
 def test_time_outs_alone_are_never_a_wrong_solution(swarm: OneManager) -> None:
     swarm.engine.knows("node ls", LATE)
+    with pytest.raises(LabBroken, match="does not answer"):
+        swarm.look().outlook(HEALING_SECONDS)
+
+
+def test_nor_is_a_probe_that_got_no_time(swarm: OneManager, monkeypatch: pytest.MonkeyPatch) -> None:
+    def late(*_: object) -> Message:
+        raise ProbeSilent("manager1")
+
+    monkeypatch.setattr(Probed, "blind", late)
+    swarm.engine.knows("service ps", LATE)
     with pytest.raises(LabBroken, match="does not answer"):
         swarm.look().outlook(HEALING_SECONDS)

@@ -95,3 +95,16 @@ def test_a_game_day_ends_as_its_last_look(
     assert STATUS[day.outlook] == status
     assert f"\n{words}" in capsys.readouterr().out
     assert halfway.happened == ([] if status else ["solved"])
+
+
+@pytest.mark.parametrize(
+    ("day", "words"),
+    [
+        (GameDay(1, broke=2, trouble=said("gone")), "says nothing of the team"),
+        (GameDay(1, broke=2, mended=3, unread=["manager2"]), "typed on manager2 is not known"),
+    ],
+)
+def test_the_team_is_not_blamed_for_the_lab(day: GameDay, words: str, capsys: pytest.CaptureFixture[str]) -> None:
+    _debrief(day, "", "", "en")
+    told = capsys.readouterr().out
+    assert (words in told, "nobody looked" in told) == (True, False)

@@ -46,7 +46,7 @@ def asked(failing: Container[int]) -> list[UserRequest]:
 def day() -> GameDay:
     typed = [
         Typed(105, "manager1", "docker node ls"),
-        Typed(125, "manager1", "cd /root"),
+        Typed(125, "manager1", "rm -r /var/lib/docker"),
         Typed(128, "manager3", "docker ps"),
     ]
     return GameDay(
@@ -91,7 +91,7 @@ def test_users_are_served_again_when_the_last_machine_is_seen_to(
 
 def test_a_fault_may_cost_users_nothing(day: GameDay) -> None:
     day.users = UsersLoad({"manager1": asked(())})
-    assert list(map(str, day.of_users())) == ["0 of 53 requests failed", "users did not notice the fault"]
+    assert list(map(str, day.of_users())) == ["0 of 53 requests failed", "no request failed after it broke"]
 
 
 def test_failures_that_come_and_go_are_one_episode() -> None:
@@ -110,7 +110,7 @@ def test_the_debrief_is_in_order(day: GameDay) -> None:
         "105 manager1$ docker node ls",
         "120 IT BROKE",
         "122 requests fail on manager1",
-        "125 manager1$ cd /root",
+        "125 manager1$ rm -r /var/lib/docker",
         "128 manager3$ docker ps",
         "150 users are served again on manager1",
         "152 MENDED",

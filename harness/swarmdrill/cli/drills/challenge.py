@@ -19,7 +19,7 @@ from swarmdrill.machines import registry, removal
 from swarmdrill.machines.lab import Lab, default_lab
 from swarmdrill.swarm import boot
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.training import kept, props, stage
+from swarmdrill.training import kept, props, shells, stage
 from swarmdrill.training.challenge import HINTS, Challenge, Text, names, read
 from swarmdrill.training.classroom import scores
 from swarmdrill.training.judging import Judged, judge, judge_unanswered
@@ -81,6 +81,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if which is not None and what != "check":
         raise UsageProblem(said("{what} is of the challenge that was started: name none", what=what))
     lab = default_lab()
+    shells.sending(lab, "manager1", f"swarmdrill challenge {what}")
     begun = kept.begun(lab)
     match what:
         case "check":

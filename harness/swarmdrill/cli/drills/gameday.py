@@ -13,7 +13,7 @@ from swarmdrill.base import places, trace
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.events import Observation
 from swarmdrill.base.languages import chosen, translated
-from swarmdrill.base.messages import Message, said
+from swarmdrill.base.messages import Message, as_message, said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.waiting import Clock
@@ -25,7 +25,7 @@ from swarmdrill.report.transcript import Transcript
 from swarmdrill.swarm import boot
 from swarmdrill.training import gameday
 from swarmdrill.training.challenge import read
-from swarmdrill.training.debrief import GameDay, stored
+from swarmdrill.training.debrief import GameDay, Happened, stored
 from swarmdrill.training.outlook import STATUS
 
 MINUTES = 30.0
@@ -96,7 +96,7 @@ def _told(day: GameDay, language: str, *last: Message) -> ExitStatus:
         _say(line, language)
     if day.trouble:
         raise LabBroken(day.trouble)
-    return STATUS[day.outlook]
+    return ExitStatus.INTERRUPTED if day.given_up else STATUS[day.outlook]
 
 
 def _tick(left: float) -> None:
@@ -113,22 +113,29 @@ def _debrief(day: GameDay, title: str, explain: str, language: str) -> None:
     """Everything in its order, then the times that count, then why."""
     for at, what in day.told():
         print(redact(f"{time.strftime('%H:%M:%S', time.localtime(at))}  {translated(what, language)}"))
+    if day.trouble:
+        _say(said("the lab broke, so this day says nothing of the team"), language)
+        return
     print(f"\n{title}\n")
     if day.broke is None:
-        _say(said("the time was up before it broke"), language)
+        _say(as_message(Happened.GIVEN_UP) if day.given_up else said("the time was up before it broke"), language)
         return
+    if day.unread:
+        _say(said("what was typed on {machines} is not known", machines=day.unread), language)
     if noticed := day.noticed:
         _say(said("noticed after {seconds:.0f} s: {line}", seconds=noticed.at - day.broke, line=noticed.line), language)
-    else:
+    elif not day.unread:
         _say(said("nobody looked"), language)
     for line in day.of_users():
         _say(line, language)
     if day.mended:
         _say(said("mended after {seconds:.0f} s", seconds=day.mended - day.broke), language)
-    elif day.wrong and not day.trouble:
+    elif day.wrong:
         _say(said("not mended"), language)
         for machine, what in day.wrong:
             print(redact(f"{machine or '-':<10}{translated(what, language)}"))
-    elif not day.trouble:
+    elif day.given_up:
+        _say(as_message(Happened.GIVEN_UP), language)
+    else:
         _say(said("undecided: when the time was up, the swarm may have been healing by itself"), language)
     print(f"\n{explain}\n")
