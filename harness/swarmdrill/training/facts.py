@@ -15,6 +15,21 @@ from swarmdrill.swarm.machine import ENGINE_LOG, Machine
 GOSSIP_PORT = 7946
 LOG = f"{WAL}/*.wal"
 
+# Prints the addresses that take no connection. The kernel makes those, so the second is not spent on starting a
+# process, which can take longer on a busy host.
+_CLOSED = f"""
+import select, socket, sys, time
+asked = {{at: socket.socket(type=socket.SOCK_STREAM | socket.SOCK_NONBLOCK) for at in sys.argv[1:]}}
+for at, each in asked.items():
+    each.connect_ex((at, {GOSSIP_PORT}))
+end = time.monotonic() + 1
+for at, each in asked.items():
+    select.select([], [each], [], max(end - time.monotonic(), 0))
+    try:
+        each.getpeername()
+    except OSError:
+        print(at)
+"""
 # The certificate comes last: whatever follows the other lines is of it.
 _QUESTIONS = f"""
 echo $(systemctl show docker.service --property=LoadState,ActiveState,UnitFileState --value)
@@ -22,9 +37,7 @@ pid=$(pgrep -o -x dockerd)
 echo $(ps -o etimes= -p "${{pid:-0}}" || echo -1)
 [ "$(systemctl show docker.service --property=MainPID --value)" = "$pid" ] && echo unit || echo hand
 [ -n "$(ss --no-header --listening --tcp sport = :{GOSSIP_PORT})" ] && echo listens || echo silent
-echo $(for at in %s; do
-    timeout 1 bash -c "exec 3<>/dev/tcp/$at/{GOSSIP_PORT}" 2>/dev/null || echo $at &
-done; wait)
+echo $(python3 -IS -c '{_CLOSED}' %s)
 echo $(for file in {identity.SETTINGS} {identity.CERTIFICATE} {identity.PRIVATE_KEY} '{LOG}'; do
     ls {SWARM_DIR}/$file >/dev/null 2>&1 || echo "$file"
 done)
