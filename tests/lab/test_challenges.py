@@ -15,7 +15,7 @@ from swarmdrill.machines.lab import Lab
 from swarmdrill.training.challenge import names
 from swarmdrill.training.gameday import drawn
 from swarmdrill.training.outlook import HEALING_SECONDS
-from swarmdrill.workload.stuck_networks import LEFT_OVER
+from swarmdrill.workload.stuck_networks import FORGET, LEFT_OVER
 
 
 @pytest.mark.nightly
@@ -147,9 +147,10 @@ def test_a_network_that_is_left_over_is_mended_in_the_set_up_and_named_later(pro
     planted = """
         id=$(docker network inspect -f '{{index .Options "com.docker.network.driver.overlay.vxlanid_list"}}' mesh)
         systemctl stop docker.socket docker
+        FORGET
         until ip link add left type vxlan id $id dstport 4789; do sleep 0.2; done
         systemctl start docker.socket docker
-    """
+    """.replace("FORGET", FORGET)
     text, deeds = {"en": "x", "ja": "x"}, [{"on": "manager3", "run": planted}]
     challenge = dict.fromkeys(("title", "brief", "explain"), text) | dict.fromkeys(("prepare", "break", "solve"), deeds)
     (tmp_path / "challenge.yaml").write_text(json.dumps({"version": 1, "hints": [text] * 3, **challenge}))
