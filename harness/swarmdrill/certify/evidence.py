@@ -45,7 +45,9 @@ class Evidence:
         with suppress(LabBroken):  # a procedure can cut a machine off; the reason stands without its evidence
             lines = self._of_kind(reason.cause)
         own = [each for each in lines if each[0] == reason.machine] or lines
-        return [f"{name}: {line}" if name else str(line) for name, line in own[-MOST_LINES:]]
+        return [
+            said("{machine}: {line}", machine=name, line=line) if name else line for name, line in own[-MOST_LINES:]
+        ]
 
     def _of_kind(self, cause: Cause) -> _Lines:
         match cause:

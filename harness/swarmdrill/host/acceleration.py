@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from swarmdrill.base import places, programs
+from swarmdrill.base.messages import from_record, quoted, said
 
 # Below the state directory.
 MEMORY = "acceleration.json"
@@ -48,11 +49,13 @@ def of_this_host() -> Acceleration:
     if memory.exists():
         known = json.loads(memory.read_text())
         if known.pop("host") == key:
+            if isinstance(known["reason"], dict):  # an older file has the English alone
+                known["reason"] = from_record(known["reason"])
             return Acceleration(**known)
     found = probe(kernel)
     if shutil.which(QEMU) is not None and memory.parent.is_dir():  # without QEMU nothing was tried
         unfinished = memory.with_suffix(f".{os.getpid()}")
-        unfinished.write_text(json.dumps({"host": key, **vars(found)}))
+        unfinished.write_text(json.dumps({"host": key, **vars(found), "reason": quoted(found.reason).record()}))
         unfinished.replace(memory)
     return found
 
@@ -63,20 +66,28 @@ def probe(kernel: Path | None = None) -> Acceleration:
     A device node is no proof: in a sandbox /dev/kvm can be there, answer, and hang every ordinary kernel.
     """
     if not KVM.exists():
-        return emulation(f"no {KVM}")
+        return emulation(said("no {device}", device=KVM))
     flag = next((flag for flag in ("vmx", "svm") if flag in _cpu_flags()), None)
     if flag is None:
-        return emulation(f"{KVM} is there, but the CPU announces neither vmx nor svm: it cannot run a kernel")
+        return emulation(
+            said("{device} is there, but the CPU announces neither vmx nor svm: it cannot run a kernel", device=KVM)
+        )
     if not os.access(KVM, os.R_OK | os.W_OK):
         # libvirt runs QEMU as a user of its own, which may have the access that this one lacks.
-        return _kvm(f"{KVM} and {flag} are there; not tried, because this user may not open {KVM}")
+        return _kvm(
+            said(
+                "{device} and {flag} are there; not tried, because this user may not open {device}",
+                device=KVM,
+                flag=flag,
+            )
+        )
     if kernel is None:
-        return _kvm(f"{KVM} and {flag} are there; no kernel was booted to try")
+        return _kvm(said("{device} and {flag} are there; no kernel was booted to try", device=KVM, flag=flag))
     started = time.monotonic()
     problem = boot_problem(kernel, "kvm")
     if problem:
-        return emulation(f"{KVM} and {flag} are there, but {problem}")
-    return _kvm(f"{KVM} booted a kernel in {time.monotonic() - started:.1f} s")
+        return emulation(said("{device} and {flag} are there, but {problem}", device=KVM, flag=flag, problem=problem))
+    return _kvm(said("{device} booted a kernel in {seconds:.1f} s", device=KVM, seconds=time.monotonic() - started))
 
 
 def emulation(reason: str) -> Acceleration:
@@ -104,7 +115,7 @@ def boot_problem(kernel: Path, accelerator: str, timeout: float = BOOT_PROBE_SEC
     """
     program = shutil.which(QEMU)
     if program is None:
-        return f"{QEMU} is missing"
+        return said("{program} is missing", program=QEMU)
     command = [
         *(program, "-nodefaults", "-no-user-config", "-display", "none", "-serial", "stdio", "-no-reboot"),
         *("-accel", accelerator, "-cpu", CPUS[accelerator], "-m", "256"),
@@ -113,14 +124,18 @@ def boot_problem(kernel: Path, accelerator: str, timeout: float = BOOT_PROBE_SEC
     try:
         done = programs.run(command, timeout=timeout, merged=True)
     except OSError as problem:
-        return f"{program} does not work: {problem}"
+        return said("{program} does not work: {problem}", program=program, problem=problem)
     if done.status is None:
-        return f"a kernel booted with it hung for {timeout:.0f} s {_last_said(done.stdout)}"
+        return said(
+            "a kernel booted with it hung for {timeout:.0f} s {last}", timeout=timeout, last=_last_said(done.stdout)
+        )
     if "Kernel panic - not syncing: VFS" in done.stdout:
         return ""
-    return f"a kernel booted with it died, status {done.status} {_last_said(done.stdout)}"
+    return said(
+        "a kernel booted with it died, status {status} {last}", status=done.status, last=_last_said(done.stdout)
+    )
 
 
 def _last_said(output: str) -> str:
-    said = [line.strip() for line in output.split("\n") if line.strip()]
-    return f"(it said last: {said[-1]})" if said else "(it said nothing)"
+    lines = [line.strip() for line in output.split("\n") if line.strip()]
+    return said("(it said last: {line})", line=lines[-1]) if lines else said("(it said nothing)")

@@ -86,7 +86,7 @@ def compare(before: ClusterState, after: ClusterState, *, same_ids: bool) -> Ite
         if name not in now:
             yield Reason(Cause.OBJECTS_LOST, said("{object} is lost", object=name), evidence=_listed(name, was, now))
         elif changed := _changed(name, earlier, now[name]):
-            seen = tuple(str(each.shortly()) for each in differences(name, earlier, now[name]))
+            seen = tuple(each.shortly() for each in differences(name, earlier, now[name]))
             yield Reason(Cause.OBJECTS_CHANGED, changed, evidence=seen)
     for name in sorted(now.keys() - was.keys()):
         text = said("{object} was not there at the backup", object=name)
@@ -97,7 +97,7 @@ def _listed(name: str, was: Collection[str], now: Collection[str]) -> tuple[str,
     """All objects of the same kind as this one, at the backup and now."""
     kind = name.partition("/")[0] + "/"
     then, later = (sorted(each for each in names if each.startswith(kind)) or [said("none")] for names in (was, now))
-    return str(said("at the backup: {objects:,}", objects=then)), str(said("now: {objects:,}", objects=later))
+    return said("at the backup: {objects:,}", objects=then), said("now: {objects:,}", objects=later)
 
 
 def _objects(state: ClusterState, *, same_ids: bool) -> Mapping[str, Mapping[str, Any]]:

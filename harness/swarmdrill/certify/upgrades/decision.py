@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from functools import reduce
 
 import swarmdrill
 from swarmdrill.base.messages import UNSAID, Message, said
@@ -71,7 +72,7 @@ def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> Up
     request = done.request
     return UpgradeOutcome(
         format=FORMAT,
-        name=f"Docker {' to '.join(request.versions)}",
+        name=said("Docker {versions:,}", versions=reduce(_then, request.versions)),
         verdict=decided.verdict,
         reasons=_texts(decided.reasons),
         causes=decided.causes,
@@ -100,6 +101,10 @@ def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> Up
         repeat=around.repeat,
         seconds=round(around.seconds, 1),
     )
+
+
+def _then(earlier: str, later: str) -> str:
+    return said("{earlier} to {later}", earlier=earlier, later=later)
 
 
 def _texts(messages: Sequence[Message]) -> list[str]:

@@ -91,7 +91,7 @@ class _Again:
         try:
             found = _drilled([*self.words, f"--moves={written(moves)}"], self.reports / str(self.drills))
         except (LabBroken, UsageProblem) as problem:  # the no-go that is shrunk stays one
-            print(f"{page.SIGNS[Decision.UNKNOWN]} {localized(of_error(problem))}", flush=True)
+            print(f"{localized(page.SIGNS[Decision.UNKNOWN])} {localized(of_error(problem))}", flush=True)
             self.undecided += 1
             return False
         self.undecided += len(found.steps) < len(moves) and not found.causes
@@ -106,5 +106,10 @@ def _drilled(words: Sequence[str], reports: Path) -> UpgradeOutcome:
         kind = UsageProblem if ended.status == ExitStatus.BAD_REQUEST else LabBroken
         raise kind(said("{command} came to no decision", command=shlex.join(command[2:])), ended.stderr.strip())
     found = STORED.validate_json((reports / page.JSON).read_bytes())
-    print(f"{page.SIGNS[found.verdict]} {found.moves}: {reports / page.HTML}", *found.reasons, sep="\n  ", flush=True)
+    print(
+        f"{localized(page.SIGNS[found.verdict])} {found.moves}: {reports / page.HTML}",
+        *found.reasons,
+        sep="\n  ",
+        flush=True,
+    )
     return found

@@ -62,19 +62,21 @@ class Libvirt:
     def report(self) -> ProviderReport:
         """Usable where there is all that set-up gets."""
         programs = ("virsh", "qemu-system-x86_64", "vagrant")
-        remedy = f"run `{how_to('setup', self.name)}`"
+        setup = how_to("setup", self.name)
         if missing := [program for program in programs if shutil.which(program) is None]:
-            return ProviderReport(self.name, usable=False, reason=f"missing: {', '.join(missing)}: {remedy}")
+            why = said("missing: {programs:,}: run `{setup}`", programs=missing, setup=setup)
+            return ProviderReport(self.name, usable=False, reason=why)
         answer = libvirt.ask()
         if answer.error:
-            return ProviderReport(self.name, usable=False, reason=f"libvirt does not answer ({answer.error}): {remedy}")
+            why = said("libvirt does not answer ({error}): run `{setup}`", error=answer.error, setup=setup)
+            return ProviderReport(self.name, usable=False, reason=why)
         found = of_this_host()
-        speed = f"{found.reason}; expect {found.boot_seconds:.0f} s for three machines to boot"
+        speed = said("{why}; expect {time:.0f} s for three machines to boot", why=found.reason, time=found.boot_seconds)
         return ProviderReport(
             self.name,
             usable=True,
             reason=f"libvirt {answer.version}",
-            capabilities={"acceleration": (found.driver == "kvm", speed), **abilities(self)},
+            capabilities={said("acceleration"): (found.driver == "kvm", speed), **abilities(self)},
         )
 
     def versions(self) -> dict[str, str]:

@@ -6,9 +6,9 @@ from dataclasses import dataclass
 
 from markupsafe import Markup
 
-from swarmdrill.base.events import Event, Observation, StepFinished, StepStarted, Timed
+from swarmdrill.base.events import Event, Observation, StepFinished, StepStarted, Timed, VerdictGiven
 from swarmdrill.base.languages import spoken
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, recalled, said
 from swarmdrill.report import templates, timeline
 from swarmdrill.report.chronicle import lanes
 from swarmdrill.report.chronicle.scenes import Chronicle
@@ -39,6 +39,7 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> 
     """The page, which needs no other file: the same events give the same bytes."""
     seen = [event for event in events if isinstance(event, Observation)]
     machines = sorted({event.machine for event in seen if event.machine})
+    sentences = _sentences(events)
     chronicle = Chronicle(events)
     whole = [lanes.as_svg(chronicle, said("timeline of the machines"), spoken())] if chronicle.looks else []
     return (
@@ -48,6 +49,7 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> 
             record=record,
             title=recalled_title(record.title, record.name),
             run=run,
+            sentence=lambda text: sentences.get(text) or recalled(text),
             again=shlex.join(again(record, run)),
             phases=phases(events),
             pictures=map(
@@ -58,6 +60,13 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> 
             longest=LONGEST,
         )
     )
+
+
+def _sentences(events: Sequence[Event]) -> dict[str, Message]:
+    """Verdicts and errors with their keys and arguments, by their English, which is all that a record has of them."""
+    found = [each for event in events if isinstance(event, VerdictGiven) for each in (event.expected, event.observed)]
+    found += [event.error for event in events if isinstance(event, StepFinished)]
+    return {str(each): each for each in found}
 
 
 def again(record: ScenarioRecord, run: RunRecord) -> list[str]:

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from pretended.drilled.certified import write_drill
+from swarmdrill.base.messages import said
 from swarmdrill.certify.certificate import page, spread
 from swarmdrill.certify.certificate.document import STORED, Certificate, certificate
 from swarmdrill.certify.figures import Figure
@@ -49,6 +50,12 @@ def certify(tmp_path: Path) -> Certify:
 def test_evidence_is_shown_line_by_line_as_text(certify: Certify) -> None:
     assert "<pre>tar: &lt;wal&gt; changed\ntwice</pre>" in page.render(certify(FIRST))
     assert "<pre>" not in page.render(certify(SECOND))
+
+
+def test_evidence_is_translated_but_for_the_words_of_others(certify: Certify) -> None:
+    reason = replace(REASON, evidence=(said("at the backup: {objects:,}", objects=["a", "b"]), "tar: <wal>"))
+    shown = page.render(certify(replace(FIRST, reasons=(reason,))), language="ja")
+    assert "<pre>バックアップ時: a、b\ntar: &lt;wal&gt;</pre>" in shown
 
 
 def test_each_trial_has_its_picture_its_verdict_and_its_digests(certify: Certify) -> None:

@@ -89,7 +89,7 @@ def no_backup() -> Check:
     """What is known of the user's own backups where he names none."""
     advice = said("name it with --backup, and restore it with `swarmdrill verify`")
     return Check(
-        "backup", CheckResult.UNKNOWN, said("nobody looked at a backup of your own swarm"), advice, "your swarm"
+        "backup", CheckResult.UNKNOWN, said("nobody looked at a backup of your own swarm"), advice, said("your swarm")
     )
 
 

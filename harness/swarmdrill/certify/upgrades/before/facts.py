@@ -17,6 +17,7 @@ from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 
 Documents = Sequence[Mapping[str, Any]]
+_LAB = said("lab")
 
 
 @dataclass(frozen=True)
@@ -32,7 +33,7 @@ class SwarmFacts:
     services: Documents
     networks: Documents
     asked: Mapping[str, Any] | None = None
-    of: str = "lab"
+    of: str = _LAB
     volumes: Sequence[str] = ()
     backups: Sequence[Inspection] = ()
     agree: bool = True
@@ -42,7 +43,8 @@ def of_context(docker: str, context: str) -> SwarmFacts:
     """Ask the manager that a context of the docker client leads to, by GET alone. Raises UsageProblem."""
     ask = partial(ask_context, docker, context)
     volumes = [each["Name"] for each in CLUSTER_VOLUMES.of(ask(CLUSTER_VOLUMES.resource))]
-    return SwarmFacts(ask("/nodes"), ask("/services"), ask("/networks"), ask("/info"), f"context {context}", volumes)
+    of = said("context {context}", context=context)
+    return SwarmFacts(ask("/nodes"), ask("/services"), ask("/networks"), ask("/info"), of, volumes)
 
 
 def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
@@ -52,7 +54,7 @@ def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
     """
     states = [each.state for each in backups if each.state]
     if not states and any(each.fatal for each in backups):
-        return SwarmFacts((), (), (), of="backup", backups=backups)
+        return SwarmFacts((), (), (), of=said("backup"), backups=backups)
     if not states:
         why = [said("{backup}: {why:,}", backup=each.name, why=[one.what for one in each.findings]) for each in backups]
         raise UsageProblem(said("what the backup holds cannot be read: {why:;}", why=why))
@@ -76,7 +78,7 @@ def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
         for each in state.of_kind(ObjectKind.NETWORK)
     ]
     volumes = [each.name for each in state.of_kind(ObjectKind.VOLUME)]
-    return SwarmFacts(nodes, services, networks, of="backup", volumes=volumes, backups=backups)
+    return SwarmFacts(nodes, services, networks, of=said("backup"), volumes=volumes, backups=backups)
 
 
 def of_lab(cluster: Cluster) -> SwarmFacts:

@@ -13,8 +13,14 @@ from swarmdrill.certify.upgrades.outcome import STORED, Decision, StoredCheck, U
 from swarmdrill.report import last_run, templates
 
 JSON, HTML, MARKDOWN, ENVELOPE = "upgrade.json", "upgrade.html", "upgrade.md", "upgrade.dsse.json"
-SIGNS = {Decision.GO: "✓ GO", Decision.NO_GO: "✗ NO-GO", Decision.UNKNOWN: "? UNKNOWN"}
+SIGNS = {Decision.GO: said("✓ GO"), Decision.NO_GO: said("✗ NO-GO"), Decision.UNKNOWN: said("? UNKNOWN")}
 MARKS = {CheckResult.PASSING: "✓", CheckResult.WARNING: "!", CheckResult.ERROR: "✗", CheckResult.UNKNOWN: "?"}
+RESULTS = {
+    CheckResult.PASSING: said("PASSING"),
+    CheckResult.WARNING: said("WARNING"),
+    CheckResult.ERROR: said("ERROR"),
+    CheckResult.UNKNOWN: said("UNKNOWN"),
+}
 WAYS = {
     Way.ENGINES: said("the old engines alone, installed while docker is stopped"),
     Way.BACKUP: said("the old engines and the backup of before"),
@@ -37,7 +43,14 @@ def write(found: UpgradeOutcome, directory: Path, key: Path) -> None:
     environment = templates.environment("swarmdrill.certify.upgrades.told", "page", spoken())
     # One look for whatever is printed and filed.
     style = templates.environment("swarmdrill.certify.certificate", "page").get_template("style.css")
-    words = {"signs": SIGNS, "marks": MARKS, "ways": WAYS, "who": who, "no_return": no_return(found)}
+    words = {
+        "signs": SIGNS,
+        "marks": MARKS,
+        "results": RESULTS,
+        "ways": WAYS,
+        "who": who,
+        "no_return": no_return(found),
+    }
     parts = {
         JSON: STORED.dump_json(found, indent=2) + b"\n",
         HTML: environment.get_template("upgrade.html").render(found=found, style=style, **words).encode(),
@@ -108,7 +121,7 @@ def costs(step: UpgradeStep) -> str:
 def checked(check: StoredCheck) -> str:
     """A check in one line."""
     advice = f" ({localized(check.advice)})" if check.advice and check.result is not CheckResult.PASSING else ""
-    return f"{MARKS[check.result]} {check.id}, {check.of}: {localized(check.found)}{advice}"
+    return f"{MARKS[check.result]} {check.id}, {localized(check.of)}: {localized(check.found)}{advice}"
 
 
 def _steps(found: UpgradeOutcome) -> Iterator[str]:
@@ -205,7 +218,7 @@ def lines(found: UpgradeOutcome, directory: Path) -> Iterator[str]:
 
 def _markdown(found: UpgradeOutcome) -> Iterator[str]:
     yield "<!-- made by swarmdrill -->"
-    yield f"# {SIGNS[found.verdict]}: {found.name}\n"
+    yield f"# {localized(SIGNS[found.verdict])}: {localized(found.name)}\n"
     yield from (f"- **{localized(each)}**" for each in found.reasons)
     lab = ", ".join(f"{name} {value}" for name, value in found.lab.items())
     yield said(
