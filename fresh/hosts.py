@@ -78,13 +78,20 @@ def started(image: str, configuration: Configuration) -> Iterator[Configuration]
 
     Raises LabBroken when this host's engine cannot start them, or one cannot be made ready.
     """
+    with running(image, configuration) as (there, made):
+        this_host().docker("update", f"--cpus={SLOW_CPUS}", made[SLOW].id)
+        yield there
+
+
+@contextmanager
+def running(image: str, configuration: Configuration) -> Iterator[tuple[Configuration, Mapping[str, Machine]]]:
+    """As `started`, with the hosts themselves, and none is slow."""
     network = this_host().docker("network", "create", "--label", LABEL, LABEL.replace("=", "-"))
     try:
         there = replace(configuration, network=network)
         with machines(image, there, HOSTS) as made, ThreadPoolExecutor(len(HOSTS)) as pool:
-            this_host().docker("update", f"--cpus={SLOW_CPUS}", made[SLOW].id)
             list(pool.map(_open, made.values()))
-            yield replace(there, files=there.files | _access(made))
+            yield replace(there, files=there.files | _access(made)), made
     finally:
         this_host().docker("network", "rm", network)
 

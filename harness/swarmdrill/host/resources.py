@@ -1,5 +1,6 @@
 """Is there memory and disk on this host for a lab's machines, and how busy are its processors?"""
 
+import math
 import os
 import shutil
 import tempfile
@@ -12,6 +13,8 @@ from swarmdrill.base.messages import said
 MEMINFO = Path("/proc/meminfo")
 # What the kernel says of waits for a processor (docs.kernel.org/accounting/psi.html).
 PRESSURE = Path("/proc/pressure/cpu")
+# In a container, the limits of that container (docs.kernel.org/admin-guide/cgroup-v2.html, and cgroup-v1/).
+CGROUP = Path("/sys/fs/cgroup")
 # Outputs of commands and the page of a whole catalogue (4 MB), several times.
 SCRATCH_BYTES = 50_000_000
 
@@ -20,6 +23,25 @@ def memory(field: str) -> int:
     """A field of /proc/meminfo in bytes: `MemTotal`, or `MemAvailable`, which is what programs can have now."""
     fields = dict(line.split(":") for line in MEMINFO.read_text().splitlines())
     return int(fields[field].split()[0]) * 1024
+
+
+def cores_allowed() -> float:
+    """How many cores' time this host gets where it is a container with a quota; else infinite."""
+    words = _limit("cpu.max") or _limit("cpu/cpu.cfs_quota_us") + _limit("cpu/cpu.cfs_period_us")
+    return int(words[0]) / int(words[1]) if words and words[0].isdigit() else math.inf
+
+
+def memory_allowed() -> float:
+    """The same of its memory, in bytes."""
+    words = _limit("memory.max") or _limit("memory/memory.limit_in_bytes")
+    return int(words[0]) if words and words[0].isdigit() else math.inf
+
+
+def _limit(file: str) -> list[str]:
+    try:
+        return (CGROUP / file).read_text(encoding="ascii").split()
+    except OSError:
+        return []
 
 
 def busy(seconds: float) -> float:

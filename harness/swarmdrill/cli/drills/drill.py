@@ -42,7 +42,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         order = orders.ordered(settings, arguments.rest, wanted, named_files(arguments.rest))
         ready = elsewhere.get_ready(hosts, order)
         told = [*elsewhere.gateways(ready), *told]
-        plugins.append(elsewhere.Workers(ready, order, settings.reports_dir))
+        plugins.append(elsewhere.Workers(ready, order, settings))
     return ending.status(pytest.main(told, plugins=plugins))
 
 

@@ -4,6 +4,7 @@ import json
 import os
 import shlex
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path, PurePosixPath
@@ -17,9 +18,11 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.programs import Ended
+from swarmdrill.base.settings import Settings
 from swarmdrill.cli.drills import host_side, on_host
 from swarmdrill.cli.drills.order import DrillOrder
 from swarmdrill.fleet.remote import package, preparing, shell
+from swarmdrill.fleet.remote.lease import BEAT_SECONDS, Lease
 from swarmdrill.fleet.remote.listed import RemoteHost
 from swarmdrill.swarm.together import at_once
 
@@ -82,9 +85,10 @@ def _get_one_ready(order: DrillOrder, host: RemoteHost) -> ReadyHost:
 class Workers:
     """The plugin of the controller: gives workers their order, takes their results, and deals with a host that goes."""
 
-    def __init__(self, hosts: Sequence[ReadyHost], order: DrillOrder, reports: Path) -> None:
+    def __init__(self, hosts: Sequence[ReadyHost], order: DrillOrder, settings: Settings) -> None:
         self._order = order
-        self._reports = reports
+        self._reports, self._beat = settings.reports_dir, BEAT_SECONDS * settings.timeout_scale
+        self._leases: dict[object, Lease] = {}
         self._lost: set[str] = set()
         # Hosts that answer, and can drill no more: nothing new begins there.
         self._unfit: set[str] = set()
@@ -127,16 +131,22 @@ class Workers:
         results = node.gateway.newchannel()
         # A session that selects nothing is no drill, and has no place for what was collected.
         collected = node.workerinput.get(host_side.COLLECTED, os.devnull)
-        results.setcallback(partial(self._receive, node, Path(collected)))
         host = node.gateway.spec.via
+        # The end of its ssh makes a host that hangs one that is gone.
+        self._leases[node] = Lease(node.gateway._group[host]._io.kill, self._beat)
+        results.setcallback(partial(self._receive, node, results, Path(collected)))
         node.workerinput |= {HOST: host, host_side.ORDER: self._order.as_sent(), host_side.RESULTS: results}
         if self._replaces_lost:
             self._spare.add(node)
         node.nodemanager.teardown_nodes = partial(_end, node.nodemanager.group)
 
-    def _receive(self, node: object, collected: Path, piece: tuple[str, int, bytes] | str) -> None:
-        """Take what a worker sends: a piece of a file, or why it ends."""
-        if isinstance(piece, str):
+    def _receive(self, node: object, channel: Any, collected: Path, piece: tuple[str, int, bytes] | str | None) -> None:
+        """Take what a worker sends: a beat, which is returned; why it ends; or a piece of a file."""
+        self._leases[node].renew()
+        if piece is None:
+            with suppress(OSError):  # it has ended since
+                channel.send(None)
+        elif isinstance(piece, str):
             self._resigned[node] = piece
         else:
             self._keep(collected, *piece)
@@ -169,6 +179,7 @@ class Workers:
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: Any, error: object) -> None:
         """Where the whole host is gone, have the worker that xdist starts in the place of this one on another host."""
+        self._leases[node].end()
         self._replaces_lost = False
         if not error:
             # The last one has no more to do, and what an unfit host gave back is left.

@@ -1,7 +1,9 @@
 """A worker of pytest-xdist on this host, for a controller on another one: its paths, its results, its end."""
 
 import os
+import signal
 import sys
+import zlib
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
@@ -18,6 +20,7 @@ from swarmdrill.base.languages import speak
 from swarmdrill.base.messages import UNSAID, Message
 from swarmdrill.base.settings import Settings, forget_settings
 from swarmdrill.cli.drills import arguments
+from swarmdrill.fleet.remote.lease import BEAT_SECONDS, Lease
 from swarmdrill.host import resources
 from swarmdrill.machines import registry
 
@@ -37,6 +40,7 @@ def work(channel: Any) -> None:
     forget_settings()
     speak(order["language"])
     settings = _settings(told)
+    _hold_a_lease(told[RESULTS], settings)
     claim_state(settings.state_dir)
     places.keep_state_in(settings.state_dir)
     settings.reports_dir.mkdir(parents=True, exist_ok=True)
@@ -54,6 +58,21 @@ def _settings(told: Mapping[str, Any]) -> Settings:
     # Each worker has a directory of its own, all of which goes to the controller; there can be several of those.
     reports = {"reports_dir": str(Path("reports", told["testrunuid"], told["workerid"]))}
     return Settings.read({**told[ORDER]["settings"], **reports}, lambda _: None)
+
+
+def _hold_a_lease(channel: Any, settings: Settings) -> None:
+    """Send a beat, which the controller returns. Without any, end this worker and the proxy that started it."""
+    proxy = os.getppid()
+
+    def end() -> None:
+        with suppress(ProcessLookupError):
+            if os.getppid() == proxy:
+                os.kill(proxy, signal.SIGKILL)
+        os._exit(1)
+
+    lease = Lease(end, BEAT_SECONDS * settings.timeout_scale)
+    channel.setcallback(lambda _: lease.renew())
+    lease.at_each_beat(lambda: channel.send(None))
 
 
 def _have_an_heir(settings: Settings) -> None:
@@ -149,7 +168,8 @@ class Returning:
     def __init__(self, channel: Any, directory: Path) -> None:
         self._channel = channel
         self._directory = directory
-        self._sent: dict[Path, int] = {}
+        # Of each file: its length, the time of its last change, and its checksum.
+        self._sent: dict[Path, tuple[int, int, int]] = {}
 
     def pytest_collection_finish(self) -> None:
         """The controller deals scenarios by this, so it has to be there first."""
@@ -173,11 +193,10 @@ class Returning:
 
     def _send_all(self) -> None:
         for path in sorted(self._directory.rglob("*")):
-            size, sent = path.stat().st_size, self._sent.get(path, 0)
-            if path.is_file() and size != sent:
-                # What was redacted since is shorter.
-                begin = sent if size > sent else 0
-                with path.open("rb") as file:
-                    file.seek(begin)
-                    self._channel.send((path.relative_to(self._directory).as_posix(), begin, file.read()))
-                self._sent[path] = size
+            now, (length, changed, checksum) = path.stat(), self._sent.get(path, (0, 0, 0))
+            if path.is_file() and (now.st_size, now.st_mtime_ns) != (length, changed):
+                content = path.read_bytes()
+                # What was sent may have been redacted since.
+                begin = length if zlib.crc32(content[:length]) == checksum else 0
+                self._channel.send((path.relative_to(self._directory).as_posix(), begin, content[begin:]))
+                self._sent[path] = len(content), now.st_mtime_ns, zlib.crc32(content)

@@ -161,6 +161,7 @@ def clean(host: RemoteHost) -> None:
         trace.observe(said("{host} has nothing of swarmdrill's", host=host.name), UNSAID)
         return
     with trace.phase("clean {host}", host=host.name):
+        shell.call(host, f"{within} && {UNUSED}")
         if shell.run(host, f"{within} && test -x venv/bin/swarmdrill").ok:
             shell.call(host, f"{within} && venv/bin/swarmdrill clean --state-dir=.swarmdrill", timeout=CLEAN_SECONDS)
         shell.call(host, f"{within} && rm -rf -- {CONTENTS}", timeout=CLEAN_SECONDS)

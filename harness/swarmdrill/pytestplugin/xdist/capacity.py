@@ -26,7 +26,7 @@ CONTAINERS = Footprint(clusters_per_core=5, gib_per_machine=0.25)
 VIRTUAL = Footprint(clusters_per_core=0.5, gib_per_machine=1.2)
 
 
-def clusters(footprint: Footprint, *, cores: int, memory: int, most: float, machines: Sequence[int]) -> int:
+def clusters(footprint: Footprint, *, cores: float, memory: int, most: float, machines: Sequence[int]) -> int:
     """How many clusters run well at the same time, at least 1.
 
     `memory` is what is available, in bytes, `most` how many machines something else allows, `machines` how many each
@@ -45,12 +45,12 @@ def on_this_host(settings: Settings, machines: Sequence[int] | None) -> int:
     """
     virtual = registry.asked_for(settings).hypervisor is not None
     footprint = VIRTUAL if virtual else CONTAINERS
-    cores = len(os.sched_getaffinity(0))
+    cores = min(len(os.sched_getaffinity(0)), resources.cores_allowed())
     usual = settings.machines
     return clusters(
         footprint,
         cores=cores,
-        memory=resources.memory("MemAvailable"),
+        memory=int(min(resources.memory("MemAvailable"), resources.memory_allowed())),
         most=math.inf if virtual else inotify.machines(),
         machines=[usual] * int(cores * footprint.clusters_per_core) if machines is None else machines,
     )

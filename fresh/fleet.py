@@ -1,0 +1,69 @@
+"""Three prepared hosts for a controller on this one, which brings them its node image: for tests and for the bench."""
+
+import subprocess
+import sys
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from fresh import bare, clients, hosts
+from fresh.machine import ROOT, Machine, remove_all
+from swarmdrill.base import locks, places
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import quoted, said
+from swarmdrill.base.settings import Settings
+from swarmdrill.host.host import this_host
+from swarmdrill.machines.build import releases
+from swarmdrill.machines.containers import image
+
+SWARMDRILL = (sys.executable, "-m", "swarmdrill")
+
+
+@dataclass(frozen=True)
+class Fleet:
+    """The hosts by name, and the directory with what ssh needs to enter them."""
+
+    machines: Mapping[str, Machine]
+    directory: Path
+
+    def option(self, *names: str, clusters: int | None = 1, ssh: str = "") -> str:
+        """`--hosts=FILE` for these hosts, by default all. `ssh` are more options; None is what each carries."""
+        entries = (
+            f'[hosts.{name}]\nssh = "{ssh} -F {self.directory}/config {name}"\n'
+            + (f"clusters = {clusters}\n" if clusters else "")
+            for name in names or self.machines
+        )
+        file = self.directory / f"{len(list(self.directory.iterdir()))}.toml"
+        file.write_text("".join(entries), encoding="utf-8")
+        return f"--hosts={file}"
+
+    def says(self, name: str, script: str) -> str:
+        """What a script prints in root's home there, whatever its network is like. Raises LabBroken."""
+        return this_host().call(*self.machines[name].command(ROOT, script, ROOT.home))
+
+
+@contextmanager
+def prepared() -> Iterator[Fleet]:
+    """Start the hosts and run `swarmdrill hosts setup`; they are removed at the end. Raises LabBroken."""
+    image.ensure(releases.release(Settings.read({}, lambda _: None).engine), this_host())
+    with locks.held(places.state() / "fresh.lock", said("the trial on fresh machines")), TemporaryDirectory() as own:
+        remove_all()
+        with hosts.running(bare.ensure(), clients.of(clients.this_host())) as (given, made):
+            fleet = Fleet(made, Path(own))
+            _configure_ssh(fleet, given.files)
+            if subprocess.run([*SWARMDRILL, "hosts", "setup", fleet.option()], check=False).returncode:
+                raise LabBroken(quoted("swarmdrill hosts setup"))
+            yield fleet
+
+
+def _configure_ssh(fleet: Fleet, files: Mapping[str, bytes]) -> None:
+    key, known = fleet.directory / "key", fleet.directory / "known"
+    key.touch(0o600)
+    key.write_bytes(files[hosts.KEY])
+    known.write_bytes(files[hosts.KNOWN])
+    lines = ["User root", f"IdentityFile {key}", "IdentitiesOnly yes", f"UserKnownHostsFile {known}"]
+    for name in fleet.machines:
+        lines += [f"Host {name}", f"HostName {fleet.says(name, 'hostname -i')}", f"HostKeyAlias {name}"]
+    (fleet.directory / "config").write_text("\n".join(lines), encoding="utf-8")
