@@ -1,5 +1,6 @@
 """A host without room for temporary files is told so before anything is booted."""
 
+import math
 import shutil
 import tempfile
 from pathlib import Path
@@ -68,3 +69,26 @@ def test_the_kernel_says_for_how_long_programs_waited(monkeypatch: pytest.Monkey
     monkeypatch.setattr(resources.time, "sleep", passes)
     told.write_text("some avg10=1.00 avg60=1.00 avg300=1.00 total=500000\nfull total=0\n")
     assert resources.busy(4) == 0.75
+
+
+@pytest.mark.parametrize(
+    ("files", "allowed"),
+    [
+        ({}, (math.inf, math.inf)),
+        ({"cpu.max": "max 100000", "memory.max": "max"}, (math.inf, math.inf)),
+        ({"cpu.max": "50000 100000", "memory.max": "4096"}, (0.5, 4096)),
+        ({"cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.cfs_period_us": "100"}, (math.inf, math.inf)),
+        (
+            {"cpu/cpu.cfs_quota_us": "150", "cpu/cpu.cfs_period_us": "100", "memory/memory.limit_in_bytes": "8"},
+            (1.5, 8),
+        ),
+    ],
+)
+def test_a_container_has_what_its_limits_allow(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, files: dict[str, str], allowed: tuple[float, float]
+) -> None:
+    monkeypatch.setattr(resources, "CGROUP", tmp_path)
+    for name, text in files.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+    assert (resources.cores_allowed(), resources.memory_allowed()) == allowed

@@ -134,18 +134,20 @@ class Workers:
         host = node.gateway.spec.via
         # The end of its ssh makes a host that hangs one that is gone.
         self._leases[node] = Lease(node.gateway._group[host]._io.kill, self._beat)
-        results.setcallback(partial(self._receive, node, results, Path(collected)))
+        results.setcallback(partial(self._receive, node, results, Path(collected)), endmarker=False)
         node.workerinput |= {HOST: host, host_side.ORDER: self._order.as_sent(), host_side.RESULTS: results}
         if self._replaces_lost:
             self._spare.add(node)
         node.nodemanager.teardown_nodes = partial(_end, node.nodemanager.group)
 
-    def _receive(self, node: object, channel: Any, collected: Path, piece: tuple[str, int, bytes] | str | None) -> None:
-        """Take what a worker sends: a beat, which is returned; why it ends; or a piece of a file."""
+    def _receive(self, node: object, channel: Any, collected: Path, piece: tuple[str, int, bytes] | str | bool) -> None:
+        """Take what a worker sends: whether it is still there, which is returned; why it ends; or a piece of a file."""
         self._leases[node].renew()
-        if piece is None:
+        if piece is False:
+            self._leases[node].end()
+        elif piece is True:
             with suppress(OSError):  # it has ended since
-                channel.send(None)
+                channel.send(piece)
         elif isinstance(piece, str):
             self._resigned[node] = piece
         else:

@@ -72,7 +72,7 @@ def _hold_a_lease(channel: Any, settings: Settings) -> None:
 
     lease = Lease(end, BEAT_SECONDS * settings.timeout_scale)
     channel.setcallback(lambda _: lease.renew())
-    lease.at_each_beat(lambda: channel.send(None))
+    lease.at_each_beat(lambda: channel.send(True))
 
 
 def _have_an_heir(settings: Settings) -> None:

@@ -15,6 +15,7 @@ from swarmdrill.base import places, trace
 from swarmdrill.base.directories import claim_state
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.settings import Settings, forget_settings
+from swarmdrill.host import resources
 from swarmdrill.machines import registry
 from swarmdrill.pytestplugin import preflight
 from swarmdrill.pytestplugin.record import place
@@ -38,6 +39,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if asked.engines:
             preflight.prepare_engines(settings, asked.engines)
             return ExitStatus.GOOD
+        resources.require_disk(settings.reports_dir, 1, resources.SCRATCH_BYTES)
         clusters = asked.clusters or capacity.on_this_host(settings, None)
         preflight.check_host(settings, labs=clusters)
         print(json.dumps({"clusters": clusters, "place": place.found(registry.asked_for(settings))}))

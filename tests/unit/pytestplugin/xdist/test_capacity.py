@@ -45,6 +45,7 @@ def test_the_provider_says_what_machines_cost(
     meminfo = tmp_path / "meminfo"
     meminfo.write_text(f"MemTotal: {99 * GIB // 1024} kB\nMemAvailable: {50 * GIB // 1024} kB\n")
     monkeypatch.setattr(resources, "MEMINFO", meminfo)
+    monkeypatch.setattr(resources, "CGROUP", meminfo.parent)
     monkeypatch.setattr(inotify, "LIMIT", tmp_path / "limit")
     (tmp_path / "limit").write_text("1024\n")
     monkeypatch.setattr(capacity.os, "sched_getaffinity", lambda _: {0, 1, 2, 3})

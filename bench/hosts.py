@@ -1,0 +1,76 @@
+"""Three hosts on this machine against the same workers on one of them: `make bench ARGS=--hosts`."""
+
+import os
+import subprocess
+import time
+from collections.abc import Mapping
+from contextlib import suppress
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import NamedTuple
+
+from bench.procedures import collected
+from bench.today import Seconds
+from fresh.fleet import SWARMDRILL, Fleet, prepared
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.events import ScenarioFinished, ScenarioStarted
+from swarmdrill.base.messages import quoted
+from swarmdrill.report.event_stream import events_in
+
+WORKERS = 3
+# It has no election, whose time is a matter of chance.
+DRILLED = ("--scenario=certificate-lifetime", f"--trials={2 * WORKERS}")
+SAMPLE_SECONDS = 0.5
+
+
+class TimedDrill(NamedTuple):
+    """Seconds to its end and to its first scenario, and the controller's share of a core while scenarios ran."""
+
+    seconds: float
+    start: float
+    share: float
+
+
+def measure(rounds: int) -> Mapping[str, list[float]]:
+    """Of each thing in each round, by name. Raises LabBroken where a drill does not pass."""
+    with prepared() as fleet:
+        _drill(fleet.option())  # a host finds out what its containers may do in its first drill
+        return collected(_round(fleet, number) for number in range(rounds))
+
+
+def _round(fleet: Fleet, number: int) -> Seconds:
+    sides = [fleet.option(), fleet.option(next(iter(fleet.machines)), clusters=WORKERS)]
+    found = {side: _drill(side) for side in (sides[::-1] if number % 2 else sides)}
+    three, one = (found[side] for side in sides)
+    return {
+        "hosts, three": three.seconds,
+        "hosts, one": one.seconds,
+        "hosts, start": three.start,
+        "hosts, controller": three.share * 10 / WORKERS,
+    }
+
+
+def _drill(hosts: str) -> TimedDrill:
+    with TemporaryDirectory() as reports:
+        began, used = time.time(), {}
+        with subprocess.Popen([*SWARMDRILL, "drill", hosts, *DRILLED, f"--reports-dir={reports}", "-q"]) as process:
+            while process.returncode is None:
+                used[time.time()] = _used(process.pid)
+                with suppress(subprocess.TimeoutExpired):
+                    process.wait(SAMPLE_SECONDS)
+        seconds = time.time() - began
+        if process.returncode:
+            raise LabBroken(quoted(f"swarmdrill drill {hosts}: {process.returncode}"))
+        events = [each for file in Path(reports).glob("events*.jsonl") for each in events_in(file)]
+    moments = sorted(each.at for each in events if isinstance(each, ScenarioStarted | ScenarioFinished))
+    first, *_, last = (at for at in used if moments[0] <= at <= moments[-1])
+    return TimedDrill(seconds, moments[0] - began, (used[last] - used[first]) / (last - first))
+
+
+def _used(pid: int) -> float:
+    """Seconds of processor time of a process and of its children, which are ssh (proc_pid_stat(5))."""
+    with suppress(OSError):
+        ticks = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:15]
+        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK") + sum(_used(int(each)) for each in children)
+    return 0

@@ -1,0 +1,151 @@
+"""Three hosts with an sshd and an engine each, and all that can happen to them. The last test cleans them."""
+
+import re
+import signal
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+import pytest
+
+from fresh.fleet import Fleet, prepared
+from fresh.hosts import FULL, PULLED_OUT, SCENARIOS, SLOW, SLOW_CPUS
+from fresh.machine import LABEL
+from product.running import Product, Run, wait_until
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.host.host import this_host
+from swarmdrill.results.records import StoredRun, read
+
+pytestmark = [pytest.mark.nightly, pytest.mark.xdist_group("hosts")]
+
+PYTHONS = "$(grep -lsa 'swarmdrill-host/venv/bin/pytho[n]' /proc/[0-9]*/cmdline | cut -d/ -f3)"
+REPORTS = "swarmdrill-host/reports"
+LEFT = f"""
+docker ps -aq; docker volume ls -q; docker network ls -qf type=custom; echo {PYTHONS}
+find {REPORTS} swarmdrill-host/.swarmdrill/labs -mindepth 2 2>/dev/null; find /tmp -name 'swarmdrill-run*'
+"""
+FILL = f"cat /dev/zero > {REPORTS}/full || true"
+SHORT = ("certificate-lifetime", "leader-is-demoted")
+
+
+@pytest.fixture(scope="module")
+def fleet() -> Iterator[Fleet]:
+    with prepared() as made:
+        yield made
+
+
+def drill(product: Product, option: str, *scenarios: str) -> Run:
+    reports = f"--reports-dir={product.tmp_path}/reports{len(product.runs)}"
+    return product.start("drill", option, reports, *(f"--scenario={each}" for each in scenarios))
+
+
+def passed_once(run: Run, *scenarios: str) -> StoredRun:
+    assert run.process.wait(900) == ExitStatus.GOOD, run.text()
+    (stored,) = map(read, run.reports.glob("results/*.json"))
+    assert sorted((each.name, each.status) for each in stored.scenarios) == [(s, "passed") for s in sorted(scenarios)]
+    assert len(list(run.reports.glob("allure-results/*-result.json"))) == len(scenarios)
+    return stored
+
+
+def wait_for_a_machine(run: Run, fleet: Fleet, name: str) -> None:
+    run.wait_until(lambda: bool(fleet.says(name, "docker ps -qf name=manager")), f"machine on {name}")
+
+
+def nothing_is_left(fleet: Fleet, name: str) -> None:
+    wait_until(lambda: not fleet.says(name, LEFT), f"end of all on {name}", lambda: fleet.says(name, LEFT))
+
+
+@contextmanager
+def meanwhile(fleet: Fleet, name: str, do: str, undo: str) -> Iterator[None]:
+    fleet.says(name, do)
+    try:
+        yield
+    finally:
+        fleet.says(name, undo)
+
+
+@contextmanager
+def small_disk(fleet: Fleet) -> Iterator[None]:
+    device = 'device=$(losetup -f | cut -d" " -f1); [ -e $device ] || mknod $device b 7 ${device#/dev/loop}'
+    control = "[ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237"
+    mount = f"mkdir -p {REPORTS} && truncate -s 200M disk && mkfs.ext4 -qF disk && mount -o loop disk {REPORTS}"
+    with meanwhile(fleet, FULL, f"{control}; {device}; {mount}", f"umount --lazy {REPORTS}; rm disk"):
+        yield
+
+
+def test_the_image_was_brought_and_is_not_brought_again(product: Product, fleet: Fleet) -> None:
+    here = set(this_host().docker("images", "-q").split())
+    for name in fleet.machines:
+        assert set() < set(fleet.says(name, "docker images -q").split()) <= here
+    again = product.swarmdrill("hosts", "setup", fleet.option())
+    assert (again.returncode, re.findall("bring|install", again.stdout)) == (0, []), again.stdout + again.stderr
+    assert product.swarmdrill("hosts", "doctor", fleet.option()).stdout.count(": ready") == 3
+
+
+def test_bad_input_is_one_line(product: Product, fleet: Fleet) -> None:
+    def refused(ssh: str, words: str) -> None:
+        run = drill(product, fleet.option(FULL, ssh=ssh), *SHORT)
+        assert run.wait() in (ExitStatus.BAD_REQUEST, ExitStatus.LAB_BROKE), run.text()
+        assert re.match(f"swarmdrill: .*host {FULL}.*{words}", run.text().splitlines()[-1]), run.text()
+        assert not fleet.says(FULL, LEFT)
+
+    refused("-p 1", "Connection refused")
+    refused("-l nobody", "Permission denied")
+    refused("-oUserKnownHostsFile=/dev/null", "Host key verification failed")
+    package = "cd swarmdrill-host/venv/lib/*/site-packages/swarmdrill"
+    with meanwhile(fleet, FULL, f"{package}; echo > other.py", f"{package}; rm other.py"):
+        refused("", "has another swarmdrill")
+    with small_disk(fleet):
+        fleet.says(FULL, FILL)
+        refused("", "free some space")
+
+
+def test_a_controller_that_is_killed_leaves_nothing_and_costs_another_one_nothing(
+    product: Product, fleet: Fleet
+) -> None:
+    killed, other = (drill(product, fleet.option(FULL), name) for name in ("full-flow", "remove-and-rejoin"))
+    other.wait_until(lambda: len(fleet.says(FULL, "docker ps -qf name=manager").split()) == 6, "two labs")
+    assert "drills there now" in product.swarmdrill("hosts", "clean", fleet.option(FULL)).stderr
+    killed.process.send_signal(signal.SIGKILL)
+    passed_once(other, "remove-and-rejoin")
+    nothing_is_left(fleet, FULL)
+
+
+def test_a_host_that_hangs_behind_its_sshd_is_given_up(product: Product, fleet: Fleet) -> None:
+    run = drill(product, fleet.option(SLOW, FULL), *SHORT)
+    wait_for_a_machine(run, fleet, FULL)
+    with meanwhile(fleet, FULL, f"kill -STOP {PYTHONS} || true", f"kill -CONT {PYTHONS} || true"):
+        passed_once(run, *SHORT)
+    assert f"host {FULL} is gone" in run.text()
+    nothing_is_left(fleet, FULL)
+
+
+def test_one_is_slow_one_loses_its_network_and_one_fills_its_disk(product: Product, fleet: Fleet) -> None:
+    """Nobody tells the host without a network that the run is over: its lease does."""
+    docker, scenarios = this_host().docker, SCENARIOS[:5]
+    plug = (LABEL.replace("=", "-"), fleet.machines[PULLED_OUT].id)
+    docker("update", f"--cpus={SLOW_CPUS}", fleet.machines[SLOW].id)
+    asked = fleet.says(SLOW, "cd swarmdrill-host; venv/bin/python -m swarmdrill.pytestplugin.xdist.ready {}")
+    assert '"clusters": 2,' in asked, "five a core"
+    with small_disk(fleet):
+        run = drill(product, fleet.option(), *scenarios)
+        wait_for_a_machine(run, fleet, FULL)
+        fleet.says(FULL, FILL)
+        wait_for_a_machine(run, fleet, PULLED_OUT)
+        docker("network", "disconnect", *plug)
+        try:
+            passed_once(run, *scenarios)
+            for name in fleet.machines:
+                nothing_is_left(fleet, name)
+        finally:
+            docker("network", "connect", *plug)
+    assert f"host {PULLED_OUT} is gone" in run.text()
+    assert f"host {FULL} can drill no more" in run.text()
+
+
+def test_clean_removes_its_own_and_nothing_else(product: Product, fleet: Fleet) -> None:
+    theirs = fleet.says(FULL, "docker volume inspect -f '{{.Mountpoint}}' $(docker volume create swarmdrill-theirs)")
+    cleaned = product.swarmdrill("hosts", "clean", fleet.option())
+    assert cleaned.returncode == 0, cleaned.stdout + cleaned.stderr
+    fleet.says(FULL, f"test -d {theirs}")
+    for name in fleet.machines:
+        assert not fleet.says(name, "ls; grep -ls swarmdrill /var/lib/docker/image/*/repositories.json || true")

@@ -1,0 +1,15 @@
+"""What a worker on another host sends back."""
+
+from pathlib import Path
+from types import SimpleNamespace
+
+from swarmdrill.cli.drills.host_side import Returning
+
+
+def test_a_file_that_was_redacted_is_sent_anew_although_it_has_grown(tmp_path: Path) -> None:
+    sent: list[tuple[str, int, bytes]] = []
+    returning = Returning(SimpleNamespace(send=sent.append), tmp_path)
+    for content in (b"secret", b"secret, more", b"***, more, and more"):
+        (tmp_path / "file").write_bytes(content)
+        returning.pytest_sessionfinish()
+    assert sent == [("file", 0, b"secret"), ("file", 6, b", more"), ("file", 0, b"***, more, and more")]

@@ -1,0 +1,13 @@
+"""A lease ends by silence alone, and once."""
+
+from swarmdrill.fleet.remote.lease import BEATS, Lease
+
+
+def test_it_expires_after_so_many_beats_in_a_row() -> None:
+    expired: list[int] = []
+    lease = Lease(lambda: expired.append(beat), seconds=3600)
+    for beat in range(1, 4 * BEATS):
+        lease.count()
+        if beat == BEATS:
+            lease.renew()
+    assert expired == [2 * BEATS + 1]
