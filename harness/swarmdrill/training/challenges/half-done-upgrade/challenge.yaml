@@ -44,12 +44,18 @@ explain:
     `dpkg --configure -a` is not enough there: the new tini-static breaks the old tini, which apt removes.
     Managers of two versions work together, so nothing urges anybody to finish. Upgrade one manager at a time,
     and begin with the next when `docker node ls` shows the last one reachable, with its new version.
+    Keep manager2 drained until it is done: a task that is created before a restart of docker and started after it
+    runs without its service's name, and nobody finds it. Draining replaces such a task.
   ja: |
     manager3は完了、manager2はDrainのままパッケージが展開されただけ、manager1は手付かずでした。
     新しいtini-staticが古いtiniと競合するため、`dpkg --configure -a`だけでは直りません。aptなら古いtiniを削除してくれます。
     バージョンが混在していてもSwarmは動くので、放置されがちです。マネージャは1台ずつアップグレードし、
     `docker node ls`で新しいバージョンとReachableを確認してから次へ進んでください。
+    manager2は作業が終わるまでDrainのままにします。dockerの再起動前に作成され、再起動後に開始されたタスクは、
+    サービス名が登録されず、どこからも見つかりません。そのようなタスクはDrainで置き換わります。
 solve:
+  - on: manager1
+    run: docker node update --availability drain manager2
   - on: manager2
     timeout: 300
     run: |
