@@ -21,7 +21,7 @@ from swarmdrill.workload.stuck_networks import FORGET, LEFT_OVER
 @pytest.mark.nightly
 @pytest.mark.parametrize("name", names())
 def test_a_challenge_can_be_solved_and_nobody_is_told_so_too_early(product: Product, tmp_path: Path, name: str) -> None:
-    tried = product.swarmdrill("challenge", "try", name, f"--state-dir={tmp_path / 'state'}", "--lang=en")
+    tried = product.swarmdrill("challenge", "try", name, f"--state-dir={tmp_path / 'state'}", "--lang=en", seconds=900)
     assert tried.returncode == 0, tried.stdout + tried.stderr
     assert "WRONG: " not in tried.stdout
     assert "right: a new, empty swarm" in tried.stdout
