@@ -19,7 +19,7 @@ from swarmdrill.report.event_stream import events_in
 
 WORKERS = 3
 # It has no election, whose time is a matter of chance.
-DRILLED = ("--scenario=certificate-lifetime", f"--trials={2 * WORKERS}")
+DRILLED = "--scenario=certificate-lifetime"
 SAMPLE_SECONDS = 0.5
 
 
@@ -42,18 +42,21 @@ def _round(fleet: Fleet, number: int) -> Seconds:
     sides = [fleet.option(), fleet.option(next(iter(fleet.machines)), clusters=WORKERS)]
     found = {side: _drill(side) for side in (sides[::-1] if number % 2 else sides)}
     three, one = (found[side] for side in sides)
+    ten = _drill(fleet.option(next(iter(fleet.machines)), clusters=10), trials=10)
     return {
         "hosts, three": three.seconds,
         "hosts, one": one.seconds,
         "hosts, start": three.start,
-        "hosts, controller": three.share * 10 / WORKERS,
+        "hosts, start of ten": ten.start,
+        "hosts, controller": ten.share,
     }
 
 
-def _drill(hosts: str) -> TimedDrill:
+def _drill(hosts: str, trials: int = 2 * WORKERS) -> TimedDrill:
     with TemporaryDirectory() as reports:
         began, used = time.time(), {}
-        with subprocess.Popen([*SWARMDRILL, "drill", hosts, *DRILLED, f"--reports-dir={reports}", "-q"]) as process:
+        command = [*SWARMDRILL, "drill", hosts, DRILLED, f"--repeat={trials}", f"--reports-dir={reports}", "-q"]
+        with subprocess.Popen(command) as process:
             while process.returncode is None:
                 used[time.time()] = _used(process.pid)
                 with suppress(subprocess.TimeoutExpired):

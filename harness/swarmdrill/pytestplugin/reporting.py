@@ -26,6 +26,7 @@ from swarmdrill.pytestplugin.session import HOST, controls_workers, told, worker
 from swarmdrill.pytestplugin.xdist.hooks import collected_name
 from swarmdrill.report import last_run, summary
 from swarmdrill.report.allure import page as allure_page, session
+from swarmdrill.report.allure.interrupted import write_for_a_dead_worker
 from swarmdrill.report.allure.listening import listen
 from swarmdrill.report.allure.session import results_dir
 from swarmdrill.report.allure.subscriber import AllureReport
@@ -50,10 +51,11 @@ class Reporting:
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._file = RunFile(config, settings, self._profile)
         self._came_to_summary = False
-        self._notes = Notes()
+        self.notes = Notes()
         # By worker and node id: a file that is named twice runs twice, perhaps at once.
         self._phases: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
         self.records: list[ScenarioRecord] = []
+        self._dead: set[object] = set()
         self._held: list[Event] = []
         self._let_go: Callable[[], None] = lambda: None
         self._of_others: frozenset[Path] = frozenset()
@@ -68,7 +70,7 @@ class Reporting:
 
     def subscribe(self) -> None:
         """Show on the terminal what happens, and hold it for the files that `open_files` opens."""
-        self._subscribe(self._notes)
+        self._subscribe(self.notes)
         if not self._controls_workers:
             self._let_go = self._subscribe(self._held.append)
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
@@ -133,7 +135,7 @@ class Reporting:
             del report.wasxfail
             report.outcome = "failed"
         without_secrets(report)
-        self._notes.put_on(report, item, call)
+        self.notes.put_on(report, item, call)
         return report
 
     def pytest_report_teststatus(self, report: Any) -> tuple[str, str, str] | None:
@@ -161,6 +163,8 @@ class Reporting:
     def _record(self, phases: Mapping[str, Any]) -> ScenarioRecord:
         record = record_of(phases, partial(collected_name, self._config))
         self.records.append(record)
+        if "teardown" not in phases and any(getattr(each, "node", None) in self._dead for each in phases.values()):
+            write_for_a_dead_worker(Path(self._config.option.allure_report_dir), record)
         return record
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
@@ -168,6 +172,12 @@ class Reporting:
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is not None and not self._worker and not self._controls_workers:
             reporter.write_line(f"\n{nodeid}")
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_testnodedown(self, node: object, error: object) -> None:
+        """Remember the workers that died."""
+        if error:
+            self._dead.add(node)
 
     def forget(self, node: object, nodeid: str) -> None:
         """Have nothing of a scenario that begins again, since the host that it was on is gone."""

@@ -99,6 +99,7 @@ class RunFile:
             repeat=settings.repeat,
             host=HostRecord(**there["host"]),
             hosts={name: HostRecord(**each["host"]) for name, each in others.items()},
+            given_up=dict(away.given_up) if away else {},
             swarmdrill=swarmdrill.__version__,
             **facts.source(places.PACKAGE),
             client=ClientRecord(**there["client"]),

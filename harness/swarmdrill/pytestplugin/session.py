@@ -39,6 +39,10 @@ class Elsewhere(Protocol):
     @property
     def places(self) -> Mapping[str, Mapping[str, Any]]: ...
 
+    @property
+    def given_up(self) -> Mapping[str, str]:
+        """Why hosts dropped out, by name."""
+
     def prepare(self, versions: Collection[str]) -> None:
         """Have each host build what machines with these engines are made from, before the first scenario."""
 

@@ -107,6 +107,9 @@ class RunRecord:
         Mapping[Text, HostRecord],
         Field(description="by name those that drilled for this one, of which `host` is the first; empty: only `host`"),
     ] = field(default_factory=dict)
+    given_up: Annotated[Mapping[Text, Text], Field(description="why hosts dropped out, by name")] = field(
+        default_factory=dict
+    )
     shard: Annotated[ShardRecord | None, Field(description="null: the run was not shared")] = None
     profile: Annotated[ProfileRecord | None, Field(description="null: the run was not asked for numbers")] = None
 
@@ -203,6 +206,7 @@ class ScenarioRecord:
     times: Annotated[
         tuple[Timing, ...], Field(description="what it timed, such as a recovery; of a phase not reached nothing")
     ] = ()
+    host: Annotated[Text, Field(description="which of the run's `hosts` drilled it; empty: it has none")] = ""
 
     @property
     def came_to_its_end(self) -> bool:

@@ -21,7 +21,8 @@ PYTHONS = "$(grep -lsa 'swarmdrill-host/venv/bin/pytho[n]' /proc/[0-9]*/cmdline 
 REPORTS = "swarmdrill-host/reports"
 LEFT = f"""
 docker ps -aq; docker volume ls -q; docker network ls -qf type=custom; echo {PYTHONS}
-find {REPORTS} swarmdrill-host/.swarmdrill/labs -mindepth 2 2>/dev/null; find /tmp -name 'swarmdrill-run*'
+find {REPORTS} swarmdrill-host/.swarmdrill/labs -mindepth 1 -type d ! -name lost+found 2>/dev/null
+find /tmp -name 'swarmdrill-run*'
 """
 FILL = f"cat /dev/zero > {REPORTS}/full || true"
 SHORT = ("certificate-lifetime", "leader-is-demoted")
@@ -144,6 +145,7 @@ def test_one_is_slow_one_loses_its_network_and_one_fills_its_disk(product: Produ
 
 def test_clean_removes_its_own_and_nothing_else(product: Product, fleet: Fleet) -> None:
     theirs = fleet.says(FULL, "docker volume inspect -f '{{.Mountpoint}}' $(docker volume create swarmdrill-theirs)")
+    fleet.says(FULL, "touch swarmdrill-host/swarmdrill-0.whl")  # as after a set-up that was cut off
     cleaned = product.swarmdrill("hosts", "clean", fleet.option())
     assert cleaned.returncode == 0, cleaned.stdout + cleaned.stderr
     fleet.says(FULL, f"test -d {theirs}")

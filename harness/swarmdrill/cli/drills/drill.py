@@ -36,13 +36,14 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     told = pytest_arguments(arguments.rest, wanted, settings, places.scenarios())
     plugins: list[object] = [ending]
     if hosts := listed(arguments.hosts, arguments.host):
-        from swarmdrill.cli.drills import elsewhere, order as orders  # noqa: PLC0415  (most drills are here)
+        from swarmdrill.cli.drills import elsewhere, order as orders, ready_hosts  # noqa: PLC0415  (most drills are here)
 
         orders.require_no_fixtures(told)
         order = orders.ordered(settings, arguments.rest, wanted, named_files(arguments.rest))
-        ready = elsewhere.get_ready(hosts, order)
-        told = [*elsewhere.gateways(ready), *told]
-        plugins.append(elsewhere.Workers(ready, order, settings))
+        ready, gone = ready_hosts.get_ready(hosts, order), ready_hosts.gone_since(hosts)
+        ready = [each for each in ready if each.host.name not in gone]
+        told = [*ready_hosts.gateways(ready), *told]
+        plugins.append(elsewhere.Workers(ready, order, settings, gone))
     return ending.status(pytest.main(told, plugins=plugins))
 
 

@@ -1,11 +1,8 @@
 """Drill on other hosts: pytest-xdist's workers are there, behind one connection of ssh to each. Results come back."""
 
-import json
 import os
-import shlex
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path, PurePosixPath
 from types import ModuleType
@@ -13,79 +10,31 @@ from typing import Any
 
 import pytest
 
-from swarmdrill.base import trace
-from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
-from swarmdrill.base.programs import Ended
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.drills import host_side, on_host
 from swarmdrill.cli.drills.order import DrillOrder
-from swarmdrill.fleet.remote import package, preparing, shell
+from swarmdrill.cli.drills.ready_hosts import ReadyHost, have_ready
 from swarmdrill.fleet.remote.lease import BEAT_SECONDS, Lease
-from swarmdrill.fleet.remote.listed import RemoteHost
 from swarmdrill.swarm.together import at_once
 
-# As `pytestplugin.session` has them, ELSEWHERE and HOST; and the name of the plugin that reports.
+# As `pytestplugin.session` has them, ELSEWHERE and HOST.
 NAME = "swarmdrill-elsewhere"
 HOST = "swarmdrill_host"
-REPORTING = "swarmdrill-reporting"
-READY_SECONDS = 1800
 NO_HOST = "every host is gone"
-
-
-@dataclass(frozen=True)
-class ReadyHost:
-    """A host that can drill: where swarmdrill is there, how many clusters it has side by side, and `place.found`."""
-
-    host: RemoteHost
-    directory: str
-    clusters: int
-    place: Mapping[str, Any] = field(repr=False)
-
-
-def gateways(hosts: Sequence[ReadyHost]) -> Iterator[str]:
-    """The options by which pytest-xdist connects to the hosts, and has its workers there."""
-    for each in hosts:
-        ssh, python = " ".join(shell.words(each.host)), f"{each.directory}/{preparing.PYTHON}"
-        yield f"--px=ssh={ssh}//id={each.host.name}//execmodel=thread//chdir={each.directory}//python={python}"
-        yield f"--tx={each.clusters}*popen//via={each.host.name}"
-    # As many as xdist allows those of this host; it has no limit for others, and one may not even start.
-    yield f"--max-worker-restart={4 * sum(each.clusters for each in hosts)}"
-
-
-def get_ready(hosts: Sequence[RemoteHost], order: DrillOrder) -> list[ReadyHost]:
-    """Have each host checked, cleaned of dead runs, and its images built. Raises UsageProblem or LabBroken."""
-    with trace.phase("get {hosts:,} ready", hosts=[host.name for host in hosts]):
-        return list(preparing.on_each(hosts, partial(_get_one_ready, order)).values())
-
-
-def _ready(host: RemoteHost, order: DrillOrder, *more: str) -> Ended:
-    """Have the host get ready itself; `more` are further arguments of that module."""
-    words = shlex.join(["-m", "swarmdrill.pytestplugin.xdist.ready", json.dumps(dict(order.settings)), *more])
-    # By its whole path, by which `preparing.UNUSED` knows that somebody drills there.
-    command = f'{shell.within(host)} && "$(pwd -P)"/{preparing.PYTHON} {words}'
-    return shell.run(host, command, timeout=READY_SECONDS)
-
-
-def _get_one_ready(order: DrillOrder, host: RemoteHost) -> ReadyHost:
-    within = shell.within(host)
-    there = shell.run(host, f"{within} && pwd -P && {preparing.DIGEST}")
-    directory, _, digest = there.stdout.strip().partition("\n")
-    if digest != package.digest():
-        missing = said("host {host} has another swarmdrill, or none: run `swarmdrill hosts setup`", host=host.name)
-        raise UsageProblem(missing)
-    ended = _ready(host, order, *([f"--clusters={host.clusters}"] if host.clusters else []))
-    if not ended.ok:
-        raise shell.HostFailed(host, shell.last_words(ended))
-    found = json.loads(ended.stdout.splitlines()[-1])
-    return ReadyHost(host, directory, found["clusters"], found["place"])
 
 
 class Workers:
     """The plugin of the controller: gives workers their order, takes their results, and deals with a host that goes."""
 
-    def __init__(self, hosts: Sequence[ReadyHost], order: DrillOrder, settings: Settings) -> None:
+    def __init__(
+        self, hosts: Sequence[ReadyHost], order: DrillOrder, settings: Settings, gone: Mapping[str, str]
+    ) -> None:
+        # Why each host was given up; `gone` are those that went before the workers were started.
+        self.given_up = dict(gone)
+        # What counts of a scenario, by worker and node id, if that worker never ends it (`host_side.Returning`).
+        self._failing: dict[tuple[object, str], Mapping[str, Any]] = {}
         self._order = order
         self._reports, self._beat = settings.reports_dir, BEAT_SECONDS * settings.timeout_scale
         self._leases: dict[object, Lease] = {}
@@ -109,7 +58,7 @@ class Workers:
     def prepare(self, versions: Collection[str]) -> None:
         """Have every host build what machines with these engines are made from; a scenario tries again and says why."""
         if versions:
-            at_once(lambda host: _ready(host, self._order, f"--engines={','.join(sorted(versions))}"), self._hosts)
+            at_once(lambda host: have_ready(host, self._order, f"--engines={','.join(sorted(versions))}"), self._hosts)
 
     def pytest_configure(self, config: pytest.Config) -> None:
         """Remember the session."""
@@ -140,8 +89,8 @@ class Workers:
             self._spare.add(node)
         node.nodemanager.teardown_nodes = partial(_end, node.nodemanager.group)
 
-    def _receive(self, node: object, channel: Any, collected: Path, piece: tuple[str, int, bytes] | str | bool) -> None:
-        """Take what a worker sends: whether it is still there, which is returned; why it ends; or a piece of a file."""
+    def _receive(self, node: object, channel: Any, collected: Path, piece: Any) -> None:
+        """Take what a worker sends: whether it is still there, why it ends, what fails, or a piece of a file."""
         self._leases[node].renew()
         if piece is False:
             self._leases[node].end()
@@ -150,6 +99,8 @@ class Workers:
                 channel.send(piece)
         elif isinstance(piece, str):
             self._resigned[node] = piece
+        elif isinstance(piece, dict):
+            self._failing |= {(node, nodeid): notes for nodeid, notes in piece.items()}
         else:
             self._keep(collected, *piece)
 
@@ -168,6 +119,18 @@ class Workers:
         """Remember which scenarios have an outcome: that of a host that goes afterwards stays."""
         if report.when == "call" or (report.when == "setup" and not report.passed):
             self._ended.add((getattr(report, "node", None), report.nodeid))
+
+    @pytest.hookimpl(optionalhook=True)
+    def pytest_handlecrashitem(self, crashitem: str, report: Any) -> None:
+        """A verdict that fails a scenario does so also where its worker dies before the end."""
+        run = report.node, crashitem
+        if run not in self._ended:
+            vars(report).update(self._failing.get(run, {}))
+
+    def pytest_terminal_summary(self) -> None:
+        """A run can be green without some of its hosts: say so where everybody reads."""
+        for name, why in self.given_up.items():
+            self._say(said("host {host} was given up: {why}", host=name, why=why))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """What no worker was left for did not run, so it is no good run, although nothing failed."""
@@ -203,11 +166,13 @@ class Workers:
         """Say once that a host can drill no more. What its other workers do well still counts."""
         if name not in self._unfit:
             self._unfit.add(name)
+            self.given_up[name] = why
             self._say(said("host {host} can drill no more: {why}: what it was at begins again", host=name, why=why))
 
     def _lose(self, name: str, group: Any) -> None:
         """Say that a host is gone, and forget its gateways: nobody is there to end them, and execnet would wait."""
         self._lost.add(name)
+        self.given_up.setdefault(name, said("it stopped answering"))
         self._say(said("host {host} is gone: what it was at begins again on others", host=name))
         for gone in [each for each in group if name in (each.id, each.spec.via)]:
             group._unregister(gone)
@@ -264,8 +229,12 @@ class Workers:
         """Whether the scenario has no outcome yet. If so, its reports so far are discarded."""
         if (node, nodeid) in self._ended:
             return False
+        if (node, nodeid) in self._failing:
+            self._dealing().handle_crashitem(nodeid, node)
+            return False
+        self._say(said("{scenario} begins again", scenario=nodeid.rpartition("::")[2]))
         assert self._config is not None
-        reporting: Any = self._config.pluginmanager.get_plugin(REPORTING)
+        reporting: Any = self._config.pluginmanager.get_plugin(host_side.REPORTING)
         reporting.forget(node, nodeid)
         return True
 

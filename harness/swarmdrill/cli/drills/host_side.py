@@ -6,6 +6,7 @@ import sys
 import zlib
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +24,7 @@ from swarmdrill.cli.drills import arguments
 from swarmdrill.fleet.remote.lease import BEAT_SECONDS, Lease
 from swarmdrill.host import resources
 from swarmdrill.machines import registry
+from swarmdrill.observe.verdicts import expected_of
 
 # The controller sends these in addition to xdist's own data: a `DrillOrder`, and the channel for the results.
 ORDER, RESULTS = "swarmdrill_order", "swarmdrill_results"
@@ -30,7 +32,9 @@ ORDER, RESULTS = "swarmdrill_order", "swarmdrill_results"
 COLLECTED = "swarmdrill_collected"
 COLLECTED_FILE = "collected.json"
 # It waits until nobody can write there any more, which is the worker alone. A good end leaves it little to do.
-HEIR = 'read -r word; "$0" -m swarmdrill reap; rm -rf -- "$1"'
+HEIR = 'read -r word; "$0" -m swarmdrill reap; rm -rf -- "$1"; rmdir --ignore-fail-on-non-empty -- "${1%/*}"'
+# The name of the plugin that reports.
+REPORTING = "swarmdrill-reporting"
 
 
 def work(channel: Any) -> None:
@@ -176,11 +180,30 @@ class Returning:
         self._send()
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
-    def pytest_runtest_protocol(self) -> Iterator[None]:
+    def pytest_runtest_protocol(self, item: pytest.Item) -> Iterator[None]:
         """What a scenario leaves comes back as soon as it has ended."""
-        done = yield
+        leave = trace.TRACE.subscribe(partial(self._hear, item))
+        try:
+            return (yield)
+        finally:
+            leave()
+            self._send()
+
+    def _hear(self, item: pytest.Item, event: Event) -> None:
+        """Send a verdict that fails the scenario at once. Else it would go with the host, and another try may hold."""
+        if not isinstance(event, VerdictGiven) or event.outcome is Outcome.UNKNOWN:
+            return
+        expected = [expected_of(claim) for claim in event.claims] or [Outcome.HELD]
+        if any(each not in (event.outcome, Outcome.VARIED) for each in expected):
+            reporting: Any = item.config.pluginmanager.get_plugin(REPORTING)
+            with suppress(OSError):
+                self._channel.send({item.nodeid: reporting.notes.as_failed(item, event)})
+            self._send()
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_runtest_logreport(self) -> None:
+        """The evidence goes before the outcome."""
         self._send()
-        return done
 
     def pytest_sessionfinish(self) -> None:
         """What was written since, as when the lab was taken down."""

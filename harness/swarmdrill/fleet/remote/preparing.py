@@ -30,7 +30,7 @@ CLEAN_SECONDS = 600
 # Set-up creates this file in its own directory. The file later proves that the directory is swarmdrill's.
 MARKER = ".made-by-swarmdrill"
 # All that is ever in it.
-CONTENTS = f"venv .swarmdrill reports constraints.txt {MARKER}"
+CONTENTS = f"venv .swarmdrill reports constraints.txt swarmdrill-*.whl {MARKER}"
 PYTHON = "venv/bin/python"
 INSTALL = "pip install --quiet --disable-pip-version-check"
 CLIENT = ".swarmdrill/bin/docker"
@@ -83,6 +83,7 @@ def set_up(hosts: Sequence[RemoteHost], settings: Settings) -> None:
 
 def _set_one_up(host: RemoteHost, wheel: Path, constraints: Path, images: "_Images", settings: Settings) -> None:
     within = shell.within(host)
+    shell.require_silence(host)
     directory = shlex.quote(host.directory)
     # One that is there and has no marker is somebody's.
     shell.call(
@@ -145,6 +146,7 @@ class _Images:
 def examine(host: RemoteHost, settings: Settings) -> Condition:
     """Look whether the host can drill for this one; changes nothing. Raises LabBroken where it cannot be reached."""
     within = shell.within(host)
+    shell.require_silence(host)
     if not shell.run(host, f"{within} && test -x {PYTHON}").ok:
         return Condition(said("swarmdrill is not there"))
     if shell.run(host, f"{within} && {DIGEST}").stdout.strip() != package.digest():
@@ -165,8 +167,9 @@ def clean(host: RemoteHost) -> None:
         if shell.run(host, f"{within} && test -x venv/bin/swarmdrill").ok:
             shell.call(host, f"{within} && venv/bin/swarmdrill clean --state-dir=.swarmdrill", timeout=CLEAN_SECONDS)
         shell.call(host, f"{within} && rm -rf -- {CONTENTS}", timeout=CLEAN_SECONDS)
-        # Where somebody has put something there, that stays.
-        shell.call(host, f"rmdir -- {shlex.quote(host.directory)}")
+        # Where somebody has put something there, that stays, and the directory is still swarmdrill's.
+        directory = shlex.quote(host.directory)
+        shell.call(host, f"rmdir -- {directory} || {{ : > {directory}/{MARKER}; false; }}")
 
 
 def _settings(settings: Settings) -> str:

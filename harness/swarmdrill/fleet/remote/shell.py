@@ -52,6 +52,13 @@ def call(host: RemoteHost, script: str, *, timeout: float = CALL_SECONDS, stdin:
     return ended.stdout.strip()
 
 
+def require_silence(host: RemoteHost) -> None:
+    """Raise HostFailed where its login prints something, which would be taken for a command's answer."""
+    if noise := call(host, "true"):
+        words = said("its shell prints {words!r} at each login; let it do that on a terminal only", words=noise[:40])
+        raise HostFailed(host, words)
+
+
 def last_words(ended: Ended) -> Message:
     """The last line of what a program said, in its errors where there are any."""
     lines = (ended.stderr.strip() or ended.stdout.strip()).splitlines()

@@ -13,6 +13,7 @@ from swarmdrill.base.redaction import redact
 from swarmdrill.base.statistics import Trial
 from swarmdrill.base.stored import sentences_in, with_sentences, writable
 from swarmdrill.base.trace import first_line, status_of
+from swarmdrill.pytestplugin import session
 from swarmdrill.pytestplugin.items import (
     about_of,
     claims_of,
@@ -26,7 +27,7 @@ from swarmdrill.pytestplugin.items import (
 )
 from swarmdrill.pytestplugin.session import THROUGH, settings_of
 from swarmdrill.results import sources
-from swarmdrill.results.claims import all_claims
+from swarmdrill.results.claims import all_claims, verdict_words
 from swarmdrill.results.overhead import Waited
 from swarmdrill.results.precedence import worst
 from swarmdrill.results.records import ScenarioRecord, ScenarioStatus, Timing, Verdict
@@ -72,15 +73,7 @@ class Notes:
 
     def put_on(self, report: pytest.TestReport, item: pytest.Item, call: pytest.CallInfo[None]) -> None:
         """Add to a phase's report the facts known so far: the scenario, how it ended, and finally what it said."""
-        notes: dict[str, Any] = {"name": name_of(item), "title": title_of(item), "trial": trial_of(item)}
-        if about_of(item):
-            notes["claims"] = list(claims_of(item))
-            notes["source"] = sources.digest_of(item.path)
-            settings = settings_of(item.config)
-            if (engine := engine_of(item, settings)) != settings.engine:
-                notes["engine"] = engine
-        if procedure := procedure_of(item, settings_of(item.config).procedure):
-            notes["procedure"] = procedure
+        notes = _about(item)
         if call.excinfo is not None and not report.passed:
             notes["reason"] = redact(_reason(call.excinfo.value))
             if report.failed:
@@ -97,6 +90,29 @@ class Notes:
             self._verdicts, self._trial, self._times = [], None, []
         setattr(report, NOTES, writable(notes))
         setattr(report, _SENTENCES, sentences_in(notes))
+
+    def as_failed(self, item: pytest.Item, verdict: VerdictGiven) -> dict[str, Any]:
+        """The attributes of a report for a scenario that this verdict has failed, and that may never end."""
+        reason = f"{verdict_words(verdict.claims, verdict.outcome)}: {verdict.message}"
+        ended = {"status": "failed", "through": False, "reason": reason.partition("\n")[0]}
+        notes = {**_about(item), **ended, "verdicts": [asdict(each) for each in self._verdicts]}
+        return {NOTES: writable(notes), _SENTENCES: sentences_in(notes), "longrepr": reason}
+
+
+def _about(item: pytest.Item) -> dict[str, Any]:
+    """What is known of a scenario before it runs."""
+    notes: dict[str, Any] = {"name": name_of(item), "title": title_of(item), "trial": trial_of(item)}
+    if about_of(item):
+        notes["claims"] = list(claims_of(item))
+        notes["source"] = sources.digest_of(item.path)
+        settings = settings_of(item.config)
+        if (engine := engine_of(item, settings)) != settings.engine:
+            notes["engine"] = engine
+    if procedure := procedure_of(item, settings_of(item.config).procedure):
+        notes["procedure"] = procedure
+    if host := session.told(item.config).get(session.HOST):
+        notes["host"] = host
+    return notes
 
 
 def _reason(problem: BaseException) -> str:

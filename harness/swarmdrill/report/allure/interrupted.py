@@ -4,11 +4,18 @@ allure-pytest 2.16.2 gives a test the status of its set-up, and of its call once
 leaves no report, so the result is written as passed.
 """
 
+from pathlib import Path
 from typing import Any
 
 import allure_commons
 import pytest
-from allure_commons.model2 import Status, StatusDetails
+from allure_commons.logger import AllureFileLogger
+from allure_commons.model2 import Status, StatusDetails, TestResult
+from allure_commons.utils import now, uuid4
+
+from swarmdrill.base.languages import localized
+from swarmdrill.results.names import label
+from swarmdrill.results.records import ScenarioRecord
 
 
 class Interrupted:
@@ -40,3 +47,12 @@ def mark_interrupted(config: pytest.Config) -> None:
     config.pluginmanager.register(plugin, "swarmdrill-interrupted")
     allure_commons.plugin_manager.register(plugin)
     config.add_cleanup(lambda: allure_commons.plugin_manager.unregister(plugin))
+
+
+def write_for_a_dead_worker(results: Path, record: ScenarioRecord) -> None:
+    """Write the result that its worker never will, without steps. Else the report of a red run could be all green."""
+    name, ended = label(record.name, record.trial), now()
+    result = TestResult(uuid=uuid4(), name=localized(record.title), fullName=name, historyId=name)
+    result.status, result.statusDetails = record.status, StatusDetails(message=str(record.reason))
+    result.start, result.stop = ended - round(1000 * record.lasted), ended
+    AllureFileLogger(results).report_result(result)

@@ -1,154 +1,14 @@
 """A drill on other hosts: real workers of pytest-xdist behind a pretended `ssh`, whose hosts are directories here."""
 
-import json
 import re
-import sys
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
-from xml.etree import ElementTree
 
 import pytest
 
-from pretended import ROOT
-from pretended.programs import script
-from pretended.reported.command import drill
+from pretended.reported.hosts import Hosts
 from swarmdrill.base.errors import ExitStatus
 
 pytestmark = pytest.mark.session
-
-SCENARIOS = """
-import os, signal, time
-from pathlib import Path
-import pytest
-from swarmdrill.base.errors import LabBroken
-from swarmdrill.base.messages import said
-from swarmdrill.observe.verdicts import expect
-from swarmdrill.pytestplugin.markers import scenario
-
-def end_this_host():
-    once = Path(__file__).with_name("ended")
-    if not once.exists():
-        once.touch()
-        os.kill(os.getppid(), signal.SIGKILL)
-        time.sleep(60)
-
-@scenario(id="all-well", title="All is well", claims=("D1",))
-def test_well():
-    expect(("D1",), said("it is back"), holds=True, observed=said("it is"))
-
-@scenario(id="no-lab", title="The lab breaks")
-def test_breaking():
-    raise LabBroken(said("no route to manager2"))
-
-@scenario(id="refuted", title="A claim is refuted", claims=("D1",))
-def test_refuted():
-    expect(("D1",), said("it is back"), holds=False, observed=said("it is not"))
-
-@scenario(id="host-goes", title="Its host goes")
-def test_going():
-    end_this_host()
-
-@scenario(id="goes-last", title="Its host goes when the controller has another result")
-def test_going_last():
-    reports = Path(__file__).parents[1] / "my project" / "reports" / "allure-results"
-    while not list(reports.glob("*-result.json")):
-        time.sleep(0.05)
-    end_this_host()
-
-@scenario(id="disk-fills", title="The disk of its host is full")
-def test_filling():
-    once = Path(__file__).with_name("ended")
-    if not once.exists():
-        once.touch()
-        Path("full").touch()
-        raise OSError(28, "No space left on device")
-
-@scenario(id="lasts", title="It ends when the other worker has")
-def test_lasting():
-    while not Path("full").exists():
-        time.sleep(0.05)
-    time.sleep(2)
-
-@scenario(id="disk-fills-late", title="The disk is full after a verdict", claims=("D1",))
-def test_filling_late():
-    expect(("D1",), said("it is back"), holds=True, observed=said("it is"))
-    Path("full").touch()
-    raise OSError(28, "No space left on device")
-
-@scenario(id="host-goes-later", title="Its host goes when all is said", claims=("D1",))
-def test_going_later(goes):
-    expect(("D1",), said("it is back"), holds=False, observed=said("it is not"))
-
-@pytest.fixture
-def goes():
-    yield
-    end_this_host()
-"""
-PLACE = {
-    "host": {"system": "Odd 1", "cores": 2, "memory_gib": 4.0, "kernel": "6", "engine": "26.1.5"},
-    "client": {"path": "/usr/bin/docker", "version": "26.1.5"},
-    "docker_host": "unix:///run/docker.sock",
-    "versions": {"python": "3.11"},
-    "nodes": {},
-}
-# Its last two words are the host and the command. What looks at labs says what a host would.
-SSH = """
-for word; do host=$command; command=$word; done
-cd "{hosts}/$host" || {{ echo "ssh: Could not resolve hostname $host" >&2; exit 255; }}
-case $command in *xdist.ready*) echo '{ready}'; exit;; esac
-unset SWARMDRILL_STATE_DIR SWARMDRILL_CLAIMS
-exec sh -c "$command"
-"""
-# What a Python there imports first.
-CUSTOMIZED = """
-from pathlib import Path
-from swarmdrill.base import places
-places.scenarios = lambda: Path({scenarios!r})
-"""
-
-
-class Hosts:
-    """Two hosts, alpha and beta, on which this swarmdrill is."""
-
-    def __init__(self, project: Path) -> None:
-        self.project = project
-        self.scenarios = project.parent / "scenarios"
-        (self.scenarios / "test_it.py").write_text(SCENARIOS, encoding="utf-8")
-        hosts, self._programs = project.parent / "hosts", project.parent / "programs"
-        self._programs.mkdir()
-        ready = json.dumps({"clusters": 2, "place": PLACE})
-        script(self._programs / "ssh", SSH.format(hosts=hosts, ready=ready))
-        script(self._programs / "vagrant", "exit 1")
-        script(self._programs / "sh", 'exec /bin/sh "$@"')
-        # Where an engine keeps everything: /proc is always full.
-        script(self._programs / "docker", "if [ -e full ]; then echo /proc; else echo /nowhere; fi")
-        customized = project.parent / "customized"
-        customized.mkdir()
-        (customized / "sitecustomize.py").write_text(CUSTOMIZED.format(scenarios=str(self.scenarios)))
-        for name in ("alpha", "beta"):
-            programs = hosts / name / "swarmdrill-host" / "venv" / "bin"
-            programs.mkdir(parents=True)
-            script(
-                programs / "python",
-                f"PYTHONPATH='{customized}:{ROOT}/harness' exec '{sys.executable}' \"$@\"",
-            )
-
-    def drill(self, *arguments: str, hosts: tuple[str, ...] = ("alpha", "beta")) -> "tuple[int, str]":
-        named = [f"--host={name}" for name in hosts]
-        done = drill(self.project, *named, *arguments, PATH=str(self._programs))
-        return done.returncode, done.stdout
-
-    def stored(self) -> Mapping[str, Any]:
-        """The one result that the run kept."""
-        (path,) = (self.project / "reports" / "results").iterdir()
-        found: Mapping[str, Any] = json.loads(path.read_text(encoding="utf-8"))
-        return found
-
-    def cases(self) -> list[str]:
-        """The test cases of the JUnit file."""
-        tree = ElementTree.parse(self.project / "reports" / "junit" / "scenarios.xml")
-        return sorted(str(case.get("name")) for case in tree.iter("testcase"))
 
 
 @pytest.fixture
@@ -212,6 +72,27 @@ def test_what_had_its_outcome_does_not_begin_again(hosts: Hosts) -> None:
     assert status == ExitStatus.FAILED, text
     found = {each["name"]: each["status"] for each in hosts.stored()["scenarios"]}
     assert found == {"all-well": "passed", "host-goes-later": "failed"}
+    assert "failed" in hosts.in_allure()
+
+
+def test_nor_does_what_was_refuted_and_had_not_ended(hosts: Hosts) -> None:
+    status, text = hosts.drill("-k", "vanishes")
+    assert status == ExitStatus.FAILED, text
+    (record,) = hosts.stored()["scenarios"]
+    assert (record["status"], [each["outcome"] for each in record["verdicts"]]) == ("failed", ["refuted"])
+    assert list(hosts.stored()["run"]["given_up"]) == [record["host"]]
+    assert (hosts.in_allure(), hosts.cases()) == (["failed"], ["test_vanishing"])
+
+
+def test_a_host_that_goes_while_others_get_ready_costs_nothing(hosts: Hosts) -> None:
+    hosts.at_login("beta", "[ ! -e ready ] || exit 255")
+    status, text = hosts.drill("-k", "well")
+    assert (status, "host beta was given up" in text) == (ExitStatus.GOOD, True), text
+
+
+def test_a_greeting_is_not_taken_for_another_version(hosts: Hosts) -> None:
+    hosts.at_login("beta", "echo Welcome")
+    assert "host beta: its shell prints 'Welcome'" in hosts.drill(hosts=("beta",))[1]
 
 
 def test_a_host_that_goes_when_it_has_nothing_more_to_do_costs_nothing(hosts: Hosts) -> None:
