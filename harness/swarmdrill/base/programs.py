@@ -71,6 +71,33 @@ def on_this_terminal(command: Command) -> int:
         signal.signal(signal.SIGINT, before)
 
 
+def in_foreground(command: Command) -> int:
+    """Run a program with this process's streams, and return its exit status.
+
+    Ctrl-C reaches it from the terminal, and SIGTERM is passed on. Either raises KeyboardInterrupt once it has ended.
+    """
+    received: list[int] = []
+    process: Process | None = None
+
+    def note(number: int, _: object) -> None:
+        received.append(number)
+        if process and number == signal.SIGTERM:
+            process.terminate()
+
+    before = {number: signal.signal(number, note) for number in (signal.SIGINT, signal.SIGTERM)}
+    try:
+        process = subprocess.Popen(command)
+        if received:  # while it was started
+            process.terminate()
+        status = process.wait()
+    finally:
+        for number, handler in before.items():
+            signal.signal(number, handler)
+    if received:
+        raise KeyboardInterrupt
+    return status
+
+
 def run(
     command: Command,
     *,

@@ -186,6 +186,7 @@ def _run(words: list[str]) -> int:
             said("unknown: {words}; `swarmdrill {name} --help` says what there is", words=" ".join(rest), name=name)
         )
     parsed.rest, parsed.command, parsed.lang = rest, command, spoken()
+    parsed.command_line = words
     settings = Settings.read(vars(parsed), ini_file())
     if not (verb and verb.looks):
         from swarmdrill.base.directories import claim_state  # noqa: PLC0415  (it needs what Windows does not have)

@@ -25,13 +25,7 @@ def write(merged: Merged, reports: Path) -> Path:
     product did not write.
     """
     results = reports / RESULTS
-    for part in merged.parts:
-        if part.directory.resolve() == reports:
-            raise UsageProblem(
-                said(
-                    "{directory} is one of the shards: say --reports-dir=DIR for all of them", directory=part.directory
-                )
-            )
+    require_apart([part.directory for part in merged.parts], reports)
     last_run.require_own(reports, results)
     for path in sorted((reports / "junit").glob("*.xml")):
         _require_junit(path)
@@ -48,6 +42,15 @@ def write(merged: Merged, reports: Path) -> Path:
     _merge_junit([part.directory / "junit" for part in merged.parts], reports / "junit")
     session.write_session(results, _environment(merged.parts))
     return results
+
+
+def require_apart(shards: Iterable[Path], reports: Path) -> None:
+    """Raise UsageProblem where the merge would be written over one of the shards."""
+    for directory in shards:
+        if directory.resolve() == reports:
+            raise UsageProblem(
+                said("{directory} is one of the shards: say --reports-dir=DIR for all of them", directory=directory)
+            )
 
 
 def _copy(files: Iterable[Path], target: Path) -> None:

@@ -8,12 +8,14 @@ from pathlib import Path
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.report import last_run
-from swarmdrill.results.names import label
+from swarmdrill.results.names import id_of, label
 from swarmdrill.results.planned import ProfileRecord
 from swarmdrill.results.records import RunRecord, ScenarioRecord, StoredRun, read, too_little
 
 # A commit is known by its first digits.
 _DIGITS = 12
+# The scenarios of `certify` and `upgrade`. Those commands judge more than a scenario's status says.
+_JUDGED_LATER = ("procedure", "upgrade")
 
 
 @dataclass(frozen=True)
@@ -65,7 +67,7 @@ def merge(directories: Sequence[Path]) -> Merged:
     Raises UsageProblem where they are not of one run: another commit, another partition, or the same scenario twice.
     """
     parts = tuple(_part(directory) for directory in directories)
-    _require_one(parts, "version", _version)
+    _require_one(parts, "version", lambda run: version_of(run.swarmdrill, commit=run.commit, clean=run.clean))
     columns: defaultdict[tuple[object, ...], list[Part]] = defaultdict(list)
     for part in parts:
         columns[part.column].append(part)
@@ -75,15 +77,15 @@ def merge(directories: Sequence[Path]) -> Merged:
         _require_one(each, "partition", lambda run: run.shard.partition if run.shard else "none")
         _require_one(each, "profile", lambda run: _asked(run.profile))
         _require_one_procedure(each)
-        _require_once(each)
+        require_once([(part.directory, part.labels) for part in each])
         missing += _missing(each)
         lacking += _lacking(each)
     return Merged(parts, tuple(missing), tuple(lacking))
 
 
-def _version(run: RunRecord) -> str:
+def version_of(package: str, *, commit: str = "", clean: bool | None = None) -> str:
     """What drilled it: the commit, where it ran in a checkout, else the package's version."""
-    return (run.commit[:_DIGITS] or run.swarmdrill) + (" and changes" if run.clean is False else "")
+    return (commit[:_DIGITS] or package) + (" and changes" if clean is False else "")
 
 
 def _asked(profile: ProfileRecord | None) -> str:
@@ -102,40 +104,42 @@ def _part(directory: Path) -> Part:
         raise UsageProblem(
             said("{directory}: a later run began there, and was ended before it stored anything", directory=directory)
         )
+    if any(id_of(record.name) in _JUDGED_LATER for record in part.stored.scenarios):
+        raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=directory))
     return part
 
 
 def _require_one(parts: Sequence[Part], what: str, value: Callable[[RunRecord], str]) -> None:
-    first, *others = parts
-    for other in others:
-        if value(other.stored.run) != value(first.stored.run):
+    require_same(what, [(part.directory, value(part.stored.run)) for part in parts])
+
+
+def require_same(what: str, values: Sequence[tuple[Path, str]]) -> None:
+    """Raise UsageProblem unless all directories have the same value."""
+    (first, one), *others = values
+    for other, another in others:
+        if another != one:
             raise UsageProblem(
                 said(
                     "{first} and {other} are not of one run: their {what} is {one} and {another}",
-                    first=first.directory,
-                    other=other.directory,
+                    first=first,
+                    other=other,
                     what=what,
-                    one=value(first.stored.run),
-                    another=value(other.stored.run),
+                    one=one,
+                    another=another,
                 )
             )
 
 
-def _require_once(parts: Sequence[Part]) -> None:
-    """Refuse what more than one part has drilled: nobody can say which of them counts."""
-    where: dict[str, Part] = {}
-    for part in parts:
-        for name in dict.fromkeys(part.labels):
-            other = where.setdefault(name, part)
-            if other is not part:
+def require_once(drilled: Sequence[tuple[Path, Sequence[str]]]) -> None:
+    """Refuse what more than one directory has drilled: nobody can say which of them counts."""
+    where: dict[str, Path] = {}
+    for directory, names in drilled:
+        for name in dict.fromkeys(names):
+            if name in where:
                 raise UsageProblem(
-                    said(
-                        "{name} is there twice, in {one} and {another}",
-                        name=name,
-                        one=other.directory,
-                        another=part.directory,
-                    )
+                    said("{name} is there twice, in {one} and {another}", name=name, one=where[name], another=directory)
                 )
+            where[name] = directory
 
 
 def _require_one_procedure(parts: Sequence[Part]) -> None:
@@ -149,6 +153,9 @@ def _missing(parts: Sequence[Part]) -> Iterator[Message]:
     """What some part was to drill, and none has."""
     there = Counter(name for part in parts for name in part.labels)
     shard = parts[0].stored.run.shard
+    for part in () if shard else parts:
+        for name in Counter(part.stored.run.selected) - there:
+            yield said("missing: {name}, which {directory} had selected", name=name, directory=part.directory)
     for number, planned in enumerate(shard.planned if shard else (), start=1):
         for name, times in Counter(planned).items():
             if there[name] < times:

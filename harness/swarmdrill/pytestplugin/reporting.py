@@ -2,7 +2,7 @@
 
 import os
 import sys
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import ExitStack
 from functools import partial
@@ -23,7 +23,7 @@ from swarmdrill.pytestplugin.record.notes import Notes, broke, record_of
 from swarmdrill.pytestplugin.record.secrets import sweep, without_secrets
 from swarmdrill.pytestplugin.run_file import RunFile
 from swarmdrill.pytestplugin.session import HOST, controls_workers, told, worker_id
-from swarmdrill.pytestplugin.xdist.hooks import collected_name
+from swarmdrill.pytestplugin.xdist.hooks import collected_name, selected_by
 from swarmdrill.report import last_run, summary
 from swarmdrill.report.allure import page as allure_page, session
 from swarmdrill.report.allure.listening import listen
@@ -32,6 +32,7 @@ from swarmdrill.report.allure.subscriber import AllureReport
 from swarmdrill.report.console import TELLER, Console
 from swarmdrill.report.telemetry import traces
 from swarmdrill.report.transcript import Transcript
+from swarmdrill.results.names import label
 from swarmdrill.results.planned import read_profile
 from swarmdrill.results.records import (
     ScenarioRecord,
@@ -49,7 +50,7 @@ class Reporting:
         self._controls_workers = controls_workers(config)
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._file = RunFile(config, settings, self._profile)
-        self._came_to_summary = False
+        self._came_to_summary = self._began = False
         self._notes = Notes()
         # By worker and node id: a file that is named twice runs twice, perhaps at once.
         self._phases: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
@@ -165,6 +166,7 @@ class Reporting:
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         """A headline per scenario."""
+        self._began = True
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is not None and not self._worker and not self._controls_workers:
             reporter.write_line(f"\n{nodeid}")
@@ -181,6 +183,9 @@ class Reporting:
 
     def _too_little(self) -> list[Message]:
         """What did not run that should have; a shard of a shared run leaves the numbers to `swarmdrill merge`."""
+        ran = Counter(label(record.name, record.trial) for record in self.records)
+        if self._began and (left := Counter(selected_by(self._config)) - ran):
+            return [said("selected but not drilled: {count}, first {name}", count=left.total(), name=next(iter(left)))]
         if self._settings.shard is not None or not self.records:
             return []
         return too_little(self.records, self._profile, said("nothing was drilled: every scenario was skipped"))

@@ -18,7 +18,7 @@ from swarmdrill.machines.lab import default_lab
 from swarmdrill.machines.provider import Provider
 from swarmdrill.pytestplugin.record import place
 from swarmdrill.pytestplugin.session import elsewhere, parallel_workers
-from swarmdrill.pytestplugin.xdist.hooks import shard_of
+from swarmdrill.pytestplugin.xdist.hooks import selected_by, shard_of
 from swarmdrill.results.planned import ProfileRecord
 from swarmdrill.results.records import (
     UNFINISHED,
@@ -108,6 +108,7 @@ class RunFile:
             load=self._load,
             shard=shard_of(self._config),
             profile=self._profile,
+            selected=selected_by(self._config),
         )
 
     def _provider(self) -> Provider:

@@ -109,6 +109,9 @@ class RunRecord:
     ] = field(default_factory=dict)
     shard: Annotated[ShardRecord | None, Field(description="null: the run was not shared")] = None
     profile: Annotated[ProfileRecord | None, Field(description="null: the run was not asked for numbers")] = None
+    selected: Annotated[
+        tuple[Text, ...], Field(description="the scenarios and trials that it was to drill; empty: not known")
+    ] = ()
 
     @property
     def began(self) -> float:

@@ -105,3 +105,21 @@ def test_a_stack_that_never_runs_is_a_bad_request(product: Product) -> None:
     assert "before anything was done to it, the stack does not serve" in text.splitlines()[-1]
     assert "/no/such/program" in text.splitlines()[-1]
     assert not (product.tmp_path / "reports" / "certificate.json").exists()
+
+
+def test_two_shards_merge_into_two_signed_certificates(product: Product) -> None:
+    names, place = ("document", "tar"), product.tmp_path
+    drills = [f"examples/procedures/{name}/drill.yaml" for name in names]
+    for number in (1, 2):
+        own = (f"--shard={number}/2", f"--reports-dir={place}/{number}")
+        done = product.swarmdrill("certify", *drills, "--disaster=stack-removed", "--managers=1", *own, seconds=SECONDS)
+        assert done.returncode == 0, done.stdout + done.stderr
+    half = product.swarmdrill("merge", f"{place}/1", f"--reports-dir={place}/all")
+    assert half.returncode == 3, half.stderr
+    assert "missing: examples-procedures-tar, of shard 2/2" in half.stderr
+    whole = product.swarmdrill("merge", f"{place}/1", f"{place}/2", f"--reports-dir={place}/all")
+    assert whole.returncode == 0, whole.stdout + whole.stderr
+    assert len(list(place.glob("all/results/*.json"))) == 2
+    for name in names:
+        verified = product.swarmdrill("verify-certificate", f"{place}/all/jobs/examples-procedures-{name}")
+        assert verified.returncode == 0, verified.stdout + verified.stderr

@@ -1,6 +1,7 @@
 """The examples for runs in parts: their commands as they stand drill every part once, and put all of them together."""
 
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -40,6 +41,12 @@ write(a_run(record(name=planned[shard.number - 1][0]), **about), settings.report
 
 def read(name: str) -> Any:
     return YAML(typ="safe", pure=True).load(CI / name)
+
+
+def merge_in(name: str) -> str:
+    """The command that the example's comment tells its reader to run."""
+    (command,) = re.findall(r"swarmdrill merge [^`\n]+", (CI / name).read_text(encoding="utf-8"))
+    return str(command)
 
 
 @pytest.fixture
@@ -97,14 +104,14 @@ def kubernetes(repository: Path) -> Iterator[str]:
     assert (job["completions"], job["completionMode"]) == (PARTS, "Indexed")
     for index in range(PARTS):
         run(repository, container["command"], JOB_COMPLETION_INDEX=str(index))
-    yield run(repository, ["sh", "-c", "swarmdrill merge reports/part-*"])
+    yield run(repository, ["sh", "-c", merge_in("kubernetes/job.yaml")])
 
 
 def slurm(repository: Path) -> Iterator[str]:
     for task in range(1, PARTS + 1):
         array = {"SLURM_ARRAY_TASK_ID": str(task), "SLURM_ARRAY_TASK_COUNT": str(PARTS), "SLURM_JOB_ID": "7"}
         run(repository, [str(CI / "slurm" / "drill.sbatch")], **array)
-    yield run(repository, ["sh", "-c", "swarmdrill merge reports/part-*"])
+    yield run(repository, ["sh", "-c", merge_in("slurm/drill.sbatch")])
 
 
 @pytest.mark.parametrize("how", [github, gitlab, kubernetes, slurm])

@@ -5,6 +5,8 @@ from pathlib import Path
 import pytest
 
 from pretended.drills import drill
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.fleet.merging import merge
 from swarmdrill.results.names import label
 
 pytestmark = pytest.mark.session
@@ -22,7 +24,7 @@ def test_shards_drill_all_of_it_and_each_once(tmp_path: Path) -> None:
         (document,) = session.stored()
         shard = document["run"]["shard"]
         drilled = [label(each["name"], each["trial"]) for each in document["scenarios"]]
-        assert sorted(drilled) == sorted(shard["planned"][number - 1])
+        assert sorted(drilled) == sorted(shard["planned"][number - 1]) == sorted(document["run"]["selected"])
         assert f"shard {number}/2: 2 of 4 scenarios; partition {shard['partition']}: 2, 2" in session.text
         found.append((shard["partition"], [name for part in shard["planned"] for name in part]))
     assert found[0] == found[1]
@@ -75,3 +77,15 @@ def test_a_profile_that_is_no_good_is_refused(tmp_path: Path, how: tuple[str, ..
     assert session.status == pytest.ExitCode.USAGE_ERROR, session.text
     assert told in session.text
     assert "Traceback" not in session.text
+
+
+def test_a_run_that_ends_early_is_red_without_a_profile_and_so_is_its_merge(tmp_path: Path) -> None:
+    (tmp_path / "early.py").write_text(
+        "def pytest_runtestloop(session):\n"
+        "    return session.config.hook.pytest_runtest_protocol(item=session.items[0], nextitem=None)\n"
+    )
+    session = drill(tmp_path, *GOOD, "-p", "early")
+    assert session.status == pytest.ExitCode.NO_TESTS_COLLECTED, session.text
+    assert "selected but not drilled: 3, first some[" in session.text
+    merged = merge([session.reports])
+    assert (merged.status, len(merged.missing)) == (ExitStatus.LAB_BROKE, 3)

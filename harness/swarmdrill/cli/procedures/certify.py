@@ -2,6 +2,7 @@
 
 import argparse
 import json
+import os
 import shlex
 import sys
 from collections.abc import Mapping, Sequence
@@ -24,11 +25,13 @@ from swarmdrill.certify.request.compose_file import ComposeFile
 from swarmdrill.certify.request.drill_file import Disaster, ReadDrill, read_drill
 from swarmdrill.certify.request.fields import MACHINE_NAME, On
 from swarmdrill.certify.stage.logins import require_passwords
+from swarmdrill.cli import batches
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.engine_choice import with_engine
 from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
+from swarmdrill.fleet import batch
 from swarmdrill.machines import registry
 from swarmdrill.machines.capabilities import lacking
 from swarmdrill.procedures import loading
@@ -48,9 +51,12 @@ STATUSES = {
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What is drilled, and how often."""
-    parser.usage = said("{prog} [options] [{drill}]", prog=parser.prog, drill=DRILL)
+    parser.usage = said("{prog} [options] [{drill}]", prog=parser.prog, drill=f"{DRILL} ...")
     parser.add_argument(
-        "drill", nargs="?", default=DRILL, type=places.at_home, help=said("the drill (default {drill})", drill=DRILL)
+        "drills",
+        nargs="*",
+        metavar="drill",
+        help=said("the drill (default {drill}); several get a certificate each", drill=DRILL),
     )
     parser.add_argument(
         "--disaster", metavar="NAME", action="append", default=[], help=said("only this one; may be repeated")
@@ -76,7 +82,25 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     """Drill each disaster on machines of its own, write the certificate, and say the verdict."""
     # Whatever comes now: nobody may take the last certificate for this run's.
     files.remove(given.reports_dir)
-    drill = read_drill(Path(arguments.drill))
+    batch.forget(given.reports_dir)
+    named = arguments.drills or [DRILL]
+    if len(named) > 1 or given.shard:
+        return batches.run([_job(word, arguments) for word in named], given)
+    return _certify(read_drill(places.at_home(named[0])), arguments)
+
+
+def _job(word: str, arguments: argparse.Namespace) -> batch.BatchJob:
+    """The job that certifies one of the named files. Raises UsageProblem where that is no drill."""
+    drill = read_drill(places.at_home(word))
+    lab = settings_of(drill, argparse.Namespace(**vars(arguments) | {"shard": "all"}), repeat=arguments.trials)
+    chosen = _chosen(arguments, drill)
+    others = [each for each in batches.words_without(arguments)[1:] if each not in arguments.drills]
+    title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")
+    request = batches.request_of(drill, lab, sorted(chosen), arguments.trials, arguments.publish_as_host)
+    return batch.BatchJob(title, ("certify", word, *others), len(chosen) * arguments.trials, request)
+
+
+def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
     settings = with_engine(settings_of(drill, arguments, repeat=arguments.trials), arguments)
     stacks = stacks_of(drill, settings, as_host=arguments.publish_as_host)
     require_passwords(drill, variables())

@@ -9,7 +9,7 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
-from swarmdrill.fleet import merged_files, merging
+from swarmdrill.fleet import batch, merged_batch, merged_files, merging
 from swarmdrill.report import summary
 from swarmdrill.report.allure import page as allure_page
 
@@ -27,6 +27,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Check that the parts are of one run, write what they left into the reports directory, and say how it ended."""
+    if any(map(merged_batch.is_shard, arguments.parts)):
+        return _of_batch(merged_batch.merge(arguments.parts), settings)
     merged = merging.merge(arguments.parts)
     results = merged_files.write(merged, settings.reports_dir)
     report = _report(results, settings)
@@ -34,6 +36,17 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     summary.write_page(merged.records, report)
     for problem in (*merged.missing, *merged.lacking):
         print(f"  {localized(problem)}", file=sys.stderr)
+    return merged.status
+
+
+def _of_batch(merged: merged_batch.MergedBatch, settings: Settings) -> ExitStatus:
+    report = _report(merged_batch.write(merged, settings.reports_dir), settings)
+    lines = [localized(batch.line(place.name, job.status)) for place, job in merged.jobs.items()]
+    missing = [*map(localized, merged.missing)]
+    print(*lines, localized(said("  report: {report}", report=report)), sep="\n")
+    summary.add_to_page("".join(f"- {line}\n" for line in (*lines, *missing)))
+    for problem in missing:
+        print(f"  {problem}", file=sys.stderr)
     return merged.status
 
 

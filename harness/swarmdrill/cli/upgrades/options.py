@@ -51,6 +51,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add("--to", dest="after", metavar="ENGINE", help=said("the one that is wanted"))
     add("--via", metavar="ENGINE", action="append", default=[], help=said("one between; may be repeated"))
+    add("--pair", metavar="FROM,TO", action="append", default=[], help=said("one upgrade of several; may be repeated"))
     add_file("--stack", help=said("your compose file"))
     add(
         "--http-port",

@@ -30,8 +30,9 @@ from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.plugins import Registered
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
-from swarmdrill.cli.upgrades import options, trials
+from swarmdrill.cli.upgrades import matrix, options, trials
 from swarmdrill.cli.upgrades.trials import STATUSES
+from swarmdrill.fleet import batch
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
 
@@ -42,12 +43,16 @@ add_arguments = options.add_arguments
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Drill the upgrade, write the page, and say the decision."""
     looks = (arguments.check_context, arguments.backup, arguments.daemon_json, arguments.api_client)
-    only_looks = arguments.before is None and any(looks)
+    only_looks = arguments.before is None and not arguments.pair and any(looks)
     # First of all: a request that is refused must not leave the last decision.
     previous = "" if arguments.plan or only_looks else page.remove(settings.reports_dir)
+    if not (arguments.plan or only_looks):
+        batch.forget(settings.reports_dir)
     options.require_own(arguments)
     if only_looks:
         return _check(arguments, settings)
+    if arguments.pair or settings.shard:
+        return matrix.run(arguments, settings)
     names, drill = options.engines(arguments, settings), options.drill(arguments, settings)
     own = settings_of(drill, arguments, engine=names[0])
     shape = dataclasses.replace(own, engine=names[0], reuse=False, keep="never", repeat=1)

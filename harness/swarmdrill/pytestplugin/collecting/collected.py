@@ -36,6 +36,7 @@ class Collection:
 
     scenarios: Mapping[str, Collected]
     shard: ShardRecord | None = None
+    selected: tuple[str, ...] = ()
 
 
 _STORED: TypeAdapter[Collection] = TypeAdapter(Collection)

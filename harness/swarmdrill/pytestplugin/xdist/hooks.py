@@ -12,7 +12,7 @@ from swarmdrill.base.settings import variables
 from swarmdrill.fleet.units import Expected
 from swarmdrill.pytestplugin.collecting import foresight, last_junit, sharding
 from swarmdrill.pytestplugin.collecting.sharding import SHARD
-from swarmdrill.pytestplugin.items import LAB_SECONDS, needs_cluster
+from swarmdrill.pytestplugin.items import LAB_SECONDS, name_of, needs_cluster, trial_of
 from swarmdrill.pytestplugin.session import TOLD_TO_DRILL, controls_workers, elsewhere, is_drill, settings_of, told
 
 if TYPE_CHECKING:
@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 AUTO_VARIABLE = "PYTEST_XDIST_AUTO_NUM_WORKERS"
 COLLECTED = "swarmdrill_collected"
 _OWN_WAY = pytest.StashKey[bool]()
+_SELECTED = pytest.StashKey[list[pytest.Item]]()
 _COLLECTED = pytest.StashKey[Path]()
 
 
@@ -74,6 +75,7 @@ def pytest_configure_node(node: Any) -> None:
 def pytest_collection_finish(session: pytest.Session) -> None:
     """Report the collected scenarios to the process that asked for them."""
     config = session.config
+    config.stash[_SELECTED] = session.items
     if path := told(config).get(COLLECTED) or variables().get(foresight.VARIABLE):
         from swarmdrill.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
@@ -81,7 +83,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
         last_junit.keep(config)
         settings = settings_of(config)
         found = {item.nodeid: collected.of(item, settings) for item in session.items if needs_cluster(item)}
-        collected.write(collected.Collection(found, config.stash.get(SHARD, None)), Path(path))
+        collected.write(collected.Collection(found, config.stash.get(SHARD, None), selected_by(config)), Path(path))
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -136,6 +138,16 @@ def shard_of(config: pytest.Config) -> "ShardRecord | None":
     from swarmdrill.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
     return collected.read(config.stash[_COLLECTED]).shard
+
+
+def selected_by(config: pytest.Config) -> tuple[str, ...]:
+    """The labels of the scenarios that this session is to drill. A controller is told by a worker."""
+    from swarmdrill.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
+    from swarmdrill.results.names import label  # noqa: PLC0415
+
+    if _SELECTED in config.stash:
+        return tuple(label(name_of(item), trial_of(item)) for item in config.stash[_SELECTED] if needs_cluster(item))
+    return collected.read(config.stash[_COLLECTED]).selected if _COLLECTED in config.stash else ()
 
 
 def expected(config: pytest.Config) -> "dict[str, Expected]":

@@ -1,0 +1,77 @@
+"""Run a shard's jobs one after the other: each is the ordinary command, with a process and reports of its own."""
+
+import argparse
+import sys
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+
+import swarmdrill
+from swarmdrill.base import places, programs
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.languages import localized, spoken
+from swarmdrill.base.messages import said
+from swarmdrill.base.settings import Settings, Shard
+from swarmdrill.certify.certificate.document import drilled_files
+from swarmdrill.certify.request.compose_file import read_compose
+from swarmdrill.certify.request.drill_file import ReadDrill
+from swarmdrill.cli.help_page import argparse_translated
+from swarmdrill.fleet import batch, merging
+from swarmdrill.host import facts
+from swarmdrill.report import last_run
+
+
+def words_without(arguments: argparse.Namespace, *options: str) -> list[str]:
+    """The command line without these options, and without those that are set for each job."""
+    with argparse_translated():
+        parser = argparse.ArgumentParser(allow_abbrev=False, add_help=False)
+    for option in ("--shard", "--reports-dir", *options):
+        parser.add_argument(option)
+    return [word for word in parser.parse_known_args(arguments.command_line)[1] if word != "--"]
+
+
+def request_of(drill: ReadDrill, settings: Settings, *options: object) -> str:
+    """What shards must agree on: the contents of a drill's files, its lab, and these options."""
+    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
+    digests = sorted(each.sha256 for each in drilled_files(drill, stacks, {}))
+    return repr((digests, settings.provider, settings.engine, settings.managers, settings.workers, options))
+
+
+def announce(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.BatchRecord:
+    """Split the jobs, and print which shard has which. Raises UsageProblem."""
+    version = merging.version_of(swarmdrill.__version__, **facts.source(places.PACKAGE))
+    record = batch.plan(jobs, settings.shard or Shard(1, 1), version)
+    own = record.shard
+    told = said("shard {number}/{of}; partition {partition}", number=own.number, of=own.of, partition=own.partition)
+    parts = (f"  {number}/{own.of}: {', '.join(names)}" for number, names in enumerate(own.planned, start=1))
+    print(localized(told), *parts, sep="\n", flush=True)
+    return record
+
+
+def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
+    """Run this shard's jobs. A bad outcome does not stop the others; an interrupt does."""
+    record, reports = announce(jobs, settings), settings.reports_dir
+    batch.write(record, reports)
+    by_name = {job.name: job for job in jobs}
+    for name in record.shard.planned[record.shard.number - 1]:
+        print(f"\n{name}", flush=True)
+        record = replace(record, ended={**record.ended, name: _run_job(by_name[name], reports / batch.JOBS / name)})
+        batch.write(record, reports)
+    print("", *(localized(batch.line(name, job.status)) for name, job in record.ended.items()), sep="\n")
+    return batch.worst(job.status for job in record.ended.values())
+
+
+def _run_job(job: batch.BatchJob, reports: Path) -> batch.JobRecord:
+    earlier, old = set(reports.glob("results/*.json")), batch.documents(reports)
+    own = ("--shard=all", f"--reports-dir={reports}", f"--lang={spoken()}")
+    ended = programs.in_foreground([sys.executable, "-m", "swarmdrill", *job.words, *own])
+    if ended == ExitStatus.INTERRUPTED:
+        raise KeyboardInterrupt
+    # A process that dies at its start ends with 1 too, and leaves the last run's documents. That is no verdict.
+    if batch.documents(reports) == old:
+        last_run.remove_documents(reports, old)
+    documents = batch.documents(reports)
+    is_verdict = bool(documents) and ended in (ExitStatus.GOOD, ExitStatus.FAILED)
+    status = ExitStatus(ended) if is_verdict or ended == ExitStatus.BAD_REQUEST else ExitStatus.LAB_BROKE
+    runs = sorted(path.name for path in set(reports.glob("results/*.json")) - earlier)
+    return batch.JobRecord(status, documents, tuple(runs))

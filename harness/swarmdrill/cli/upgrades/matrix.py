@@ -1,0 +1,43 @@
+"""An upgrade's matrix as a batch: one job for each pair of engines and each seed."""
+
+import argparse
+from collections.abc import Iterator
+from dataclasses import replace
+
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.base.settings import Settings
+from swarmdrill.certify.upgrades.moves import Roster
+from swarmdrill.cli import batches
+from swarmdrill.cli.procedures.shape import settings_of
+from swarmdrill.cli.upgrades import options
+from swarmdrill.fleet.batch import BatchJob
+
+
+def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    """Check the whole matrix, then drill this shard's part. `--plan` prints the partition alone."""
+    if arguments.pair and (arguments.before or arguments.after or arguments.via):
+        raise UsageProblem(said("say --pair or --from and --to, not both"))
+    if wrong := [pair for pair in arguments.pair if pair.count(",") != 1 or not all(pair.split(","))]:
+        raise UsageProblem(said("--pair {pair}: say two engines, as 26.1.5,28.5.2", pair=wrong[0]))
+    pairs = [pair.split(",") for pair in arguments.pair] or [[arguments.before, arguments.after]]
+    asked = [vars(arguments) | {"before": before, "after": after, "shard": "all"} for before, after in pairs]
+    jobs = [job for each in asked for job in _jobs(argparse.Namespace(**each), settings)]
+    if arguments.plan:
+        batches.announce(jobs, settings)
+        return ExitStatus.GOOD
+    return batches.run(jobs, settings)
+
+
+def _jobs(arguments: argparse.Namespace, settings: Settings) -> Iterator[BatchJob]:
+    names, drill = options.engines(arguments, settings), options.drill(arguments, settings)
+    lab = replace(settings_of(drill, arguments, engine=names[0]), engine=names[0])
+    asked = options.request(arguments, names, Roster(lab.managers, lab.workers, len(names) - 1))
+    # The drill that is made of --stack has this machine's paths in it.
+    stack = arguments.stack and repr((arguments.stack.read_bytes(), arguments.http_port, lab.provider, asked))
+    request = stack or batches.request_of(drill, lab, asked)
+    words = batches.words_without(arguments, "--pair", "--from", "--to", "--seed", "--trials")
+    words += [f"--from={arguments.before}", f"--to={arguments.after}"]
+    for seed in range(arguments.seed, arguments.seed + (arguments.trials or 1)):
+        title = "-to-".join(names) + (f"-seed-{seed}" if arguments.trials else "")
+        yield BatchJob(title, (*words, f"--seed={seed}"), 1, request)

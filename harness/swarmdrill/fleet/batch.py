@@ -1,0 +1,128 @@
+"""A batch: many certificates or upgrades in one command. A shard takes whole jobs, and records how each ended."""
+
+import re
+import time
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from hashlib import sha256
+from pathlib import Path
+from typing import Annotated, Literal
+
+from pydantic import Field, TypeAdapter, ValidationError
+from pydantic.dataclasses import dataclass
+
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.settings import Shard
+from swarmdrill.base.stored import CLOSED, problem
+from swarmdrill.fleet import partition
+from swarmdrill.fleet.units import Expected
+from swarmdrill.report import last_run
+from swarmdrill.results.planned import ShardRecord
+
+FILE = "batch.json"
+JOBS = "jobs"
+_DOCUMENT = re.compile(r"(certificate|upgrade)\.(dsse\.json|json|html|svg|md)")
+# Records come from other machines, so a name must not lead out of its directory.
+FileName = Annotated[str, Field(pattern=r"^\w[^/\\]*$")]
+
+
+@dataclass(frozen=True, config=CLOSED)
+class BatchJob:
+    """One certificate or decision: the `words` of its command, and how many `labs` it boots.
+
+    `request` has what all shards must agree on, such as the digests of its files.
+    """
+
+    title: str
+    words: tuple[str, ...]
+    labs: int
+    request: str
+
+    @property
+    def name(self) -> str:
+        """The title as the name of a directory."""
+        return re.sub(r"[^\w.]+", "-", self.title).strip(".-") or "drill"
+
+
+@dataclass(frozen=True, config=CLOSED)
+class JobRecord:
+    """How a job ended: its status, the SHA-256 of its documents by name, and the files of the runs that it stored."""
+
+    status: ExitStatus
+    documents: Mapping[FileName, str]
+    runs: tuple[FileName, ...]
+
+
+@dataclass(frozen=True, config=CLOSED)
+class BatchRecord:
+    """What one shard stores. `requests` has a digest for every job of all shards; `began` is in epoch seconds."""
+
+    format: Literal["swarmdrill.batch/1"]
+    version: str
+    began: float
+    shard: ShardRecord
+    requests: Mapping[FileName, str]
+    ended: Mapping[FileName, JobRecord]
+
+
+_STORED = TypeAdapter(BatchRecord)
+
+
+def plan(jobs: Sequence[BatchJob], shard: Shard, version: str) -> BatchRecord:
+    """The record of a shard that has not begun. Raises UsageProblem for a job named twice, and for too many shards."""
+    names = [job.name for job in jobs]
+    if twice := [name for name, times in Counter(names).items() if times > 1]:
+        raise UsageProblem(said("two jobs have the name {name}: name each one once", name=twice[0]))
+    if len(jobs) < shard.of:
+        raise UsageProblem(
+            said("shard {shard}: there are more shards than jobs ({count})", shard=str(shard), count=len(jobs))
+        )
+    parts = partition.split(names, [Expected(seconds=job.labs) for job in jobs], shard.of, boot=0)
+    planned = tuple(tuple(sorted(names[index] for index in part)) for part in parts)
+    requests = {job.name: sha256(job.request.encode()).hexdigest() for job in jobs}
+    own = ShardRecord(shard.number, partition.digest(planned), planned)
+    return BatchRecord("swarmdrill.batch/1", version, time.time(), own, requests, {})
+
+
+def write(record: BatchRecord, reports: Path) -> None:
+    """Store the record; a kill leaves the old one or the new one."""
+    reports.mkdir(parents=True, exist_ok=True)
+    unfinished = reports / f"{FILE}.tmp"
+    unfinished.write_bytes(_STORED.dump_json(record, indent=1) + b"\n")
+    unfinished.replace(reports / FILE)
+
+
+def read(reports: Path) -> BatchRecord:
+    """The record in a reports directory. Raises UsageProblem where it is damaged."""
+    path = reports / FILE
+    try:
+        return _STORED.validate_json(path.read_bytes())
+    except ValidationError as wrong:
+        raise UsageProblem(said("{path}: {problem}", path=path, problem=problem(wrong))) from None
+
+
+def forget(reports: Path) -> None:
+    """Remove the last batch's record, so that nobody takes it for this command's."""
+    last_run.remove_documents(reports, [FILE])
+
+
+def documents(directory: Path) -> dict[str, str]:
+    """The SHA-256 of each file of the certificate or decision in a directory, by name."""
+    found = (path for path in sorted(directory.glob("*")) if _DOCUMENT.fullmatch(path.name))
+    return {path.name: sha256(path.read_bytes()).hexdigest() for path in found}
+
+
+def worst(statuses: Iterable[ExitStatus]) -> ExitStatus:
+    """A finding counts first, then what is not known, then what was refused."""
+    found = set(statuses) - {ExitStatus.GOOD}
+    return min(found, key=lambda each: (each is ExitStatus.BAD_REQUEST, each), default=ExitStatus.GOOD)
+
+
+def line(name: str, status: ExitStatus) -> Message:
+    """How a job ended, for the terminal."""
+    return {
+        ExitStatus.GOOD: said("✓ {name}: passed", name=name),
+        ExitStatus.FAILED: said("✗ {name}: failed", name=name),
+        ExitStatus.BAD_REQUEST: said("! {name}: the request was refused", name=name),
+    }.get(status, said("? {name}: no verdict", name=name))

@@ -1,0 +1,88 @@
+"""The shards of a batch as one: every job once, with its documents as they were signed."""
+
+import json
+import shutil
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from pathlib import Path
+
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.messages import Message, said
+from swarmdrill.fleet import batch, merged_files, merging
+from swarmdrill.report import last_run
+from swarmdrill.results.records import read
+
+
+@dataclass(frozen=True)
+class MergedBatch:
+    """The directories of the shards, how each job ended by its own directory, and a sentence for each missing job."""
+
+    shards: Sequence[Path]
+    jobs: Mapping[Path, batch.JobRecord]
+    missing: Sequence[Message]
+
+    @property
+    def status(self) -> ExitStatus:
+        """One for all jobs; of a missing one nothing is known."""
+        return batch.worst([*(job.status for job in self.jobs.values()), *(ExitStatus.LAB_BROKE for _ in self.missing)])
+
+
+def is_shard(directory: Path) -> bool:
+    """Whether the last thing that ran in a reports directory was a batch."""
+    if not (directory / batch.FILE).exists():
+        return False
+    return max(last_run.beginnings(directory), default=0) < int(batch.read(directory).began)
+
+
+def merge(directories: Sequence[Path]) -> MergedBatch:
+    """Add up the shards. Raises UsageProblem where they are not of one batch, or a job is there twice."""
+    if others := [directory for directory in directories if not is_shard(directory)]:
+        raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=others[0]))
+    shards = [(directory, batch.read(directory)) for directory in directories]
+    merging.require_same("version", [(place, each.version) for place, each in shards])
+    merging.require_same("partition", [(place, each.shard.partition) for place, each in shards])
+    first = shards[0][1]
+    for name in first.requests:
+        merging.require_same(name, [(place, each.requests.get(name, "")[:12]) for place, each in shards])
+    merging.require_once([(place, list(each.ended)) for place, each in shards])
+    jobs = {place / batch.JOBS / name: job for place, each in shards for name, job in each.ended.items()}
+    changed = [place for place, job in jobs.items() if batch.documents(place) != job.documents]
+    missing = [said("{directory}: its documents are missing or were changed", directory=place) for place in changed]
+    there = {place.name for place in jobs}
+    missing += [
+        said("missing: {name}, of shard {number}/{of}", name=name, number=number, of=first.shard.of)
+        for number, planned in enumerate(first.shard.planned, start=1)
+        for name in planned
+        if name not in there
+    ]
+    for place in changed:
+        jobs[place] = batch.JobRecord(batch.worst([jobs[place].status, ExitStatus.LAB_BROKE]), {}, ())
+    return MergedBatch(directories, jobs, missing)
+
+
+def write(merged: MergedBatch, reports: Path) -> Path:
+    """Write one report of all jobs, and each job's documents below `jobs`. Returns the place of Allure's results."""
+    merged_files.require_apart(merged.shards, reports)
+    parts = [
+        merging.Part(place, read(place / "results" / run)) for place, job in merged.jobs.items() for run in job.runs
+    ]
+    results = merged_files.write(merging.Merged(tuple(parts), (), ()), reports)
+    for part in parts:
+        for path in (part.directory / merged_files.RESULTS).glob("*-result.json"):
+            _name_job(results / path.name, part.directory.name)
+    batch.forget(reports)
+    for old in (reports / batch.JOBS).glob("*/"):
+        last_run.remove_documents(old, batch.documents(old))
+    for place, job in merged.jobs.items():
+        target = reports / batch.JOBS / place.name
+        target.mkdir(parents=True, exist_ok=True)
+        for name in job.documents:
+            shutil.copyfile(place / name, target / name)
+    return results
+
+
+def _name_job(path: Path, job: str) -> None:
+    """Allure would take the same disaster of two jobs for retries of one test, and show the later outcome alone."""
+    result = json.loads(path.read_bytes())
+    result |= {key: f"{job}: {result[key]}" for key in ("name", "fullName", "historyId", "testCaseId") if key in result}
+    path.write_text(json.dumps(result), encoding="utf-8")

@@ -1,0 +1,143 @@
+"""Many certificates and upgrades in shards, and their merge. The commands are real; what a lab found is planted."""
+
+import json
+from collections.abc import Sequence
+from pathlib import Path
+from uuid import uuid4
+
+import pytest
+
+from pretended.drilled.certified import finding, write_drill
+from pretended.stored_runs import a_run, record, run_id
+from swarmdrill.base import programs
+from swarmdrill.certify.judging.reasons import DrillVerdict
+from swarmdrill.cli.main import main
+from swarmdrill.fleet import batch
+from swarmdrill.host import facts
+from swarmdrill.results.records import write
+
+Printed = pytest.CaptureFixture[str]
+Verdicts = dict[str, DrillVerdict]
+DRILLS = ("blog/drill.yaml", "shop/drill.yaml", "wiki/drill.yaml")
+PAIRS = ("--pair=26.1.5,28.5.2", "--pair", "20.10.24,26.1.5")
+
+
+@pytest.fixture(autouse=True)
+def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
+    """What the lab finds for each of three stacks; `shop` has twice the disasters of the others."""
+    monkeypatch.chdir(tmp_path)
+    Path("pytest.toml").write_text("[pytest]\n", encoding="utf-8")
+    found = dict.fromkeys(("blog", "shop", "wiki"), DrillVerdict.RESTORES)
+    for name in found:
+        Path(name).mkdir()
+        write_drill(Path(name), "stack-removed, swarm-left" if name == "shop" else "stack-removed")
+
+    def job(command: Sequence[str]) -> int:
+        reports = Path(command[-2].removeprefix("--reports-dir="))
+        write(a_run(record(name="procedure"), id=run_id(list(found).index(reports.name) + 1)), reports / "results")
+        (reports / "allure-results").mkdir(exist_ok=True)
+        (reports / "allure-results" / f"{uuid4()}-result.json").write_text('{"historyId": "same"}')
+        monkeypatch.setattr(pytest, "main", finding(found[reports.name]))
+        return main(command[3:])
+
+    monkeypatch.setattr(programs, "in_foreground", job)
+    monkeypatch.setattr(facts, "source", lambda _: {"commit": "c0ffee", "clean": True})
+    monkeypatch.setattr("swarmdrill.cli.procedures.certify.pytest_arguments", lambda _, wanted, *__: list(wanted))
+    monkeypatch.setattr("swarmdrill.report.allure.page.generate", lambda *_: Path("index.html"))
+    return found
+
+
+def shard(number: int) -> int:
+    return main(["certify", *DRILLS, "--shard", f"{number}/2", f"--reports-dir={number}"])
+
+
+def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys: Printed) -> None:
+    assert (shard(1), shard(2), main(["merge", "1", "2"])) == (0, 0, 0)
+    told = f"partition {batch.read(Path('1')).shard.partition}\n  1/2: shop\n  2/2: blog, wiki\n"
+    assert capsys.readouterr().out.count(told) == 2
+    assert [main(["verify-certificate", f"reports/jobs/{name}"]) for name in ("blog", "shop", "wiki")] == [0, 0, 0]
+    assert main(["certificates"]) == 0
+    results = Path("reports/allure-results").glob("*-result.json")
+    assert len({json.loads(path.read_bytes())["historyId"] for path in results}) == 3
+
+    assert main(["merge", "1"]) == 3
+    assert "missing: wiki, of shard 2/2" in capsys.readouterr().err
+    assert not batch.documents(Path("reports/jobs/wiki"))
+    assert main(["merge", "1", "2", "1"]) == 2
+    assert "shop is there twice" in capsys.readouterr().err
+    assert main(["merge", "1/jobs/shop"]) == 2
+    assert "is no shard" in capsys.readouterr().err
+    Path("1/jobs/shop/certificate.json").write_text("{}")
+    assert main(["merge", "1", "2"]) == 3
+    assert "shop: its documents are missing or were changed" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("verdict", "status"), [(DrillVerdict.DOES_NOT, 1), (DrillVerdict.UNKNOWN, 3)])
+def test_a_bad_verdict_is_red_and_stops_no_other_job(verdicts: Verdicts, verdict: DrillVerdict, status: int) -> None:
+    verdicts["blog"] = verdict
+    assert (shard(1), shard(2), main(["merge", "1", "2"])) == (0, status, status)
+    assert batch.read(Path("2")).ended["wiki"].status == 0
+
+
+@pytest.mark.parametrize(("ended", "own", "merged"), [(130, 130, 3), (-9, 3, 3), (1, 3, 3), (0, 3, 3), (2, 2, 2)])
+def test_the_last_certificate_does_not_stand_in_for_a_job_that_wrote_none(
+    monkeypatch: pytest.MonkeyPatch, ended: int, own: int, merged: int
+) -> None:
+    asked = ["certify", DRILLS[0], "--shard=1/1", "--reports-dir=1"]
+    assert main(asked) == 0
+    monkeypatch.setattr(programs, "in_foreground", lambda _: ended)
+    assert (main(asked), main(["merge", "1"])) == (own, merged)
+    assert not list(Path("reports").rglob("certificate*"))
+
+
+def test_another_stack_or_commit_is_refused_by_name(monkeypatch: pytest.MonkeyPatch, capsys: Printed) -> None:
+    shard(2)
+    Path("wiki/compose.yaml").write_text("services: {other: {image: nginx}}\n")
+    assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
+    assert "their wiki is" in capsys.readouterr().err
+    monkeypatch.setattr(facts, "source", lambda _: {"commit": "decade", "clean": True})
+    assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
+    assert "decade and c0ffee" in capsys.readouterr().err
+    assert not Path("reports").exists()
+
+
+def test_a_matrix_has_each_pair_and_seed_once_and_a_no_go_is_red(
+    monkeypatch: pytest.MonkeyPatch, capsys: Printed
+) -> None:
+    drilled = []
+
+    def job(command: Sequence[str]) -> int:
+        assert main([*command[3:], "--plan"]) == 0
+        drilled.append(tuple(command[3:-3]))
+        reports = Path(command[-2].removeprefix("--reports-dir="))
+        reports.mkdir(parents=True)
+        (reports / "upgrade.json").write_text("{}")
+        return int({"--to=28.5.2", "--seed=1"} <= set(command))
+
+    monkeypatch.setattr(programs, "in_foreground", job)
+    for number in (1, 2):
+        monkeypatch.setenv("SWARMDRILL_SHARD", f"{number}/2")
+        main(["upgrade", *PAIRS, "--order=random", "--trials=2", f"--reports-dir={number}"])
+    assert len(drilled) == len(set(drilled)) == 4
+    capsys.readouterr()
+    assert main(["merge", "1", "2"]) == 1
+    assert "✗ 26.1.5-to-28.5.2-seed-1: failed" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("words", "told"),
+    [
+        (("certify", *DRILLS, "--shard=6/5"), "as 2/5"),
+        (("certify", *DRILLS, "--shard=1/4"), "more shards than jobs"),
+        (("certify", *DRILLS, DRILLS[0]), "two jobs have the name blog"),
+        (("certify", *DRILLS, "absent.yaml"), "absent.yaml"),
+        (("upgrade", "--pair=26.1.5"), "say two engines"),
+        (("upgrade", *PAIRS, "--pair=26.1.5,99"), "99"),
+        (("upgrade", *PAIRS, "--to=28.5.2"), "not both"),
+    ],
+)
+def test_bad_input_is_one_line_before_any_job(words: Sequence[str], told: str, capsys: Printed) -> None:
+    assert main(words) == 2
+    (line,) = capsys.readouterr().err.splitlines()
+    assert told in line
+    assert not Path("reports").exists()
