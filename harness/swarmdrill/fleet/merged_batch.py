@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.fleet import batch, merged_files, merging
 from swarmdrill.report import last_run

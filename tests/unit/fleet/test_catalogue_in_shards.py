@@ -1,5 +1,7 @@
 """The real catalogue, with its real shapes of labs and the shipped seconds, splits evenly. `-s` prints the figures."""
 
+import pytest
+
 from pretended import ROOT
 from swarmdrill.fleet.partition import split
 from swarmdrill.fleet.units import Expected
@@ -8,6 +10,8 @@ from swarmdrill.pytestplugin.items import LAB_SECONDS
 from swarmdrill.results.seconds import known_seconds
 
 
+@pytest.mark.nightly
+@pytest.mark.session
 def test_no_shard_takes_a_tenth_longer_than_the_ideal_split() -> None:
     """The ideal split boots one lab for each shard, or one for each shape where those are more."""
     found, known = ask(["scenarios"], ROOT), known_seconds("docker")
