@@ -47,19 +47,8 @@ RUN = RunRecord(
     swarmdrill="0.1.0",
 )
 # What the first runs that were kept do not say.
-ADDED = {
-    "commit",
-    "hosts",
-    "clean",
-    "client",
-    "versions",
-    "nodes",
-    "docker_host",
-    "load",
-    "shard",
-    "profile",
-    "selected",
-}
+ADDED = {"commit", "hosts", "clean", "client", "versions", "nodes", "docker_host", "load", "shard", "profile"}
+ADDED |= {"selected"}
 ADDED_TO_SCENARIOS = {"lasted", "claims", "procedure", "through", "engine", "source", "times"}
 SPEAKING = ScenarioRecord(
     name="scenarios/test_restore_some.py::test_some[leader]",
