@@ -85,6 +85,7 @@ nav:
       - virtualbox.md
       - ci.md
       - many-runs.md
+      - fifty-hosts.md
   - What was found:
       - claims.md
       - track-record.md

@@ -23,6 +23,7 @@ class PretendedWorker:
     queue: deque[int | None] = field(default_factory=deque)
     ran: list[int] = field(default_factory=list)
     booted: list[str] = field(default_factory=list)
+    busy: float = 0.0
 
     def send_runtest_some(self, indices: Sequence[int]) -> None:
         self.queue.extend(indices)
@@ -57,14 +58,34 @@ class Drilled:
         return sum(len(worker.booted) for worker in self.workers)
 
 
+@dataclass
+class HostLoss:
+    """The host of the workers with these numbers stops `at` that second. It answers as `cli.drills.elsewhere` does."""
+
+    numbers: range
+    at: float
+    noticed_after: float = 60.0
+    lost: list[PretendedWorker] = field(default_factory=list)
+    spare: list[PretendedWorker] = field(default_factory=list)
+
+    def is_lost(self, node: object) -> bool:
+        return node in self.lost
+
+    def is_spare(self, node: object) -> bool:
+        return node in self.spare
+
+    def begins_again(self, _node: object, _nodeid: str) -> bool:
+        return True
+
+
 def by_count(workers: int, chunk: int | None = 1) -> LoadScheduling:
     """What xdist deals by itself."""
     return LoadScheduling(_config(workers, chunk), Producer("", enabled=False))
 
 
-def by_unit(workers: int, expected: Mapping[str, Expected], boot: float) -> UnitScheduling:
+def by_unit(workers: int, expected: Mapping[str, Expected], boot: float, loss: Any = None) -> UnitScheduling:
     """What is dealt in a drill."""
-    return UnitScheduling(_config(workers, None), Producer("", enabled=False), lambda: expected, boot)
+    return UnitScheduling(_config(workers, None), Producer("", enabled=False), lambda: expected, boot, loss)
 
 
 def _config(workers: int, chunk: int | None) -> Any:
@@ -78,39 +99,85 @@ def named(items: Sequence[Expected]) -> dict[str, Expected]:
 
 
 def drilled(
-    scheduler: LoadScheduling, items: Sequence[Expected], boot: float = 0, deadly: Collection[int] = ()
+    scheduler: LoadScheduling,
+    items: Sequence[Expected],
+    boot: float = 0,
+    deadly: Collection[int] = (),
+    loss: HostLoss | None = None,
 ) -> Drilled:
-    """Let the workers do the items, which take as long as expected. In the midst of a `deadly` one its worker dies."""
-    workers: list[PretendedWorker] = []
-    ends: list[tuple[float, int]] = []
-    died: list[str] = []
-    now = 0.0
+    """Let the workers do the items, which take as long as expected. In the midst of a `deadly` one its worker dies.
 
-    def join() -> PretendedWorker:
-        workers.append(worker := PretendedWorker(SimpleNamespace(id=f"gw{len(workers)}")))
-        scheduler.add_node(worker)
+    `loss` is the one that the scheduler was given. Asserts that every item came to its end exactly once.
+    """
+    found = _Driver(scheduler, items, boot, loss).run(deadly)
+    assert sorted(index for worker in found.workers for index in worker.ran) == [*range(len(items))]
+    assert scheduler.tests_finished
+    return found
+
+
+class _Driver:
+    """The clock, and what xdist's controller (dsession.py) tells the scheduler."""
+
+    def __init__(
+        self, scheduler: LoadScheduling, items: Sequence[Expected], boot: float, loss: HostLoss | None
+    ) -> None:
+        self.scheduler, self.items, self.boot = scheduler, items, boot
+        self.loss = loss or HostLoss(range(0), 0)
+        self.names = [*named(items)]
+        self.workers: list[PretendedWorker] = []
+        self.idle: set[int] = set()
+        # When the controller hears of which worker, and whether it hears that the worker is lost.
+        self.ends: list[tuple[float, int, bool]] = []
+        self.now = 0.0
+
+    def run(self, deadly: Collection[int]) -> Drilled:
+        died: list[str] = []
+        for _ in range(self.scheduler.numnodes):
+            self.join()
+        self.scheduler.schedule()
+        self.begin()
+        while self.ends:
+            self.now, number, lost = heapq.heappop(self.ends)
+            worker = self.workers[number]
+            if lost:
+                self.lose(worker)
+            elif worker.ran[-1] in deadly:
+                died.append(self.scheduler.remove_node(worker))
+                self.join()
+                self.scheduler.schedule()
+            else:
+                self.scheduler.mark_test_complete(worker, worker.ran[-1], self.items[worker.ran[-1]].seconds)
+                self.idle.add(number)
+            self.begin()
+        return Drilled(self.now, self.workers, died)
+
+    def join(self) -> PretendedWorker:
+        self.idle.add(len(self.workers))
+        self.workers.append(worker := PretendedWorker(SimpleNamespace(id=f"gw{len(self.workers)}")))
+        self.scheduler.add_node(worker)
+        self.scheduler.add_node_collection(worker, self.names)
         return worker
 
-    for worker in [join() for _ in range(scheduler.numnodes)]:
-        scheduler.add_node_collection(worker, [*named(items)])
-    scheduler.schedule()
-    idle = set(range(len(workers)))
-    while True:
-        for number in sorted(idle):
-            if (seconds := workers[number].begin(items, boot)) is not None:
-                heapq.heappush(ends, (now + seconds, number))
-                idle.remove(number)
-        if not ends:
-            assert sorted(index for worker in workers for index in worker.ran) == [*range(len(items))]
-            assert scheduler.tests_finished
-            return Drilled(now, workers, died)
-        now, number = heapq.heappop(ends)
-        worker = workers[number]
-        if worker.ran[-1] in deadly:
-            died.append(scheduler.remove_node(worker))
-            scheduler.add_node_collection(join(), [*named(items)])
-            scheduler.schedule()
-            idle.add(len(workers) - 1)
-        else:
-            scheduler.mark_test_complete(worker, worker.ran[-1], items[worker.ran[-1]].seconds)
-            idle.add(number)
+    def begin(self) -> None:
+        for number in sorted(self.idle):
+            worker = self.workers[number]
+            seconds = worker.begin(self.items, self.boot)
+            if seconds is not None or worker.shutting_down:
+                self.idle.remove(number)
+            if seconds is None:
+                continue
+            if number in self.loss.numbers and self.now + seconds > self.loss.at:
+                worker.ran.pop()
+                heapq.heappush(self.ends, (self.loss.at + self.loss.noticed_after, number, True))
+            else:
+                worker.busy += seconds
+                heapq.heappush(self.ends, (self.now + seconds, number, False))
+
+    def lose(self, worker: PretendedWorker) -> None:
+        """All workers of a host go before the first replacement has collected."""
+        self.loss.lost.append(worker)
+        self.scheduler.remove_node(worker)
+        if not any(lost for _, _, lost in self.ends):
+            for _ in self.loss.lost:
+                self.loss.spare.append(self.join())
+                self.scheduler.schedule()

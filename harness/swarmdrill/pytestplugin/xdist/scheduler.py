@@ -1,6 +1,8 @@
 """Assigns scenarios to parallel workers one by one; those of one shape go to one worker, so that few labs boot."""
 
-from collections.abc import Callable, Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache
 
 import pytest
 from xdist.remote import Producer
@@ -10,6 +12,9 @@ from xdist.workermanage import WorkerController
 from swarmdrill.fleet import units as fleet_units
 from swarmdrill.fleet.units import Expected
 from swarmdrill.pytestplugin.session import Elsewhere
+
+# What decides who needs no boot for an item: the owner of its unit, else its shape.
+_Group = WorkerController | str
 
 
 class UnitScheduling(LoadScheduling):
@@ -40,7 +45,9 @@ class UnitScheduling(LoadScheduling):
         self._others = others
         self._expected: list[Expected] = []
         self._unit: dict[int, int] = {}  # by item, in the order of the plan
-        self._owner: dict[int, WorkerController] = {}
+        self._left: dict[int, list[int]] = {}  # `pending` by unit, in the order of the plan
+        self._number_left = 0
+        self._owner: dict[int, WorkerController] = {}  # of the units that are begun and have items left
         self._shape: dict[WorkerController, str] = {}
 
     def schedule(self) -> None:
@@ -93,11 +100,12 @@ class UnitScheduling(LoadScheduling):
         """Send the worker its next item. Returns False where it should get none."""
         if self._is_spare(node) and any(not (each.shutting_down or self._is_spare(each)) for each in self.nodes):
             return False
-        index = next((index for index in self._choices(node) if self._is_worth(node, index)), None)
+        self._take_back()
+        waits = cache(self._waits)
+        index = next((index for index in self._choices(node) if self._is_worth(node, index, waits)), None)
         if index is None:
             return False
-        self.pending.remove(index)
-        self._owner.setdefault(self._unit[index], node)
+        self._take(node, index)
         self._shape[node] = self._expected[index].shape
         self.node2pending[node].append(index)
         node.send_runtest_some([index])
@@ -106,34 +114,67 @@ class UnitScheduling(LoadScheduling):
     def _is_spare(self, node: WorkerController) -> bool:
         return self._others is not None and self._others.is_spare(node)
 
-    def _choices(self, node: WorkerController) -> list[int]:
-        """The items that are left, in the order in which the worker should take them."""
-        waiting = set(self.pending)
-        left = [(index, self._owner.get(unit)) for index, unit in self._unit.items() if index in waiting]
-        own = [index for index, owner in left if owner is node]
-        unowned = [index for index, owner in left if owner is None]
-        others = [index for index, owner in reversed(left) if owner not in (node, None)]
-        return own + unowned + others
+    def _take_back(self) -> None:
+        """Sort `pending` into its units where it has grown: xdist adds to it without saying so."""
+        if self._number_left != len(self.pending):
+            waiting = set(self.pending)
+            self._left, self._number_left = {}, len(self.pending)
+            for index, unit in self._unit.items():
+                if index in waiting:
+                    self._left.setdefault(unit, []).append(index)
 
-    def _is_worth(self, node: WorkerController, index: int) -> bool:
+    def _take(self, node: WorkerController, index: int) -> None:
+        """Strike the item off. The first worker that takes from a unit owns it."""
+        unit = self._unit[index]
+        self.pending.remove(index)
+        self._number_left -= 1
+        self._left[unit].remove(index)
+        self._owner.setdefault(unit, node)
+        if not self._left[unit]:
+            del self._left[unit], self._owner[unit]
+
+    def _choices(self, node: WorkerController) -> Iterator[int]:
+        """The items that are left, in the order in which the worker should take them."""
+        for unit in sorted(unit for unit, owner in self._owner.items() if owner is node):
+            yield from self._left[unit]
+        for unit, indices in self._left.items():
+            if unit not in self._owner:
+                yield from indices
+        for unit in sorted((unit for unit, owner in self._owner.items() if owner is not node), reverse=True):
+            yield from reversed(self._left[unit])
+
+    def _is_worth(self, node: WorkerController, index: int, waits: Callable[[], Mapping[_Group, float]]) -> bool:
         """Whether the item ends earlier on this worker than where others do it on the labs that they have."""
         fits = self._shape.get(node) == self._expected[index].shape
         owner = self._owner.get(self._unit[index])
         if owner is node or (owner is None and (fits or node not in self._shape)):
             return True
-        if not (others := self._otherwise(index)):
+        if (otherwise := waits().get(self._group(index))) is None:
             return True
-        left = [each for each in self.pending if self._otherwise(each) == others]
-        # Each of the others is inside its first item; this worker begins its first one now.
-        dealt = [each for other in others for each in self.node2pending[other][1:]]
-        boot = 0.0 if fits else self._boot
-        return self._seconds([*self.node2pending[node], index]) + boot < self._seconds(left + dealt) / len(others)
+        return self._seconds([*self.node2pending[node], index]) + (0.0 if fits else self._boot) < otherwise
 
-    def _otherwise(self, index: int) -> list[WorkerController]:
-        """The workers that need no boot for the item: the owner of its unit, else those with a lab of its shape."""
-        owner, shape = self._owner.get(self._unit[index]), self._expected[index].shape
-        alike = [owner] if owner else [node for node in self.nodes if self._shape.get(node) == shape]
-        return [node for node in alike if not node.shutting_down]
+    def _group(self, index: int) -> _Group:
+        return self._owner.get(self._unit[index]) or self._expected[index].shape
+
+    def _waits(self) -> dict[_Group, float]:
+        """The seconds until the workers that need no boot have done each group; without groups that have no worker."""
+        alike: defaultdict[_Group, list[WorkerController]] = defaultdict(list)
+        for node in self.nodes:
+            if not node.shutting_down and node in self._shape:
+                alike[node].append(node)
+                alike[self._shape[node]].append(node)
+        workers = {group: frozenset(nodes) for group, nodes in alike.items()}
+        left: defaultdict[frozenset[WorkerController], list[int]] = defaultdict(list)
+        for index in self.pending:
+            if others := workers.get(self._group(index)):
+                left[others].append(index)
+        found = {}
+        for group, nodes in alike.items():
+            if indices := left.get(workers[group]):
+                # Each of them is inside its first item; the worker that asks begins its first one now.
+                dealt = [each for node in nodes for each in self.node2pending[node][1:]]
+                found[group] = self._seconds(indices + dealt) / len(nodes)
+        return found
 
     def _seconds(self, indices: Iterable[int]) -> float:
         return sum(self._expected[index].seconds for index in indices)

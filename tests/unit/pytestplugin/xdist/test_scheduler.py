@@ -1,5 +1,6 @@
 """What each parallel worker gets, and how early a drill ends with it, in pretended time."""
 
+import cProfile
 import heapq
 import random
 from collections.abc import Sequence
@@ -7,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from pretended.workers import Drilled, PretendedWorker, by_count, by_unit, drilled, named
+from pretended.workers import Drilled, HostLoss, PretendedWorker, by_count, by_unit, drilled, named
 from swarmdrill.fleet.units import Expected
 from swarmdrill.pytestplugin.items import LAB_SECONDS
 
@@ -210,3 +211,24 @@ def test_a_few_very_long_ones_are_not_dealt_to_one_worker() -> None:
     items = [*[Expected("", 400)] * 4, *[Expected("", 5)] * 76]
     assert drilled(by_count(4, chunk=None), items).seconds > 1200
     assert dealt(items, 4, 0).seconds == pytest.approx(sum(item.seconds for item in items) / 4, rel=0.02)
+
+
+@pytest.mark.parametrize("at", range(0, 500, 50))
+def test_whenever_a_host_is_lost_every_item_ends_once(at: int) -> None:
+    """Which `drilled` asserts."""
+    items, loss = catalogue(), HostLoss(range(5), at)
+    assert not drilled(by_unit(10, named(items), BOOT, loss), items, BOOT, loss=loss).died
+    assert loss.lost
+
+
+def test_a_host_that_is_lost_at_the_end_costs_the_silence_a_boot_and_its_scenario() -> None:
+    items, loss = [Expected("", 100)] * 2, HostLoss(range(1), 110)
+    assert drilled(by_unit(2, named(items), BOOT, loss), items, BOOT, loss=loss).seconds == 110 + 60 + BOOT + 100
+
+
+def test_the_work_for_an_item_does_not_grow_with_the_square_of_the_workers() -> None:
+    """Counted in calls of functions, which a busy computer does not change."""
+    items = catalogue() * 5
+    with cProfile.Profile() as profile:
+        dealt(items, 80)
+    assert sum(each.callcount for each in profile.getstats()) < 500 * len(items)

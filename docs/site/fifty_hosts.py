@@ -1,0 +1,133 @@
+"""Simulate drills on 2 to 64 hosts, for docs/fifty-hosts.md: `PYTHONPATH=tests python -m docs.site.fifty_hosts`.
+
+The scheduler is the product's. Workers and time are those of its tests. The same commit gives the same bytes.
+"""
+
+import os
+import random
+import subprocess
+import sys
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+from io import StringIO
+from itertools import cycle, islice
+from pathlib import Path
+from statistics import median
+from tempfile import TemporaryDirectory
+
+import matplotlib as mpl
+from matplotlib.figure import Figure
+
+from pretended.workers import Drilled, HostLoss, by_unit, drilled, named
+from swarmdrill.base.text import between
+from swarmdrill.fleet.units import Expected
+from swarmdrill.pytestplugin.collecting import collected, foresight
+from swarmdrill.pytestplugin.items import LAB_SECONDS
+from swarmdrill.results.seconds import known_seconds
+
+DOCS = Path(__file__).parents[1]
+MARKS = "<!-- simulated: what follows is written by docs/site/fifty_hosts.py -->", "<!-- simulated: end -->"
+HOSTS = (2, 4, 8, 16, 32, 50, 64)
+# By number of scenarios: a colour of Okabe and Ito, and a marker.
+SIZES = {78: ("#0072b2", "o"), 500: ("#009e73", "s"), 1500: ("#e69f00", "^"), 5000: ("#d55e00", "D")}
+WORKERS = 10
+# When the first host is lost, as shares of the undisturbed run.
+MOMENTS = (0.1, 0.5, 0.9)
+TITLE = "Simulated, not measured: the real scheduler, ten workers a host"
+
+
+@dataclass(frozen=True)
+class SimulatedFleet:
+    """A drill of one size: `idle` is in percent, `lost` has the further minutes for each of `MOMENTS`."""
+
+    scenarios: int
+    hosts: int
+    minutes: float
+    idle: float
+    lost: tuple[float, ...]
+
+
+def catalogue() -> list[Expected]:
+    """What runs on containers, with its shapes and shipped seconds, in a fixed order of no meaning."""
+    with TemporaryDirectory() as place:
+        file = Path(place) / "collected.json"
+        command = [sys.executable, "-m", "pytest", "scenarios", "--collect-only", "-q"]
+        variables = {**os.environ, foresight.VARIABLE: str(file)}
+        subprocess.run(command, cwd=DOCS.parent, env=variables, check=True, stdout=subprocess.DEVNULL)
+        found = sorted(collected.read(file).scenarios.values(), key=lambda each: each.name)
+    known = known_seconds("docker")
+    random.Random(1).shuffle(found)
+    return [Expected(each.shape, known.get(each.name, each.seconds)) for each in found if each.seconds]
+
+
+def simulated(items: Sequence[Expected], hosts: int) -> SimulatedFleet:
+    """Drill undisturbed, and once for each moment of a loss. Prints what the dealing took of this computer."""
+
+    def drill(loss: HostLoss | None = None) -> Drilled:
+        return drilled(by_unit(hosts * WORKERS, named(items), LAB_SECONDS, loss), items, LAB_SECONDS, loss=loss)
+
+    began = time.process_time()
+    whole = drill()
+    took = time.process_time() - began
+    print(f"{len(items)} on {hosts} hosts: {took:.2f} s, {took / whole.seconds / hosts:.4%} of a core a host")
+    idle = 1 - sum(each.busy for each in whole.workers) / (whole.seconds * len(whole.workers))
+    lost = [drill(HostLoss(range(WORKERS), share * whole.seconds)).seconds - whole.seconds for share in MOMENTS]
+    return SimulatedFleet(len(items), hosts, whole.seconds / 60, 100 * idle, tuple(each / 60 for each in lost))
+
+
+def table(found: Sequence[SimulatedFleet]) -> str:
+    """All of them as Markdown."""
+    head = "| scenarios | hosts | minutes to the end | idle | more minutes with a lost host |\n|--:|--:|--:|--:|--:|\n"
+    return head + "\n".join(
+        f"| {each.scenarios:,} | {each.hosts} | {each.minutes:.1f} | {each.idle:.0f} % "
+        f"| {median(each.lost):z.1f} ({min(each.lost):z.1f} to {max(each.lost):z.1f}) |"
+        for each in found
+    )
+
+
+def picture(found: Sequence[SimulatedFleet]) -> str:
+    """Three plots against the number of hosts, as SVG."""
+    figure = Figure(figsize=(10, 3.9), layout="constrained")
+    figure.suptitle(TITLE)
+    ends, idle, lost = figure.subplots(1, 3)
+    for size, (colour, marker) in SIZES.items():
+        own = [each for each in found if each.scenarios == size]
+        style = {"color": colour, "marker": marker, "markersize": 4}
+        ends.plot(HOSTS, [each.minutes for each in own], label=f"{size:,} scenarios", **style)
+        idle.plot(HOSTS, [each.idle for each in own], **style)
+        lost.plot(HOSTS, [max(each.lost) for each in own], **style)
+    for axes, ticks in ((ends, (5, 10, 30, 100, 300)), (lost, (0, 1, 3, 10, 30, 100, 300))):
+        axes.set_yscale("symlog", linthresh=1, linscale=0.4)
+        axes.set_yticks(ticks, map(str, ticks))
+    idle.set_ylim(0, 100)
+    titles = ("minutes to the end", "idle share of the workers, %", "more minutes with a lost host, worst of 3")
+    for axes, title in zip((ends, idle, lost), titles, strict=True):
+        axes.set(xscale="log", xlabel="hosts")
+        axes.set_title(title, loc="left", fontsize=10)
+        axes.set_xticks(HOSTS, map(str, HOSTS))
+        axes.minorticks_off()
+        axes.grid(color="#e5e5e5")
+        axes.spines[["top", "right"]].set_visible(False)
+    figure.legend(loc="outside lower center", ncols=len(SIZES), frameon=False)
+    drawn = StringIO()
+    figure.savefig(drawn, format="svg", metadata={"Date": None, "Creator": None, "Title": TITLE})
+    return drawn.getvalue()
+
+
+def main() -> None:
+    """Write the picture and the table."""
+    scenarios = catalogue()
+    found = [simulated([*islice(cycle(scenarios), size)], hosts) for size in SIZES for hosts in HOSTS]
+    with mpl.rc_context({"svg.fonttype": "none", "svg.hashsalt": "fifty-hosts", "font.size": 9}):
+        (DOCS / "images" / "fifty-hosts.svg").write_text(picture(found), encoding="utf-8")
+    about = (
+        f"Taken in turn from {len(scenarios)} scenarios on {len({each.shape for each in scenarios})} shapes of labs. "
+        f"The longest takes {max(each.seconds for each in scenarios):.0f} s, a boot {LAB_SECONDS:.0f} s."
+    )
+    page = DOCS / "fifty-hosts.md"
+    page.write_text(between(page.read_text(encoding="utf-8"), *MARKS, f"{about}\n\n{table(found)}"), encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main()
