@@ -52,6 +52,8 @@ FIGURES = (
     Figure("certify, four", "four disasters side by side", most=240),
     Figure("verify", "`swarmdrill verify` of three managers' tars", most=180),
     Figure("verify, offline", "the same with `--offline`", most=2),
+    Figure("history", "`swarmdrill history` of 2,000 stored runs, one of them new", most=2),
+    Figure("history, no index", "the same after the index was thrown away", most=2),
     Figure("probes", "share of a core for 20 pages a second", most=0.05, unit="%"),
     Figure("replay", "`swarmdrill demo --replay`, to its first page", most=1, unit="ms"),
     Figure("demo, step", "the most that a demo adds before and after a step", most=1, unit="ms"),

@@ -48,6 +48,7 @@ FLOW = Table("bench")
 # The parts that are measured by themselves, of HEAD; each has a module of its name with `measure(rounds)`.
 PARTS = {
     Table("procedures", "--procedures"): "only `certify` and `verify`",
+    Table("history", "--history"): "only `history` of 2,000 stored runs; needs no lab",
     Table("demo", "--demo"): "only `demo`",
     Table("upgrade", "--upgrade"): "only `upgrade`",
     Table("load", "--load"): "only the load generator of `upgrade`; needs no lab",

@@ -1,6 +1,7 @@
 """`--pause=failed`: the machines of a scenario that ended badly stay as they are until somebody has looked at them."""
 
 import select
+import shlex
 import sys
 import time
 from typing import Any
@@ -11,11 +12,15 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.machines.lab import Lab
 
+# 68 years. `select` and `sleep` raise OverflowError for much more.
+LONGEST_SECONDS = 2**31 - 1
+
 
 def until_looked_at(config: pytest.Config, lab: Lab, minutes: float) -> None:
     """Say how to enter each machine, and wait for Enter, at most so many minutes; without a terminal, so many."""
     capture: Any = config.pluginmanager.getplugin("capturemanager")
     terminal: Any = config.pluginmanager.getplugin("terminalreporter")
+    seconds = min(minutes * 60, LONGEST_SECONDS)
     capture.suspend(in_=True)
     try:
         terminal.ensure_newline()
@@ -23,12 +28,12 @@ def until_looked_at(config: pytest.Config, lab: Lab, minutes: float) -> None:
             localized(said("paused: the lab is as the scenario left it, for {minutes:g} minutes", minutes=minutes))
         )
         for node in lab.plan().nodes:
-            terminal.write_line(f"  ssh -F {lab.ssh_config} {node.name}")
+            terminal.write_line(f"  ssh -F {shlex.quote(str(lab.ssh_config))} {node.name}")
         if not sys.stdin.isatty():
-            time.sleep(minutes * 60)
+            time.sleep(seconds)
             return
         terminal.write_line(localized(said("Enter goes on")))
-        if select.select([sys.stdin], [], [], minutes * 60)[0]:
+        if select.select([sys.stdin], [], [], seconds)[0]:
             sys.stdin.readline()
     finally:
         capture.resume()

@@ -10,6 +10,7 @@ import jsonschema
 import pytest
 
 from pretended.stored_runs import HELD, HOSTILE, REFUTED, a_run, record, run_id, says
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.cli import main
 from swarmdrill.fleet.history import document, html
 from swarmdrill.fleet.history.grid import Grid, RowKind, grid
@@ -223,3 +224,24 @@ def test_what_cannot_be_shown_is_refused(tmp_path: Path, words: list[str]) -> No
     assert (
         main.main(["history", f"--reports-dir={tmp_path / 'reports'}", *(each.format(tmp_path) for each in words)]) == 2
     )
+
+
+def test_reasons_that_differ_in_the_lab_or_an_id_alone_are_one(tmp_path: Path, known: Index) -> None:
+    labs = ("run-13642-253690-gw9", "run-20111-456971-gw1-3", "run-5958-db57b6")
+    reasons = [f"vagrant up took more than 180 s; the end of labs/{lab}/vagrant.log:" for lab in labs]
+    reasons += [f"node {'x7k2q' * 5} is down for 3s", f"node {'p0zzu' * 5} is down for 1m20.5s", "no disk"]
+    ran(tmp_path, 1, *(record(name=f"s{n}", status="broken", reason=each) for n, each in enumerate(reasons)))
+    assert [each.times for each in looked(known, tmp_path).broken] == [3, 2, 1]
+
+
+def test_older_runs_are_read_when_they_are_shown_and_count_once(tmp_path: Path, known: Index) -> None:
+    ran(tmp_path, 1, record(name="a", status="failed"))
+    ran(tmp_path, 2, record(name="a"))
+    assert counts(looked(known, tmp_path, 1), "a") == [{"passed": 1}]
+    assert counts(looked(known, tmp_path, 2), "a") == [{"passed": 1}, {"failed": 1}]
+
+
+def test_a_file_that_is_no_run_is_refused_by_name(tmp_path: Path, known: Index) -> None:
+    (tmp_path / "cut.json").write_text('{"schema": 1, "run": {')
+    with pytest.raises(UsageProblem, match=r"cut\.json is no stored run"):
+        known.update([tmp_path])

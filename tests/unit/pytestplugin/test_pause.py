@@ -69,3 +69,19 @@ def test_without_a_terminal_the_time_counts(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setattr(pause, "time", SimpleNamespace(sleep=slept.append))
     pause.until_looked_at(SimpleNamespace(pluginmanager=Terminal()), LAB, 5)
     assert slept == [300]
+
+
+def test_a_line_can_be_pasted_where_the_path_has_a_blank(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "stdin", SimpleNamespace(isatty=lambda: False))
+    terminal, lab = Terminal(), SimpleNamespace(ssh_config="/my lab/ssh-config", plan=LAB.plan)
+    pause.until_looked_at(SimpleNamespace(pluginmanager=terminal), lab, 0)
+    assert "  ssh -F '/my lab/ssh-config' manager1" in terminal.told
+
+
+def test_more_minutes_than_a_clock_can_count_wait_for_enter(monkeypatch: pytest.MonkeyPatch) -> None:
+    ours, theirs = os.openpty()
+    with os.fdopen(ours, "wb", buffering=0) as keys, os.fdopen(theirs) as typed:
+        keys.write(b"\n")
+        monkeypatch.setattr(sys, "stdin", typed)
+        pause.until_looked_at(SimpleNamespace(pluginmanager=Terminal()), LAB, 999_999_999)
+        assert not select.select([typed], [], [], 0)[0]

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
 from itertools import groupby
+from pathlib import Path
 
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.messages import said
@@ -22,8 +23,8 @@ _WORST = (
 )
 # CI may begin the shards of one run hours apart, and the next run of the same commit a day later.
 SAME_RUN = timedelta(hours=12)
-# What is not one of a kind in a reason: numbers, ids and names of machines.
-_PARTICULAR = re.compile(r"\b(?:[0-9a-f]{6,}|(manager|worker)\d+|\d+(?:[.:]\d+)*)\b")
+# What differs between reasons of one kind: names of labs, ids (Swarm's have 25 signs), durations of Go, and numbers.
+_PARTICULAR = re.compile(r"\brun-\d[\w-]*|\b(?:[0-9a-f]{6,}|[0-9a-z]{25})\b|\d+(?:[.:hm]\d+)*")
 
 
 class RowKind(StrEnum):
@@ -192,13 +193,13 @@ def _likenesses(results: Sequence[IndexedResult]) -> list[Likeness]:
     """Why labs broke, the most frequent first."""
 
     def kind_of(result: IndexedResult) -> str:
-        return _PARTICULAR.sub(lambda match: match[1] or "#", result.reason)
+        return _PARTICULAR.sub("#", result.reason)
 
     broke = [each for each in results if each.kind == "scenario" and each.outcome == "broken"]
     found = []
     for _, alike in groupby(sorted(broke, key=kind_of), key=kind_of):
         each = list(alike)
-        newest = max(each, key=lambda result: result.run)
+        newest = max(each, key=lambda result: Path(result.run).name)
         names = tuple(sorted({result.name for result in each}))
         found.append(Likeness(newest.reason, sum(result.times for result in each), names))
     return sorted(found, key=lambda likeness: (-likeness.times, likeness.example))

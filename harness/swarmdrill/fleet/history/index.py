@@ -3,15 +3,17 @@
 import sqlite3
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+from pydantic import TypeAdapter, ValidationError
+
 from swarmdrill.results.precedence import verdict_on
-from swarmdrill.results.records import StoredRun, read
+from swarmdrill.results.records import SCHEMA, RunRecord, StoredRun, read
 
 # Another form of the tables makes the index anew.
-_FORM = 2
+_FORM = 3
 _TABLES = """
 CREATE TABLE run (
   path TEXT PRIMARY KEY, stamp TEXT, id TEXT, started TEXT, made_of TEXT, machines TEXT, engine TEXT, provider TEXT,
@@ -58,6 +60,23 @@ class IndexedResult:
     times: int
 
 
+@dataclass(frozen=True)
+class _ScenarioHead:
+    procedure: str = ""
+
+
+@dataclass(frozen=True)
+class _RunHead:
+    """As much of a stored run as gives it its column."""
+
+    schema: int
+    run: RunRecord
+    scenarios: tuple[_ScenarioHead, ...]
+
+
+_HEAD = TypeAdapter(_RunHead)
+
+
 class Index:
     """The runs of some directories, in a file of SQLite; a file that is none, or of another form, is made anew."""
 
@@ -82,16 +101,18 @@ class Index:
                 self._database.execute("DELETE FROM found WHERE path = ?", (path,))
             for path, stamp in there.items():
                 if known.get(path) != stamp:
-                    self._add(path, stamp, read(Path(path)))
+                    self._add(path, stamp, _head(Path(path)))
 
-    def _add(self, path: str, stamp: str, stored: StoredRun) -> None:
+    def _add(self, path: str, stamp: str, stored: _RunHead | StoredRun) -> None:
         run = stored.run
         procedures = sorted({record.procedure for record in stored.scenarios if record.procedure})
         machines = " ".join((run.provider, run.engine, f"{run.managers}+{run.workers}", *procedures))
         shard = (run.shard.partition, run.shard.number) if run.shard else ("", 0)
         columns = (path, stamp, run.id, run.started, run.commit, machines, run.engine, run.provider, *shard)
         self._database.execute("INSERT INTO run VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", columns)
-        rows = [(path, *what, times) for what, times in Counter(_found(stored)).items()]
+
+    def _add_results(self, path: str) -> None:
+        rows = [(path, *what, times) for what, times in Counter(_found(read(Path(path)))).items()]
         self._database.executemany("INSERT INTO found VALUES (?, ?, ?, ?, ?, ?, ?)", rows)
 
     def runs(self) -> list[IndexedRun]:
@@ -103,9 +124,24 @@ class Index:
         return [IndexedRun(*row) for row in self._database.execute(asked)]
 
     def results(self, runs: Sequence[IndexedRun]) -> list[IndexedResult]:
-        """What these runs found."""
+        """What these runs found. A run is read whole when it is first asked for, which may raise UsageProblem."""
+        with self._database:
+            # Locked before the look: two commands at once must not both add the results of a run.
+            self._database.execute("BEGIN IMMEDIATE")
+            for run in runs:
+                if not self._database.execute("SELECT 1 FROM found WHERE path = ?", (run.path,)).fetchone():
+                    self._add_results(run.path)
         asked = "SELECT path, kind, name, title, outcome, reason, times FROM found WHERE path = ?"
         return [IndexedResult(*row) for run in runs for row in self._database.execute(asked, (run.path,))]
+
+
+def _head(path: Path) -> _RunHead | StoredRun:
+    """The run without its results, which take most of the time. Where that fails, `read` says what is wrong."""
+    with suppress(OSError, ValidationError):
+        head = _HEAD.validate_json(path.read_bytes())
+        if head.schema == SCHEMA:
+            return head
+    return read(path)
 
 
 def _found(stored: StoredRun) -> Iterator[tuple[str, str, str, str, str]]:

@@ -2,8 +2,9 @@
 
 import re
 import zipfile
-from collections.abc import Collection
+from collections.abc import Callable, Collection, Iterator
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -21,7 +22,7 @@ from swarmdrill.results.records import RunRecord, ScenarioRecord, ScenarioStatus
 
 BAD: Collection[ScenarioStatus] = ("failed", "broken")
 DRILLED: Collection[ScenarioStatus] = (*BAD, "passed")
-MOST_BYTES = 20 * 2**20
+MOST_BYTES = 20_000_000
 # The clocks of the two files are the same; one of them has whole seconds.
 SLACK = 2.0
 
@@ -81,41 +82,51 @@ def export(
 
 def _write(record: ScenarioRecord, run: RunRecord, section: Section | None, target: Path, most: int) -> Archive:
     with TemporaryDirectory(dir=target.parent) as place:
-        folder = Path(place)
+        folder, packed = Path(place) / target.stem, Path(place) / "packed"
+        folder.mkdir()
         if section:
             transcript = Transcript(folder, began=section.began)
             for event in section.events:
                 transcript(event)
             transcript.close()
         write(StoredRun(run, (record,)), folder).rename(folder / "results.json")
-        (folder / "index.html").write_text(
-            page.as_html(record, run, section.events if section else ()), encoding="utf-8", errors="backslashreplace"
-        )
         redaction.sweep(folder.iterdir())
-        left_out = _pack(folder, target, most)
-    return Archive(target, record, left_out)
+        for left_out in _ever_shorter(folder, partial(page.as_html, record, run, section.events if section else ())):
+            if left_out:
+                (folder / "left-out.txt").write_text(f"{localized(left_out)}\n", encoding="utf-8")
+            with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
+                for file in sorted(folder.iterdir()):
+                    archive.write(file, file.relative_to(place))
+            if packed.stat().st_size <= most:
+                return Archive(packed.replace(target), record, left_out)
+    raise UsageProblem(
+        said("{file} is not written: it has more than {most} bytes without logs", file=target, most=most)
+    )
 
 
-def _pack(folder: Path, target: Path, most: int) -> str:
-    """Pack the files. Where that is too much, without the events, and then with the end of the transcript alone.
+def _ever_shorter(folder: Path, as_html: Callable[[int], str]) -> Iterator[str]:
+    """Write the page. Then remove the events; then halve the transcript or the page's texts, whichever is longer.
 
-    Returns what was left out, in words.
+    Yields after each step what is left out, in words. Ends when nothing can be shortened.
     """
-    events, transcript = folder / "events.jsonl", folder / "transcript.txt"
-    left_out = ""
-    while True:
-        with zipfile.ZipFile(target, "w", zipfile.ZIP_DEFLATED) as archive:
-            for file in sorted(folder.iterdir()):
-                archive.write(file, f"{target.stem}/{file.name}")
-        if target.stat().st_size <= most or not transcript.exists():
-            return left_out
-        if events.exists():
-            events.unlink()
-            left_out = said("without events.jsonl, which is too long")
-            continue
-        content = transcript.read_bytes()
-        transcript.write_bytes(content[len(content) // 2 + 1 :].partition(b"\n")[2])
-        left_out = said("without events.jsonl, and with the end of the transcript alone: they are too long")
+    events, transcript, index = folder / "events.jsonl", folder / "transcript.txt", folder / "index.html"
+
+    def write_page(longest: int) -> None:
+        index.write_text(as_html(longest), encoding="utf-8", errors="backslashreplace")
+        redaction.sweep([index])
+
+    write_page(longest := page.LONGEST)
+    yield ""
+    if not events.exists():
+        return
+    events.unlink()
+    yield said("without events.jsonl, which is too long")
+    while (content := transcript.read_bytes()) or longest > 1:
+        if longest > 1 and index.stat().st_size > len(content):
+            write_page(longest := longest // 2)
+        else:
+            transcript.write_bytes(content[len(content) // 2 + 1 :].partition(b"\n")[2])
+        yield said("without events.jsonl, and with the end of the transcript alone: they are too long")
 
 
 def _file_name(name: str) -> str:

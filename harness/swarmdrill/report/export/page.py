@@ -35,7 +35,7 @@ class ToldPhase:
         return MARKS[self.step.status]
 
 
-def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> str:
+def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event], longest: int = LONGEST) -> str:
     """The page, which needs no other file: the same events give the same bytes."""
     seen = [event for event in events if isinstance(event, Observation)]
     machines = sorted({event.machine for event in seen if event.machine})
@@ -57,7 +57,7 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event]) -> 
             ),
             machines={name: [event for event in seen if event.machine == name] for name in machines},
             seen=[event for event in seen if not event.machine],
-            longest=LONGEST,
+            longest=longest,
         )
     )
 

@@ -37,15 +37,17 @@ def sections(reports: Path, run: str, wanted: Collection[Scenario]) -> Iterator[
             continue
         lines: list[str] = []
         scenario: Scenario | None = None
-        with stream.open(encoding="utf-8") as file:
+        with stream.open(encoding="utf-8", errors="replace") as file:
             for line in file:
+                if not line.endswith("\n"):
+                    break
                 if line.startswith(_STARTED):
                     if scenario:
                         yield _section(scenario, lines)
                     record = json.loads(line)
                     found = record["name"], record["trial"]
                     scenario, lines = (found if found in wanted else None), []
-                if scenario and line.endswith("\n"):
+                if scenario:
                     lines.append(line)
         if scenario:
             yield _section(scenario, lines)

@@ -10,6 +10,7 @@ import pytest
 
 from pretended.stored_runs import a_run, record
 from swarmdrill.base import trace
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.events import Span
 from swarmdrill.base.messages import said
 from swarmdrill.cli import main
@@ -124,3 +125,46 @@ def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None
     assert "no scenario failed or broke" in capsys.readouterr().out
     assert main.main(["export", f"--reports-dir={tmp_path}", "--all"]) == 0
     assert capsys.readouterr().out == f"Good one: {tmp_path / 'export' / kept.run.id / '01-good.zip'}\n"
+
+
+def test_a_page_that_is_too_long_by_itself_is_shortened(tmp_path: Path) -> None:
+    happened(tmp_path, "bad", log=os.urandom(100_000).hex("\n", 40) + " last words")
+    (found,) = archives.export(stored(record(name="bad", status="failed")), tmp_path, tmp_path / "out", most=40_000)
+    assert found.file.stat().st_size <= 40_000
+    files = unpacked(found)
+    assert "last words" in files["index.html"]
+    assert "last words" in files["transcript.txt"]
+    assert "too long" in files["left-out.txt"]
+
+
+def test_a_limit_that_cannot_be_kept_is_said_and_leaves_no_file(tmp_path: Path) -> None:
+    with pytest.raises(UsageProblem, match="more than 100 bytes"):
+        archives.export(stored(record(name="bad", status="failed")), tmp_path, tmp_path / "out", most=100)
+    assert not [*(tmp_path / "out").iterdir()]
+
+
+@pytest.mark.parametrize("end", [b'{"event": "ScenarioStarted", "na', '{"event": "復'.encode()[:-1]])
+def test_a_stream_may_be_cut_anywhere(tmp_path: Path, end: bytes) -> None:
+    written = happened(tmp_path, "bad").events_path
+    written.write_bytes(written.read_bytes() + end)
+    (found,) = archives.export(stored(record(name="bad", status="broken")), tmp_path, tmp_path / "out")
+    assert "start every manager" in unpacked(found)["transcript.txt"]
+
+
+@pytest.mark.parametrize(
+    "secret",
+    [
+        f"SWMTKN-1-{'a' * 50}-{'1a2b3' * 5}",
+        f"SWMKEY-1-{'1a2b3' * 8}abc",
+        "-----BEGIN EC {0}-----\n1a2b31a2b3\n-----END EC {0}-----".format("PRIVATE KEY"),
+        "Key: 0x1a2b31a2b3",
+    ],
+    ids=["join token", "unlock key", "private key", "network key"],
+)
+def test_a_secret_that_is_planted_in_the_stream_and_the_record_is_in_no_file(tmp_path: Path, secret: str) -> None:
+    written = happened(tmp_path, "bad", log="PLANTED").events_path
+    written.write_text(written.read_text().replace("PLANTED", json.dumps(secret)[1:-1]))
+    (found,) = archives.export(stored(record(name="bad", status="failed", reason=secret)), tmp_path, tmp_path / "out")
+    for text in unpacked(found).values():
+        assert "1a2b31a2b3" not in text
+        assert "redacted" in text
