@@ -85,7 +85,7 @@ def compare(base: str, rounds: int, *, docs: bool) -> int:
 
 def of_commands(table: page.Table, rounds: int, *, docs: bool) -> int:
     """Measure what that table has. Its module is loaded now: it loads the product, as the other sides do."""
-    head, module = here(), import_module(f"bench.{table.name}")
+    head, module = here(), import_module(f"bench.parts.{table.name}")
     return _tell([head], rounds, {head.name: module.measure(rounds)}, table if docs else None)
 
 

@@ -49,6 +49,7 @@ FLOW = Table("bench")
 PARTS = {
     Table("procedures", "--procedures"): "only `certify` and `verify`",
     Table("hosts", "--hosts"): "only a drill on three hosts, which are containers here",
+    Table("history", "--history"): "only `history` of 2,000 stored runs; needs no lab",
     Table("demo", "--demo"): "only `demo`",
     Table("upgrade", "--upgrade"): "only `upgrade`",
     Table("load", "--load"): "only the load generator of `upgrade`; needs no lab",

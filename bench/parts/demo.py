@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from bench.procedures import collected
+from bench.parts.procedures import collected
 from bench.today import Seconds
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.events import Looked, StepFinished, StepStarted

@@ -9,7 +9,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from bench.procedures import collected
+from bench.parts.procedures import collected
 from bench.today import Seconds
 from fresh.fleet import SWARMDRILL, Fleet, prepared
 from swarmdrill.base.errors import LabBroken

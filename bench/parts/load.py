@@ -10,7 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from resource import RUSAGE_CHILDREN, getrusage
 from statistics import quantiles
 
-from bench.procedures import collected
+from bench.parts.procedures import collected
 from bench.today import Seconds
 from swarmdrill.base import places
 from swarmdrill.base.errors import LabBroken

@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bench.procedures import collected
+from bench.parts.procedures import collected
 from bench.today import Seconds, Subject
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said

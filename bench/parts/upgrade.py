@@ -7,7 +7,7 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from bench.procedures import collected, seconds_of
+from bench.parts.procedures import collected, seconds_of
 from bench.sides import ROOT
 from bench.today import Seconds, Subject
 from swarmdrill.machines import registry
