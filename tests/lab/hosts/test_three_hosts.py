@@ -4,6 +4,7 @@ import re
 import signal
 from collections.abc import Iterator
 from contextlib import contextmanager
+from zipfile import ZipFile
 
 import pytest
 
@@ -108,6 +109,21 @@ def test_a_controller_that_is_killed_leaves_nothing_and_costs_another_one_nothin
     assert "drills there now" in product.swarmdrill("hosts", "clean", fleet.option(FULL)).stderr
     killed.process.send_signal(signal.SIGKILL)
     passed_once(other, "remove-and-rejoin")
+    nothing_is_left(fleet, FULL)
+
+
+def test_the_engine_logs_of_a_lab_that_broke_come_back(product: Product, fleet: Fleet) -> None:
+    reports = f"--reports-dir={product.tmp_path}/reports0"
+    run = product.start("drill", fleet.option(FULL), reports, "--scenario=full-flow", "--export=failed")
+    run.wait_until(lambda: "deploy it as stack" in run.text(), "a stack")
+    fleet.says(FULL, "docker kill $(docker ps -qf name=manager3)")
+    assert run.wait() == ExitStatus.LAB_BROKE, run.text()
+    (file,) = run.reports.glob("export/**/*.zip")
+    with ZipFile(file) as archive:
+        texts = {name: archive.read(name) for name in archive.namelist()}
+    for machine in ("manager1", "manager2"):
+        assert any(machine in name and b"level=info" in text for name, text in texts.items()), list(texts)
+    assert not any(b"SWMTKN-1-" in text for text in texts.values())
     nothing_is_left(fleet, FULL)
 
 

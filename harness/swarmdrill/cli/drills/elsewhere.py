@@ -1,10 +1,10 @@
 """Drill on other hosts: pytest-xdist's workers are there, behind one connection of ssh to each. Results come back."""
 
-import os
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from pathlib import Path, PurePosixPath
+from threading import get_ident
 from types import ModuleType
 from typing import Any
 
@@ -78,18 +78,17 @@ class Workers:
     def pytest_configure_node(self, node: Any) -> None:
         """Say what is to be drilled, and by which channel results come back."""
         results = node.gateway.newchannel()
-        # A session that selects nothing is no drill, and has no place for what was collected.
-        collected = node.workerinput.get(host_side.COLLECTED, os.devnull)
+        collected = node.workerinput.get(host_side.COLLECTED, "")
         host = node.gateway.spec.via
         # The end of its ssh makes a host that hangs one that is gone.
         self._leases[node] = Lease(node.gateway._group[host]._io.kill, self._beat)
-        results.setcallback(partial(self._receive, node, results, Path(collected)), endmarker=False)
+        results.setcallback(partial(self._receive, node, results, collected), endmarker=False)
         node.workerinput |= {HOST: host, host_side.ORDER: self._order.as_sent(), host_side.RESULTS: results}
         if self._replaces_lost:
             self._spare.add(node)
         node.nodemanager.teardown_nodes = partial(_end, node.nodemanager.group)
 
-    def _receive(self, node: object, channel: Any, collected: Path, piece: Any) -> None:
+    def _receive(self, node: object, channel: Any, collected: str, piece: Any) -> None:
         """Take what a worker sends: whether it is still there, why it ends, what fails, or a piece of a file."""
         self._leases[node].renew()
         if piece is False:
@@ -104,16 +103,22 @@ class Workers:
         else:
             self._keep(collected, *piece)
 
-    def _keep(self, collected: Path, name: str, begin: int, content: bytes) -> None:
+    def _keep(self, collected: str, name: str, begin: int, content: bytes) -> None:
         """Write a piece of a file where it would be if the worker were here."""
         path = PurePosixPath(name)
         if path.is_absolute() or ".." in path.parts:
             return
-        target = collected if name == host_side.COLLECTED_FILE else self._reports / path
+        # A session that selects nothing is no drill, and has no place for what was collected.
+        if name == host_side.COLLECTED_FILE and not collected:
+            return
+        target = Path(collected) if name == host_side.COLLECTED_FILE else self._reports / path
         target.parent.mkdir(parents=True, exist_ok=True)
-        with target.open("r+b" if begin else "wb") as file:
+        # Every worker sends the collection, perhaps while that of another one is being read.
+        written = target if begin else target.with_name(f".{target.name}.{get_ident()}")
+        with written.open("r+b" if begin else "wb") as file:
             file.seek(begin)
             file.write(content)
+        written.replace(target)
 
     def pytest_runtest_logreport(self, report: Any) -> None:
         """Remember which scenarios have an outcome: that of a host that goes afterwards stays."""
