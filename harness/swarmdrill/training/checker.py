@@ -22,7 +22,7 @@ from swarmdrill.training.facts import GOSSIP_PORT, LOG, Facts, facts_of
 from swarmdrill.training.outlook import Result, StillWrong
 from swarmdrill.workload.network import ProbeSilent
 from swarmdrill.workload.probes import Probed
-from swarmdrill.workload.stuck_networks import task_errors
+from swarmdrill.workload.stuck_networks import LEFT_OVER, task_errors
 
 # Of what became of the users' objects, before the rest is only counted.
 NAMED = 3
@@ -255,3 +255,6 @@ class Checkup:
         with suppress(EngineError):
             for error in dict.fromkeys(task_errors(self._leader, self._service.name).values()):
                 yield said("docker says {error}", error=error)
+                if LEFT_OVER in error:
+                    line = "systemctl stop docker.socket docker; umount -l /run/docker/netns/*; systemctl start docker"
+                    yield said("that is a fault of Docker's (libnetwork#1765); try there: {line}", line=line)

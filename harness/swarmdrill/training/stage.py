@@ -19,7 +19,7 @@ from swarmdrill.observe.state import ClusterState, state_of
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.engine import SOCKET
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import is_silent, leaderless
+from swarmdrill.swarm.replies import EngineError, is_silent, leaderless
 from swarmdrill.swarm.shell import CommandFailed
 from swarmdrill.swarm.views import leader_of, view_of
 from swarmdrill.training import props
@@ -71,15 +71,23 @@ def _set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
     return state_of(cluster.client).without(OF_SERVICES)
 
 
-def _wait_running(cluster: Cluster, service: Probed) -> None:
-    """A restart can leave an engine without its network (libnetwork#1765), which is not the trainee's trouble."""
-    with suppress(ConditionNotMet):
-        service.wait_running(cluster, STUCK_SECONDS)
+def free_networks(cluster: Cluster) -> None:
+    """A restart can leave an engine without its network (libnetwork#1765). Mend that, say so, and mend nothing else."""
+    # Whatever else is wrong is for the next look to say.
+    with suppress(ConditionNotMet, LabBroken):
+        WEB.wait_running(cluster, STUCK_SECONDS)
         return
-    if stuck := stuck_with(cluster, service, stuck_networks.LEFT_OVER):
+    stuck: Sequence[Machine] = ()
+    with suppress(EngineError):
+        stuck = stuck_with(cluster, WEB, stuck_networks.LEFT_OVER)
+    if stuck:
         with trace.phase("free {machines:,} of networks that are left over", machines=stuck):
             stuck_networks.free(cluster, stuck)
             cluster.wait_ready()
+
+
+def _wait_running(cluster: Cluster, service: Probed) -> None:
+    free_networks(cluster)
     try:
         service.wait_running(cluster)
     except ConditionNotMet as problem:

@@ -47,6 +47,7 @@ def tried(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
             stage.do(cluster, [deed])
             yield _expect(cluster, begun, said("this is not enough: {deed}", deed=deed.run.strip()), Outlook.WRONG)
         stage.do(cluster, challenge.solve)
+        stage.free_networks(cluster)
     yield _expect(cluster, begun, said("its solution mends it"), Outlook.SOLVED)
     yield from _wrong_solutions(cluster, begun)
 
@@ -75,7 +76,9 @@ def _wrong_solutions(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
 def _expect(cluster: Cluster, begun: Begun, what: Message, expected: Outlook, reason: str = "") -> Tried:
     """Look until the swarm is not healing any more. The checker's English words have to name the `reason`."""
     found = cluster.wait(said("the checker is certain"), _CheckerIsCertain(cluster, begun), seconds=SETTLED_SECONDS)
-    return Tried(what, found.outlook is expected and reason in str(_describe(found)), _describe(found))
+    told = _describe(found)
+    right = found.outlook is expected and reason in str(told)
+    return Tried(what, right, told if right else in_turn([each.describe() for each in found.findings], none=told))
 
 
 @dataclass
