@@ -13,12 +13,15 @@ from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings, Shard
 from swarmdrill.certify.certificate.document import drilled_files
+from swarmdrill.certify.request.coded import coded_in, files_of
 from swarmdrill.certify.request.compose_file import read_compose
 from swarmdrill.certify.request.drill_file import ReadDrill
 from swarmdrill.cli.help_page import argparse_translated
-from swarmdrill.fleet import batch, merging
+from swarmdrill.fleet import batch, merged_batch, merging
 from swarmdrill.host import facts
-from swarmdrill.report import last_run
+from swarmdrill.procedures import loading
+from swarmdrill.results import records
+from swarmdrill.results.planned import ShardRecord
 
 
 def words_without(arguments: argparse.Namespace, *options: str) -> list[str]:
@@ -33,7 +36,9 @@ def words_without(arguments: argparse.Namespace, *options: str) -> list[str]:
 def request_of(drill: ReadDrill, settings: Settings, *options: object) -> str:
     """What shards must agree on: the contents of a drill's files, its lab, and these options."""
     stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
-    digests = sorted(each.sha256 for each in drilled_files(drill, stacks, {}))
+    digests = sorted(
+        each.sha256 for each in drilled_files(drill, stacks, files_of(drill, coded_in(drill, loading.named)))
+    )
     return repr((digests, settings.provider, settings.engine, settings.managers, settings.workers, options))
 
 
@@ -51,25 +56,36 @@ def announce(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.BatchR
 def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
     """Run this shard's jobs. A bad outcome does not stop the others; an interrupt does."""
     record, reports = announce(jobs, settings), settings.reports_dir
+    batch.forget(reports)
     batch.write(record, reports)
     by_name = {job.name: job for job in jobs}
     for name in record.shard.planned[record.shard.number - 1]:
         print(f"\n{name}", flush=True)
         record = replace(record, ended={**record.ended, name: _run_job(by_name[name], reports / batch.JOBS / name)})
+        _name_runs(record, name, reports / batch.JOBS / name / "results")
         batch.write(record, reports)
+    ended = {reports / batch.JOBS / name: job for name, job in record.ended.items()}
+    merged_batch.gather(merged_batch.MergedBatch((), ended, ()), reports)
     print("", *(localized(batch.line(name, job.status)) for name, job in record.ended.items()), sep="\n")
     return batch.worst(job.status for job in record.ended.values())
 
 
+def _name_runs(record: batch.BatchRecord, job: str, results: Path) -> None:
+    """Store with a job's runs which part of the batch they are: `history` has a row for it, and one column for all."""
+    names = sorted(record.requests)
+    part = ShardRecord(names.index(job) + 1, record.shard.partition, tuple((name,) for name in names))
+    for file in record.ended[job].runs:
+        stored = records.read(results / file)
+        records.write(replace(stored, run=replace(stored.run, job=job, shard=part)), results)
+
+
 def _run_job(job: batch.BatchJob, reports: Path) -> batch.JobRecord:
-    earlier, old = set(reports.glob("results/*.json")), batch.documents(reports)
+    earlier = set(reports.glob("results/*.json"))
     own = ("--shard=all", f"--reports-dir={reports}", f"--lang={spoken()}")
     ended = programs.in_foreground([sys.executable, "-m", "swarmdrill", *job.words, *own])
     if ended == ExitStatus.INTERRUPTED:
         raise KeyboardInterrupt
-    # A process that dies at its start ends with 1 too, and leaves the last run's documents. That is no verdict.
-    if batch.documents(reports) == old:
-        last_run.remove_documents(reports, old)
+    # A process that dies at its start ends with 1 too. Without documents that is no verdict.
     documents = batch.documents(reports)
     is_verdict = bool(documents) and ended in (ExitStatus.GOOD, ExitStatus.FAILED)
     status = ExitStatus(ended) if is_verdict or ended == ExitStatus.BAD_REQUEST else ExitStatus.LAB_BROKE

@@ -103,8 +103,10 @@ def read(reports: Path) -> BatchRecord:
 
 
 def forget(reports: Path) -> None:
-    """Remove the last batch's record, so that nobody takes it for this command's."""
+    """Remove the last batch's record and documents, so that nobody takes them for this command's."""
     last_run.remove_documents(reports, [FILE])
+    for job in (reports / JOBS).glob("*/"):
+        last_run.remove_documents(job, documents(job))
 
 
 def documents(directory: Path) -> dict[str, str]:

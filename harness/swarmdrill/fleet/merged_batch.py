@@ -31,16 +31,19 @@ def is_shard(directory: Path) -> bool:
     """Whether the last thing that ran in a reports directory was a batch."""
     if not (directory / batch.FILE).exists():
         return False
-    return max(last_run.beginnings(directory), default=0) < int(batch.read(directory).began)
+    return max(last_run.beginnings(directory, merged=False), default=0) < int(batch.read(directory).began)
 
 
 def merge(directories: Sequence[Path]) -> MergedBatch:
     """Add up the shards. Raises UsageProblem where they are not of one batch, or a job is there twice."""
+    # A shard that died before it wrote anything is missing, and hides nothing that the others found.
+    directories = [directory for directory in directories if any(directory.glob("*"))]
     if others := [directory for directory in directories if not is_shard(directory)]:
         raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=others[0]))
     shards = [(directory, batch.read(directory)) for directory in directories]
     merging.require_same("version", [(place, each.version) for place, each in shards])
     merging.require_same("partition", [(place, each.shard.partition) for place, each in shards])
+    merging.require_one_night([(place, each.began) for place, each in shards])
     first = shards[0][1]
     for name in first.requests:
         merging.require_same(name, [(place, each.requests.get(name, "")[:12]) for place, each in shards])
@@ -63,21 +66,30 @@ def merge(directories: Sequence[Path]) -> MergedBatch:
 def write(merged: MergedBatch, reports: Path) -> Path:
     """Write one report of all jobs, and each job's documents below `jobs`. Returns the place of Allure's results."""
     merged_files.require_apart(merged.shards, reports)
-    parts = [
-        merging.Part(place, read(place / "results" / run)) for place, job in merged.jobs.items() for run in job.runs
-    ]
-    results = merged_files.write(merging.Merged(tuple(parts), (), ()), reports)
-    for part in parts:
-        for path in (part.directory / merged_files.RESULTS).glob("*-result.json"):
-            _name_job(results / path.name, part.directory.name)
+    results = gather(merged, reports)
     batch.forget(reports)
-    for old in (reports / batch.JOBS).glob("*/"):
-        last_run.remove_documents(old, batch.documents(old))
     for place, job in merged.jobs.items():
         target = reports / batch.JOBS / place.name
         target.mkdir(parents=True, exist_ok=True)
         for name in job.documents:
             shutil.copyfile(place / name, target / name)
+    return results
+
+
+def gather(merged: MergedBatch, reports: Path) -> Path:
+    """Put the jobs' results where `history`, `export` and `certificates` look. Returns the place of Allure's."""
+    parts = [
+        merging.Part(place, read(place / "results" / run)) for place, job in merged.jobs.items() for run in job.runs
+    ]
+    undecided = [
+        batch.line(place.name, job.status)
+        for place, job in merged.jobs.items()
+        if job.status not in (ExitStatus.GOOD, ExitStatus.FAILED)
+    ]
+    results = merged_files.write(merging.Merged(tuple(parts), (*merged.missing, *undecided), ()), reports)
+    for part in parts:
+        for path in (part.directory / merged_files.RESULTS).glob("*-result.json"):
+            _name_job(results / path.name, part.directory.name)
     return results
 
 

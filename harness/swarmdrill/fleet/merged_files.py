@@ -7,10 +7,11 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, said
 from swarmdrill.fleet.merging import Merged, Part
 from swarmdrill.report import last_run
 from swarmdrill.report.allure import session
+from swarmdrill.report.allure.interrupted import write_in_place
 
 RESULTS = "allure-results"
 # What a drill of a user's own leaves at the top, with one ending or several: certificate.dsse.json.
@@ -32,6 +33,9 @@ def write(merged: Merged, reports: Path) -> Path:
     there = [path.name for path in reports.iterdir()] if reports.is_dir() else []
     last_run.remove_documents(reports, filter(_OF_A_PART.fullmatch, there))
     last_run.remove(reports, results)
+    for path in (reports / "junit").glob("*.xml"):
+        if all(re.fullmatch(rf"{last_run.SUITE}( \d+)+", suite.get("name", "")) for suite in _suites(path)):
+            path.unlink()  # of the last merge
     session.mark(results)
     (reports / "results").mkdir(exist_ok=True)
     for part in merged.parts:
@@ -40,6 +44,7 @@ def write(merged: Merged, reports: Path) -> Path:
         _copy(sorted((part.directory / "results").glob(f"{part.stored.run.id}.json")), reports / "results")
         _copy(sorted((part.directory / "certificates").glob("*")), reports / "certificates")
     _merge_junit([part.directory / "junit" for part in merged.parts], reports / "junit")
+    _write_absent([*merged.missing, *merged.lacking], reports)
     session.write_session(results, _environment(merged.parts))
     return results
 
@@ -77,6 +82,20 @@ def _merge_junit(directories: Sequence[Path], target: Path) -> None:
                 suites.append(suite)
         target.mkdir(exist_ok=True)
         ElementTree.ElementTree(suites).write(target / name, encoding="utf-8", xml_declaration=True)
+
+
+def _write_absent(problems: Sequence[Message], reports: Path) -> None:
+    """An error in JUnit and a broken result in Allure for each thing without a verdict: neither may look green."""
+    if not problems:
+        return
+    count = str(len(problems))
+    suite = ElementTree.Element("testsuite", name=f"{last_run.SUITE} 0", tests=count, errors=count, failures="0")
+    for problem in problems:
+        case = ElementTree.SubElement(suite, "testcase", classname="merge", name=problem)
+        ElementTree.SubElement(case, "error", message=problem)
+        write_in_place(reports / RESULTS, problem, problem, "broken", problem)
+    (reports / "junit").mkdir(exist_ok=True)
+    ElementTree.ElementTree(suite).write(reports / "junit" / "no-verdict.xml", encoding="utf-8", xml_declaration=True)
 
 
 def _require_junit(path: Path) -> None:

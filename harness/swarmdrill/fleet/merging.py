@@ -14,6 +14,8 @@ from swarmdrill.results.records import RunRecord, ScenarioRecord, StoredRun, rea
 
 # A commit is known by its first digits.
 _DIGITS = 12
+# A shard may wait in a queue, or be run again. One that is older is what an earlier night left in its directory.
+HOURS_APART = 20
 # The scenarios of `certify` and `upgrade`. Those commands judge more than a scenario's status says.
 _JUDGED_LATER = ("procedure", "upgrade")
 
@@ -76,6 +78,7 @@ def merge(directories: Sequence[Path]) -> Merged:
     for each in columns.values():
         _require_one(each, "partition", lambda run: run.shard.partition if run.shard else "none")
         _require_one(each, "profile", lambda run: _asked(run.profile))
+        require_one_night([(part.directory, part.stored.run.began) for part in each if part.stored.run.shard])
         _require_one_procedure(each)
         require_once([(part.directory, part.labels) for part in each])
         missing += _missing(each)
@@ -140,6 +143,17 @@ def require_once(drilled: Sequence[tuple[Path, Sequence[str]]]) -> None:
                     said("{name} is there twice, in {one} and {another}", name=name, one=where[name], another=directory)
                 )
             where[name] = directory
+
+
+def require_one_night(began: Sequence[tuple[Path, float]]) -> None:
+    """Raise UsageProblem where a shard began long before the newest one; times are in seconds since the epoch."""
+    for place, at in began:
+        if (hours := (max(each for _, each in began) - at) / 3600) > HOURS_APART:
+            raise UsageProblem(
+                said(
+                    "{directory} is {hours:.0f} h older than another shard: run it again", directory=place, hours=hours
+                )
+            )
 
 
 def _require_one_procedure(parts: Sequence[Part]) -> None:

@@ -26,7 +26,7 @@ from swarmdrill.pytestplugin.session import HOST, controls_workers, told, worker
 from swarmdrill.pytestplugin.xdist.hooks import collected_name, selected_by
 from swarmdrill.report import last_run, summary
 from swarmdrill.report.allure import page as allure_page, session
-from swarmdrill.report.allure.interrupted import write_for_a_dead_worker
+from swarmdrill.report.allure.interrupted import write_in_place
 from swarmdrill.report.allure.listening import listen
 from swarmdrill.report.allure.session import results_dir
 from swarmdrill.report.allure.subscriber import AllureReport
@@ -165,7 +165,8 @@ class Reporting:
         record = record_of(phases, partial(collected_name, self._config))
         self.records.append(record)
         if "teardown" not in phases and any(getattr(each, "node", None) in self._dead for each in phases.values()):
-            write_for_a_dead_worker(Path(self._config.option.allure_report_dir), record)
+            results = Path(self._config.option.allure_report_dir)
+            write_in_place(results, label(record.name, record.trial), record.title, record.status, record.reason)
         return record
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:

@@ -146,9 +146,9 @@ def streams(reports: Path) -> list[Path]:
     return [path for path, _ in _named_as_streams(reports)]
 
 
-def beginnings(reports: Path) -> list[float]:
-    """When each process of the last run began to write there, in seconds since the epoch."""
-    heads = (_BEGAN.match(_head(path)) for path in streams(reports))
+def beginnings(reports: Path, *, merged: bool = True) -> list[float]:
+    """When each process of the last run began, in seconds since the epoch; with `merged`, those copied there too."""
+    heads = (_BEGAN.match(_head(path)) for path in streams(reports) if merged or not run_of(path))
     return [datetime.strptime(f"{found[1]} +0000", "%Y-%m-%d %H:%M:%S %z").timestamp() for found in heads if found]
 
 

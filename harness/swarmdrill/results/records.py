@@ -111,6 +111,7 @@ class RunRecord:
         default_factory=dict
     )
     shard: Annotated[ShardRecord | None, Field(description="null: the run was not shared")] = None
+    job: Annotated[Text, Field(description="its name in a batch, each of whose jobs counts as a shard")] = ""
     profile: Annotated[ProfileRecord | None, Field(description="null: the run was not asked for numbers")] = None
     selected: Annotated[
         tuple[Text, ...], Field(description="the scenarios and trials that it was to drill; empty: not known")

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 from uuid import uuid4
 
@@ -31,6 +32,8 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
     for name in found:
         Path(name).mkdir()
         write_drill(Path(name), "stack-removed, swarm-left" if name == "shop" else "stack-removed")
+        file = Path(name, "drill.yaml")
+        file.write_text(file.read_text().replace("name: tar", f"name: {name}"))
 
     def job(command: Sequence[str]) -> int:
         reports = Path(command[-2].removeprefix("--reports-dir="))
@@ -56,7 +59,7 @@ def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys
     told = f"partition {batch.read(Path('1')).shard.partition}\n  1/2: shop\n  2/2: blog, wiki\n"
     assert capsys.readouterr().out.count(told) == 2
     assert [main(["verify-certificate", f"reports/jobs/{name}"]) for name in ("blog", "shop", "wiki")] == [0, 0, 0]
-    assert main(["certificates"]) == 0
+    assert main(["certificates", "--max-age=26h"]) == 0
     results = Path("reports/allure-results").glob("*-result.json")
     assert len({json.loads(path.read_bytes())["historyId"] for path in results}) == 3
 
@@ -88,6 +91,28 @@ def test_the_last_certificate_does_not_stand_in_for_a_job_that_wrote_none(
     monkeypatch.setattr(programs, "in_foreground", lambda _: ended)
     assert (main(asked), main(["merge", "1"])) == (own, merged)
     assert not list(Path("reports").rglob("certificate*"))
+
+
+def test_one_stack_never_stands_for_another(verdicts: Verdicts, capsys: Printed) -> None:
+    verdicts["blog"] = DrillVerdict.DOES_NOT
+    assert (main(["certify", *DRILLS[:2]]), main(["certificates", "--max-age=26h"]), main(["history"])) == (1, 1, 0)
+    history = Path("reports/history/history.json").read_text()
+    assert ("procedure[blog]" in history, "procedure[shop]" in history) == (True, True)
+    Path(DRILLS[1]).write_text(Path(DRILLS[0]).read_text())
+    assert main(["certify", *DRILLS]) == 2
+    assert "has this name too" in capsys.readouterr().err
+    assert not batch.documents(Path("reports/jobs/shop"))
+
+
+def test_a_shard_that_did_not_run_tonight_is_red_everywhere(capsys: Printed) -> None:
+    Path("2").mkdir()
+    assert (shard(1), main(["merge", "1", "2"])) == (0, 3)
+    assert 'errors="2"' in Path("reports/junit/no-verdict.xml").read_text()
+    assert (shard(2), main(["merge", "1", "2"]), list(Path("reports/junit").iterdir())) == (0, 0, [])
+    old = batch.read(Path("2"))
+    batch.write(replace(old, began=old.began - 24 * 3600), Path("2"))
+    assert main(["merge", "1", "2"]) == 2
+    assert "24 h older" in capsys.readouterr().err
 
 
 def test_another_stack_or_commit_is_refused_by_name(monkeypatch: pytest.MonkeyPatch, capsys: Printed) -> None:

@@ -85,8 +85,18 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     batch.forget(given.reports_dir)
     named = arguments.drills or [DRILL]
     if len(named) > 1 or given.shard:
+        _require_own_names(named)
         return batches.run([_job(word, arguments) for word in named], given)
     return _certify(read_drill(places.at_home(named[0])), arguments)
+
+
+def _require_own_names(named: Sequence[str]) -> None:
+    """Certificates are told apart by their drill's name, so one stack would vouch for another. Raises UsageProblem."""
+    first: dict[str, str] = {}
+    for word in named:
+        drill = read_drill(places.at_home(word))
+        if (other := first.setdefault(drill.drill.name, word)) != word:
+            raise drill.file.problem(("name",), said("{other} has this name too: give each its own", other=other))
 
 
 def _job(word: str, arguments: argparse.Namespace) -> batch.BatchJob:

@@ -147,7 +147,8 @@ def _head(path: Path) -> _RunHead | StoredRun:
 def _found(stored: StoredRun) -> Iterator[tuple[str, str, str, str, str]]:
     """Kind, name, title, outcome and reason of all that a run says, once for each trial."""
     for record in stored.scenarios:
-        yield "scenario", record.name, record.title, record.status, record.reason
+        name = f"{record.name}[{stored.run.job}]" if stored.run.job else record.name
+        yield "scenario", name, record.title, record.status, record.reason
         for claim in dict.fromkeys((*record.claims, *(verdict.claim for verdict in record.verdicts))):
             if (outcome := verdict_on(claim, record, stored.run.engine)) is not None:
                 yield "claim", claim, "", outcome.value, ""

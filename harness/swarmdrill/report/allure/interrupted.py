@@ -14,8 +14,6 @@ from allure_commons.model2 import Status, StatusDetails, TestResult
 from allure_commons.utils import now, uuid4
 
 from swarmdrill.base.languages import localized
-from swarmdrill.results.names import label
-from swarmdrill.results.records import ScenarioRecord
 
 
 class Interrupted:
@@ -49,10 +47,9 @@ def mark_interrupted(config: pytest.Config) -> None:
     config.add_cleanup(lambda: allure_commons.plugin_manager.unregister(plugin))
 
 
-def write_for_a_dead_worker(results: Path, record: ScenarioRecord) -> None:
-    """Write the result that its worker never will, without steps. Else the report of a red run could be all green."""
-    name, ended = label(record.name, record.trial), now()
-    result = TestResult(uuid=uuid4(), name=localized(record.title), fullName=name, historyId=name)
-    result.status, result.statusDetails = record.status, StatusDetails(message=str(record.reason))
-    result.start, result.stop = ended - round(1000 * record.lasted), ended
+def write_in_place(results: Path, name: str, title: str, status: str, reason: str) -> None:
+    """Write a result, without steps, for a worker or shard that never will. Else a red run's report could be green."""
+    result = TestResult(uuid=uuid4(), name=str(localized(title)), fullName=str(name), historyId=str(name))
+    result.status, result.statusDetails = status, StatusDetails(message=str(reason))
+    result.start = result.stop = now()
     AllureFileLogger(results).report_result(result)
