@@ -122,7 +122,7 @@ def test_the_engine_logs_of_a_lab_that_broke_come_back(product: Product, fleet: 
     with ZipFile(file) as archive:
         texts = {name: archive.read(name) for name in archive.namelist()}
     for machine in ("manager1", "manager2"):
-        assert any(machine in name and b"level=info" in text for name, text in texts.items()), list(texts)
+        assert re.search(rf"{machine}: engine log.*\n.*level=", texts["01-full-flow/transcript.txt"].decode())
     assert not any(b"SWMTKN-1-" in text for text in texts.values())
     nothing_is_left(fleet, FULL)
 

@@ -16,7 +16,7 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.cli.drills import host_side, on_host
 from swarmdrill.cli.drills.order import DrillOrder
 from swarmdrill.cli.drills.ready_hosts import ReadyHost, have_ready
-from swarmdrill.fleet.remote.lease import BEAT_SECONDS, Lease
+from swarmdrill.fleet.remote.lease import BEAT_SECONDS, WorkerLease
 from swarmdrill.swarm.together import at_once
 
 # As `pytestplugin.session` has them, ELSEWHERE and HOST.
@@ -37,7 +37,7 @@ class Workers:
         self._failing: dict[tuple[object, str], Mapping[str, Any]] = {}
         self._order = order
         self._reports, self._beat = settings.reports_dir, BEAT_SECONDS * settings.timeout_scale
-        self._leases: dict[object, Lease] = {}
+        self._leases: dict[object, WorkerLease] = {}
         self._lost: set[str] = set()
         # Hosts that answer, and can drill no more: nothing new begins there.
         self._unfit: set[str] = set()
@@ -81,7 +81,7 @@ class Workers:
         collected = node.workerinput.get(host_side.COLLECTED, "")
         host = node.gateway.spec.via
         # The end of its ssh makes a host that hangs one that is gone.
-        self._leases[node] = Lease(node.gateway._group[host]._io.kill, self._beat)
+        self._leases[node] = WorkerLease(node.gateway._group[host]._io.kill, self._beat)
         results.setcallback(partial(self._receive, node, results, collected), endmarker=False)
         node.workerinput |= {HOST: host, host_side.ORDER: self._order.as_sent(), host_side.RESULTS: results}
         if self._replaces_lost:

@@ -21,7 +21,7 @@ from swarmdrill.base.languages import speak
 from swarmdrill.base.messages import UNSAID, Message
 from swarmdrill.base.settings import Settings, forget_settings
 from swarmdrill.cli.drills import arguments
-from swarmdrill.fleet.remote.lease import BEAT_SECONDS, Lease
+from swarmdrill.fleet.remote.lease import BEAT_SECONDS, WorkerLease
 from swarmdrill.host import resources
 from swarmdrill.machines import registry
 from swarmdrill.observe.verdicts import expected_of
@@ -74,7 +74,7 @@ def _hold_a_lease(channel: Any, settings: Settings) -> None:
                 os.kill(proxy, signal.SIGKILL)
         os._exit(1)
 
-    lease = Lease(end, BEAT_SECONDS * settings.timeout_scale)
+    lease = WorkerLease(end, BEAT_SECONDS * settings.timeout_scale)
     channel.setcallback(lambda _: lease.renew())
     lease.at_each_beat(lambda: channel.send(True))
 

@@ -13,7 +13,7 @@ BEAT_SECONDS = 5
 BEATS = 12
 
 
-class Lease:
+class WorkerLease:
     """Calls `expire`, once and in a thread of its own, after `BEATS` beats of `seconds` without a `renew`."""
 
     def __init__(self, expire: Callable[[], None], seconds: float) -> None:
