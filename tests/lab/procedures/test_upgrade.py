@@ -154,3 +154,23 @@ def test_a_restore_that_restores_nothing_is_no_way_back(product: Product) -> Non
     found = upgraded(product, drill, "--order=together")
     assert (found["verdict"], found["causes"]) == ("no-go", ["no-way-back"])
     assert "it restored nothing" in found["reasons"][0]
+
+
+def test_two_shards_merge_into_two_signed_decisions(product: Product) -> None:
+    """Up and down need the same two engines; the small stack and one move keep it short."""
+    place, names = product.tmp_path, ("26.1.5-to-28.5.2", "28.5.2-to-26.1.5")
+    words = ("--pair=26.1.5,28.5.2", "--pair=28.5.2,26.1.5", drill_with(product), "--order=together")
+    for number in (1, 2):
+        own = (f"--shard={number}/2", f"--reports-dir={place}/{number}")
+        done = product.swarmdrill("upgrade", *words, *own, seconds=UPGRADE_SECONDS)
+        assert done.returncode == 0, done.stdout + done.stderr
+    (second,) = place.glob("2/jobs/*")
+    half = product.swarmdrill("merge", f"{place}/1", f"--reports-dir={place}/all")
+    assert half.returncode == 3, half.stderr
+    assert f"missing: {second.name}, of shard 2/2" in half.stderr
+    whole = product.swarmdrill("merge", f"{place}/1", f"{place}/2", f"--reports-dir={place}/all")
+    assert whole.returncode == 0, whole.stdout + whole.stderr
+    assert len(list(place.glob("all/results/*.json"))) == 2
+    for name in names:
+        verified = product.swarmdrill("verify-certificate", f"{place}/all/jobs/{name}/upgrade.dsse.json")
+        assert verified.returncode == 0, verified.stdout + verified.stderr
