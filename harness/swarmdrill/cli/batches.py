@@ -23,12 +23,15 @@ from swarmdrill.procedures import loading
 from swarmdrill.results import records
 from swarmdrill.results.planned import ShardRecord
 
+# The shard and the profile are the batch's. Each job has these settings instead, whatever the environment says.
+WHOLE = {"shard": "all", "profile": places.NO_FILE}
+
 
 def words_without(arguments: argparse.Namespace, *options: str) -> list[str]:
     """The command line without these options, and without those that are set for each job."""
     with argparse_translated():
         parser = argparse.ArgumentParser(allow_abbrev=False, add_help=False)
-    for option in ("--shard", "--reports-dir", *options):
+    for option in ("--shard", "--profile", "--reports-dir", *options):
         parser.add_argument(option)
     return [word for word in parser.parse_known_args(arguments.command_line)[1] if word != "--"]
 
@@ -43,13 +46,14 @@ def request_of(drill: ReadDrill, settings: Settings, *options: object) -> str:
 
 
 def announce(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.BatchRecord:
-    """Split the jobs, and print which shard has which. Raises UsageProblem."""
+    """Split the jobs, and print which shard has which, and which are lacking. Raises UsageProblem."""
     version = merging.version_of(swarmdrill.__version__, **facts.source(places.PACKAGE))
-    record = batch.plan(jobs, settings.shard or Shard(1, 1), version)
+    profile = batch.read_profile(settings.profile) if settings.profile else ()
+    record = batch.plan(jobs, settings.shard or Shard(1, 1), version, profile)
     own = record.shard
     told = said("shard {number}/{of}; partition {partition}", number=own.number, of=own.of, partition=own.partition)
     parts = (f"  {number}/{own.of}: {', '.join(names)}" for number, names in enumerate(own.planned, start=1))
-    print(localized(told), *parts, sep="\n", flush=True)
+    print(localized(told), *parts, *map(localized, record.lacking), sep="\n", flush=True)
     return record
 
 
@@ -65,9 +69,12 @@ def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
         _name_runs(record, name, reports / batch.JOBS / name / "results")
         batch.write(record, reports)
     ended = {reports / batch.JOBS / name: job for name, job in record.ended.items()}
-    merged_batch.gather(merged_batch.MergedBatch((), ended, ()), reports)
+    whole = merged_batch.MergedBatch(ended, (), record.lacking)
+    merged_batch.gather(whole, reports)
     print("", *(localized(batch.line(name, job.status)) for name, job in record.ended.items()), sep="\n")
-    return batch.worst(job.status for job in record.ended.values())
+    for problem in record.lacking:
+        print(localized(problem), file=sys.stderr)
+    return whole.status
 
 
 def _name_runs(record: batch.BatchRecord, job: str, results: Path) -> None:
@@ -81,7 +88,7 @@ def _name_runs(record: batch.BatchRecord, job: str, results: Path) -> None:
 
 def _run_job(job: batch.BatchJob, reports: Path) -> batch.JobRecord:
     earlier = set(reports.glob("results/*.json"))
-    own = ("--shard=all", f"--reports-dir={reports}", f"--lang={spoken()}")
+    own = (*(f"--{name}={value}" for name, value in WHOLE.items()), f"--reports-dir={reports}", f"--lang={spoken()}")
     ended = programs.in_foreground([sys.executable, "-m", "swarmdrill", *job.words, *own])
     if ended == ExitStatus.INTERRUPTED:
         raise KeyboardInterrupt

@@ -14,9 +14,8 @@ from pydantic.dataclasses import dataclass
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import Shard
-from swarmdrill.base.stored import CLOSED, problem
+from swarmdrill.base.stored import CLOSED, problem, read_toml
 from swarmdrill.fleet import partition
-from swarmdrill.fleet.units import Expected
 from swarmdrill.report import last_run
 from swarmdrill.results.planned import ShardRecord
 
@@ -29,14 +28,14 @@ FileName = Annotated[str, Field(pattern=r"^\w[^/\\]*$")]
 
 @dataclass(frozen=True, config=CLOSED)
 class BatchJob:
-    """One certificate or decision: the `words` of its command, and how many `labs` it boots.
+    """One certificate or decision: the `words` of its command, and the `seconds` that it is expected to take.
 
     `request` has what all shards must agree on, such as the digests of its files.
     """
 
     title: str
     words: tuple[str, ...]
-    labs: int
+    seconds: int
     request: str
 
     @property
@@ -56,7 +55,10 @@ class JobRecord:
 
 @dataclass(frozen=True, config=CLOSED)
 class BatchRecord:
-    """What one shard stores. `requests` has a digest for every job of all shards; `began` is in epoch seconds."""
+    """What one shard stores. `requests` has a digest for every job of all shards; `began` is in epoch seconds.
+
+    `profile` names the jobs that all shards together must have.
+    """
 
     format: Literal["swarmdrill.batch/1"]
     version: str
@@ -64,12 +66,34 @@ class BatchRecord:
     shard: ShardRecord
     requests: Mapping[FileName, str]
     ended: Mapping[FileName, JobRecord]
+    profile: tuple[FileName, ...] = ()
+
+    @property
+    def lacking(self) -> list[Message]:
+        """A sentence for each job of the profile that no shard has."""
+        return [
+            said("the profile expects the job {name}, but the command does not name it", name=name)
+            for name in self.profile
+            if name not in self.requests
+        ]
+
+
+@dataclass(frozen=True, config=CLOSED)
+class _JobsFile:
+    """The profile of a batch as its file has it."""
+
+    jobs: Annotated[tuple[FileName, ...], Field(min_length=1)]
 
 
 _STORED = TypeAdapter(BatchRecord)
 
 
-def plan(jobs: Sequence[BatchJob], shard: Shard, version: str) -> BatchRecord:
+def read_profile(path: Path) -> tuple[str, ...]:
+    """The names of the jobs in a TOML file, sorted. Raises UsageProblem where it is no profile of a batch."""
+    return tuple(sorted(set(read_toml(path, TypeAdapter(_JobsFile)).jobs)))
+
+
+def plan(jobs: Sequence[BatchJob], shard: Shard, version: str, profile: tuple[str, ...] = ()) -> BatchRecord:
     """The record of a shard that has not begun. Raises UsageProblem for a job named twice, and for too many shards."""
     names = [job.name for job in jobs]
     if twice := [name for name, times in Counter(names).items() if times > 1]:
@@ -78,11 +102,10 @@ def plan(jobs: Sequence[BatchJob], shard: Shard, version: str) -> BatchRecord:
         raise UsageProblem(
             said("shard {shard}: there are more shards than jobs ({count})", shard=str(shard), count=len(jobs))
         )
-    parts = partition.split(names, [Expected(seconds=job.labs) for job in jobs], shard.of, boot=0)
-    planned = tuple(tuple(sorted(names[index] for index in part)) for part in parts)
+    planned = partition.split_jobs({job.name: job.seconds for job in jobs}, shard.of)
     requests = {job.name: sha256(job.request.encode()).hexdigest() for job in jobs}
     own = ShardRecord(shard.number, partition.digest(planned), planned)
-    return BatchRecord("swarmdrill.batch/1", version, time.time(), own, requests, {})
+    return BatchRecord("swarmdrill.batch/1", version, time.time(), own, requests, {}, profile)
 
 
 def write(record: BatchRecord, reports: Path) -> None:

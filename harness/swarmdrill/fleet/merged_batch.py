@@ -15,16 +15,20 @@ from swarmdrill.results.records import read
 
 @dataclass(frozen=True)
 class MergedBatch:
-    """The directories of the shards, how each job ended by its own directory, and a sentence for each missing job."""
+    """How each job ended, by its own directory.
 
-    shards: Sequence[Path]
+    `missing` has a sentence for each planned job without a result, `lacking` for each that only the profile has.
+    """
+
     jobs: Mapping[Path, batch.JobRecord]
     missing: Sequence[Message]
+    lacking: Sequence[Message]
 
     @property
     def status(self) -> ExitStatus:
         """One for all jobs; of a missing one nothing is known."""
-        return batch.worst([*(job.status for job in self.jobs.values()), *(ExitStatus.LAB_BROKE for _ in self.missing)])
+        absent = [ExitStatus.LAB_BROKE for _ in self.missing] + [ExitStatus.BAD_REQUEST for _ in self.lacking]
+        return batch.worst([*(job.status for job in self.jobs.values()), *absent])
 
 
 def is_shard(directory: Path) -> bool:
@@ -34,15 +38,22 @@ def is_shard(directory: Path) -> bool:
     return max(last_run.beginnings(directory, merged=False), default=0) < int(batch.read(directory).began)
 
 
+def _died_early(directory: Path) -> bool:
+    """Whether a directory has no record, and no runs but those that an earlier batch left."""
+    has_other_runs = any(directory.glob("results/*.json")) and not (directory / batch.JOBS).is_dir()
+    return not (directory / batch.FILE).exists() and not has_other_runs
+
+
 def merge(directories: Sequence[Path]) -> MergedBatch:
     """Add up the shards. Raises UsageProblem where they are not of one batch, or a job is there twice."""
-    # A shard that died before it wrote anything is missing, and hides nothing that the others found.
-    directories = [directory for directory in directories if any(directory.glob("*"))]
+    # A shard that died before it wrote its record is missing, and hides nothing that the others found.
+    directories = [directory for directory in directories if not _died_early(directory)]
     if others := [directory for directory in directories if not is_shard(directory)]:
         raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=others[0]))
     shards = [(directory, batch.read(directory)) for directory in directories]
     merging.require_same("version", [(place, each.version) for place, each in shards])
     merging.require_same("partition", [(place, each.shard.partition) for place, each in shards])
+    merging.require_same("profile", [(place, ", ".join(each.profile) or "none") for place, each in shards])
     merging.require_one_night([(place, each.began) for place, each in shards])
     first = shards[0][1]
     for name in first.requests:
@@ -60,12 +71,11 @@ def merge(directories: Sequence[Path]) -> MergedBatch:
     ]
     for place in changed:
         jobs[place] = batch.JobRecord(batch.worst([jobs[place].status, ExitStatus.LAB_BROKE]), {}, ())
-    return MergedBatch(directories, jobs, missing)
+    return MergedBatch(jobs, missing, first.lacking)
 
 
 def write(merged: MergedBatch, reports: Path) -> Path:
     """Write one report of all jobs, and each job's documents below `jobs`. Returns the place of Allure's results."""
-    merged_files.require_apart(merged.shards, reports)
     results = gather(merged, reports)
     batch.forget(reports)
     for place, job in merged.jobs.items():
@@ -86,7 +96,9 @@ def gather(merged: MergedBatch, reports: Path) -> Path:
         for place, job in merged.jobs.items()
         if job.status not in (ExitStatus.GOOD, ExitStatus.FAILED)
     ]
-    results = merged_files.write(merging.Merged(tuple(parts), (*merged.missing, *undecided), ()), reports)
+    results = merged_files.write(
+        merging.Merged(tuple(parts), (*merged.missing, *undecided), tuple(merged.lacking)), reports
+    )
     for part in parts:
         for path in (part.directory / merged_files.RESULTS).glob("*-result.json"):
             _name_job(results / path.name, part.directory.name)

@@ -3,19 +3,18 @@
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from pathlib import Path
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.report import last_run
 from swarmdrill.results.names import id_of, label
-from swarmdrill.results.planned import ProfileRecord
+from swarmdrill.results.planned import ProfileRecord, is_same_run
 from swarmdrill.results.records import RunRecord, ScenarioRecord, StoredRun, read, too_little
 
 # A commit is known by its first digits.
 _DIGITS = 12
-# A shard may wait in a queue, or be run again. One that is older is what an earlier night left in its directory.
-HOURS_APART = 20
 # The scenarios of `certify` and `upgrade`. Those commands judge more than a scenario's status says.
 _JUDGED_LATER = ("procedure", "upgrade")
 
@@ -41,7 +40,7 @@ class Part:
 
 @dataclass(frozen=True)
 class Merged:
-    """All parts together. `missing` has a sentence for each scenario that no part has, `lacking` for each low count."""
+    """All parts together. `missing` has a sentence for each absent scenario or run, `lacking` for each low count."""
 
     parts: tuple[Part, ...]
     missing: tuple[Message, ...]
@@ -66,14 +65,19 @@ class Merged:
 def merge(directories: Sequence[Path]) -> Merged:
     """Add up what reports directories have.
 
-    Raises UsageProblem where they are not of one run: another commit, another partition, or the same scenario twice.
+    Raises UsageProblem where none has a run, and where they are not of one run: another commit, another partition, or
+    the same scenario twice.
     """
-    parts = tuple(_part(directory) for directory in directories)
+    found = [_part(directory) for directory in directories]
+    parts = tuple(each for each in found if isinstance(each, Part))
+    # A shard that died hides nothing that the others found. It is red by itself: it may be the only one of its engine.
+    missing = [each for each in found if not isinstance(each, Part)]
+    if not parts:
+        raise UsageProblem(missing[0])
     _require_one(parts, "version", lambda run: version_of(run.swarmdrill, commit=run.commit, clean=run.clean))
     columns: defaultdict[tuple[object, ...], list[Part]] = defaultdict(list)
     for part in parts:
         columns[part.column].append(part)
-    missing: list[Message] = []
     lacking: list[Message] = []
     for each in columns.values():
         _require_one(each, "partition", lambda run: run.shard.partition if run.shard else "none")
@@ -95,17 +99,18 @@ def _asked(profile: ProfileRecord | None) -> str:
     return f"{profile.name} ({dict(sorted(profile.scenarios.items()))})" if profile else "none"
 
 
-def _part(directory: Path) -> Part:
+def _part(directory: Path) -> Part | Message:
+    """The newest run of a directory, or why it has none."""
     stored = sorted((directory / "results").glob("*Z-*.json"))
     if not stored:
-        raise UsageProblem(
-            said("{directory}: no run is stored there; name the reports directory of each shard", directory=directory)
+        return said(
+            "{directory}: no run is stored there; name the reports directory of each shard", directory=directory
         )
     part = Part(directory, read(stored[-1]))
     # A run keeps its start in whole seconds, so it may have ended one later.
     if any(began > part.stored.run.ended + 1 for began in last_run.beginnings(directory)):
-        raise UsageProblem(
-            said("{directory}: a later run began there, and was ended before it stored anything", directory=directory)
+        return said(
+            "{directory}: a later run began there, and was ended before it stored anything", directory=directory
         )
     if any(id_of(record.name) in _JUDGED_LATER for record in part.stored.scenarios):
         raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=directory))
@@ -148,7 +153,8 @@ def require_once(drilled: Sequence[tuple[Path, Sequence[str]]]) -> None:
 def require_one_night(began: Sequence[tuple[Path, float]]) -> None:
     """Raise UsageProblem where a shard began long before the newest one; times are in seconds since the epoch."""
     for place, at in began:
-        if (hours := (max(each for _, each in began) - at) / 3600) > HOURS_APART:
+        hours = (max(each for _, each in began) - at) / 3600
+        if not is_same_run(timedelta(hours=hours)):
             raise UsageProblem(
                 said(
                     "{directory} is {hours:.0f} h older than another shard: run it again", directory=place, hours=hours

@@ -1,8 +1,9 @@
 """Which shard of a run drills what: the longest first, and scenarios that need the same lab in one shard."""
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from hashlib import sha256
+from itertools import combinations, product
 
 from swarmdrill.fleet.units import Expected, units
 
@@ -42,6 +43,35 @@ def split(labels: Sequence[str], expected: Sequence[Expected], shards: int, boot
         if not part and len(labels) >= shards:
             part.append(max(parts, key=len).pop())
     return [sorted(part) for part in parts]
+
+
+def split_jobs(seconds: Mapping[str, int], shards: int) -> tuple[tuple[str, ...], ...]:
+    """The names of each shard's jobs, from their `seconds` by name: the longest first, then evened out.
+
+    A batch has no short jobs that fill the gaps, so the longest first alone can end a fifth later than it has to.
+    """
+    names = sorted(seconds)
+    dealt = split(names, [Expected(seconds=seconds[name]) for name in names], shards, boot=0)
+    parts = [{names[index]: seconds[names[index]] for index in part} for part in dealt]
+    while sum(_exchange(one, other) for one, other in combinations(parts, 2)):
+        pass
+    return tuple(tuple(sorted(part)) for part in parts)
+
+
+def _exchange(one: dict[str, int], other: dict[str, int]) -> bool:
+    """Exchange the jobs that bring two shards closest together. Returns False where none bring them closer."""
+    gap, ours, theirs = sum(one.values()) - sum(other.values()), _offers(one), _offers(other)
+    left, given, taken = min((abs(gap - 2 * (out - back)), out, back) for out, back in product(ours, theirs))
+    if left == abs(gap):
+        return False
+    other.update({name: one.pop(name) for name in ours[given]})
+    one.update({name: other.pop(name) for name in theirs[taken]})
+    return True
+
+
+def _offers(part: Mapping[str, int]) -> dict[int, tuple[str, ...]]:
+    """What a shard can give away, by its seconds: nothing, or one job."""
+    return {0: (), **{seconds: (name,) for name, seconds in part.items()}}
 
 
 def digest(planned: Sequence[Sequence[str]]) -> str:

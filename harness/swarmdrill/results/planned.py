@@ -2,6 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
+from datetime import timedelta
 from pathlib import Path
 from typing import Annotated
 
@@ -13,6 +14,13 @@ from swarmdrill.base.stored import CLOSED, OPEN, Text, read_toml
 from swarmdrill.results.names import id_of
 
 Times = Annotated[int, Field(ge=1)]
+# A shard may wait in a queue, or be run again. One that is older is of an earlier night.
+_SAME_RUN = timedelta(hours=20)
+
+
+def is_same_run(apart: timedelta) -> bool:
+    """Whether a shard that began so long before the newest one belongs to its run, in `merge` and in `history`."""
+    return apart <= _SAME_RUN
 
 
 @dataclass(frozen=True, config=OPEN)

@@ -50,8 +50,8 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
     return found
 
 
-def shard(number: int) -> int:
-    return main(["certify", *DRILLS, "--shard", f"{number}/2", f"--reports-dir={number}"])
+def shard(number: int, *more: str) -> int:
+    return main(["certify", *DRILLS, "--shard", f"{number}/2", f"--reports-dir={number}", *more])
 
 
 def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys: Printed) -> None:
@@ -126,6 +126,55 @@ def test_another_stack_or_commit_is_refused_by_name(monkeypatch: pytest.MonkeyPa
     assert not Path("reports").exists()
 
 
+def profile(*jobs: str) -> str:
+    Path("nightly.toml").write_text(f"jobs = {json.dumps(jobs)}\n")
+    return "--profile=nightly.toml"
+
+
+def test_a_stack_that_is_gone_is_red_in_each_shard_and_in_the_merge(verdicts: Verdicts, capsys: Printed) -> None:
+    asked = profile("blog", "gone")
+    assert (shard(1, asked), shard(2, asked), main(["merge", "1", "2"])) == (2, 2, 2)
+    assert capsys.readouterr().err.count("the profile expects the job gone,") == 3
+    assert all("job gone" in Path(place, "junit/no-verdict.xml").read_text() for place in ("1", "2", "reports"))
+    assert len(list(Path("reports").glob("jobs/*/certificate.json"))) == 3
+    verdicts["shop"] = DrillVerdict.DOES_NOT
+    assert (shard(1, asked), main(["merge", "1", "2"])) == (1, 1)
+    assert (shard(1), main(["merge", "1", "2"])) == (1, 2)
+    assert "their profile is none and blog, gone" in capsys.readouterr().err
+
+
+def test_a_profile_counts_where_a_pattern_finds_one_stack(monkeypatch: pytest.MonkeyPatch, capsys: Printed) -> None:
+    monkeypatch.setenv("SWARMDRILL_PROFILE", "nightly.toml")
+    profile("blog", "wiki")
+    assert main(["certify", DRILLS[0]]) == 2
+    assert "expects the job wiki" in capsys.readouterr().err
+    assert (main(["certify", *DRILLS[::2]]), main(["merge", "reports", "--reports-dir=all"])) == (0, 0)
+
+
+def test_the_plan_of_a_matrix_has_the_longest_pair_first_and_minds_the_profile(capsys: Printed) -> None:
+    asked = ["upgrade", "--plan", profile("26.1.5-to-20.10.5")]
+    assert main([*asked, "--from=26.1.5", "--to=28.5.2"]) == 2
+    assert "expects the job 26.1.5-to-20.10.5" in capsys.readouterr().out
+    assert main([*asked, "--pair=26.1.5,20.10.24", "--pair=26.1.5,20.10.5", "--shard=1/2"]) == 0
+    assert "1/2: 26.1.5-to-20.10.5\n" in capsys.readouterr().out
+
+
+def test_a_job_misses_a_disaster_of_its_own_drill_s_single_run(monkeypatch: pytest.MonkeyPatch) -> None:
+    """`blog` never had that disaster, and is not measured by the certificate of `shop`."""
+    monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
+    assert main(["certify", DRILLS[1]]) == 0
+    Path(DRILLS[1]).write_text(Path(DRILLS[1]).read_text().replace(", swarm-left", ""))
+    assert main(["certify", *DRILLS[:2]]) == 1
+    assert {name: job.status for name, job in batch.read(Path("reports")).ended.items()} == {"blog": 0, "shop": 1}
+    assert main(["certificates"]) == 0
+
+
+def test_a_shard_that_was_refused_in_a_used_directory_hides_no_failure(verdicts: Verdicts, capsys: Printed) -> None:
+    verdicts["blog"] = DrillVerdict.DOES_NOT
+    assert (shard(1), shard(1, "--disaster=none"), shard(2), main(["merge", "1", "2"])) == (0, 2, 1, 1)
+    assert "missing: shop, of shard 1/2" in capsys.readouterr().err
+
+
 def test_a_matrix_has_each_pair_and_seed_once_and_a_no_go_is_red(
     monkeypatch: pytest.MonkeyPatch, capsys: Printed
 ) -> None:
@@ -156,6 +205,7 @@ def test_a_matrix_has_each_pair_and_seed_once_and_a_no_go_is_red(
         (("certify", *DRILLS, "--shard=1/4"), "more shards than jobs"),
         (("certify", *DRILLS, DRILLS[0]), "two jobs have the name blog"),
         (("certify", *DRILLS, "absent.yaml"), "absent.yaml"),
+        (("certify", *DRILLS, "--profile=pytest.toml"), "pytest.toml: jobs"),
         (("upgrade", "--pair=26.1.5"), "say two engines"),
         (("upgrade", *PAIRS, "--pair=26.1.5,99"), "99"),
         (("upgrade", *PAIRS, "--to=28.5.2"), "not both"),

@@ -1,5 +1,7 @@
 """Results of all shards as one: what is missing, twice, or of another run makes it red, by name."""
 
+import json
+import shutil
 from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
@@ -8,6 +10,7 @@ import pytest
 
 from pretended.stored_runs import a_run, record, run_id
 from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.cli.main import main
 from swarmdrill.fleet import merged_files
 from swarmdrill.fleet.merging import merge
 from swarmdrill.fleet.partition import digest
@@ -141,6 +144,50 @@ def test_a_profile_counts_over_all_shards(tmp_path: Path) -> None:
 def test_a_directory_without_a_run_is_refused(tmp_path: Path) -> None:
     with pytest.raises(UsageProblem, match="no run is stored there"):
         merge([tmp_path])
+
+
+@pytest.fixture
+def command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    Path("pytest.toml").write_text("[pytest]\n", encoding="utf-8")
+    monkeypatch.setattr("swarmdrill.report.allure.page.generate", lambda *_: Path("index.html"))
+
+
+@pytest.mark.usefixtures("command_line")
+@pytest.mark.parametrize("left", ["no directory", "an empty directory", "an older run"])
+@pytest.mark.parametrize(("status", "ended"), [("failed", 1), ("passed", 3)])
+def test_a_shard_that_died_early_hides_nothing(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], left: str, status: str, ended: int
+) -> None:
+    planned = (("restore-one",), ("full-flow",))
+    shard(tmp_path, 1, planned=planned, status=status)
+    if left == "an empty directory":
+        Path("shard-2").mkdir()
+    if left == "an older run":
+        dead = shard(tmp_path, 2, planned=planned)
+        (dead / "transcript.txt").write_text("Times are UTC. Began 2025-11-11 09:13:00.\n")
+    assert main(["merge", "shard-2", "shard-1"]) == ended
+    printed = capsys.readouterr()
+    assert f"1 {status}" in printed.out
+    assert "missing: full-flow, of shard 2/2" in printed.err
+    assert "missing: full-flow" in Path("reports/junit/no-verdict.xml").read_text()
+    assert main(["merge", "shard-2", "shard-1", "--reports-dir=shard-2"]) == 2
+
+
+def test_a_dead_shard_is_red_where_no_other_knows_its_scenarios(tmp_path: Path) -> None:
+    merged = merge([*all_shards(tmp_path), tmp_path / "other-engine"])
+    assert merged.status == ExitStatus.LAB_BROKE
+    assert "other-engine: no run is stored there" in merged.missing[0]
+
+
+@pytest.mark.usefixtures("command_line")
+@pytest.mark.parametrize(("later", "ended", "runs"), [("13:00:00", 0, 1), ("20:00:00", 0, 1), ("20:00:01", 2, 2)])
+def test_merge_and_history_agree_on_what_one_run_is(tmp_path: Path, later: str, ended: int, runs: int) -> None:
+    for number, time in enumerate(("00:00:00", later), start=1):
+        part = shard(tmp_path, number, planned=PLANNED[:2], started=f"2025-11-10T{time}Z")
+        shutil.copytree(part / "results", "reports/results", dirs_exist_ok=True)
+    assert (main(["merge", "shard-1", "shard-2"]), main(["history", "--results=reports/results"])) == (ended, 0)
+    assert json.loads(Path("reports/history/history.json").read_bytes())["stored"] == runs
 
 
 ENVELOPE = '{"payload":"e30=","payloadType":"application/vnd.in-toto+json","signatures":[]}'

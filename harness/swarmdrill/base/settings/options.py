@@ -131,7 +131,7 @@ OPTIONS: tuple[Option, ...] = (
         places.NO_FILE,
         said(
             "file that names scenarios, and how many of each have to run: only those are drilled, and fewer "
-            "are an error"
+            "are an error; for certify and upgrade it names the jobs that must be there"
         ),
     ),
 )

@@ -106,12 +106,13 @@ def _kept(directory: Path) -> Sequence[Path]:
     return sorted(path for path in (directory / EARLIER).glob("*.json") if not path.name.endswith(SIGNED))
 
 
-def dropped(found: Certificate, directory: Path) -> Sequence[Disaster]:
+def dropped(found: Certificate, *directories: Path) -> Sequence[Disaster]:
     """The disasters that are not in the drill any more, and were at its last good certificate that left none out.
 
     That is looked up among the kept ones, so before this one is. Files that are no certificates are passed over.
     """
-    for path in reversed(_kept(directory)):
+    kept = [path for directory in directories for path in _kept(directory)]
+    for path in sorted(kept, key=lambda path: path.name, reverse=True):
         with suppress(ValidationError):
             last = STORED.validate_json(path.read_bytes())
             if last.name == found.name and last.verdict is DrillVerdict.RESTORES and not last.left_out:

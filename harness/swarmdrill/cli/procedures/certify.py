@@ -31,7 +31,7 @@ from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.engine_choice import with_engine
 from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
-from swarmdrill.fleet import batch
+from swarmdrill.fleet import batch, job_seconds
 from swarmdrill.machines import registry
 from swarmdrill.machines.capabilities import lacking
 from swarmdrill.procedures import loading
@@ -76,6 +76,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--key", metavar="FILE", type=places.at_home, help=said("the private key that signs (see `keygen`)")
     )
+    # A batch gives its own reports directory to each job: single runs of the same drill kept their certificates there.
+    parser.add_argument("--batch-dir", type=Path, action="append", default=[], help=argparse.SUPPRESS)
 
 
 def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
@@ -84,7 +86,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     files.remove(given.reports_dir)
     batch.forget(given.reports_dir)
     named = arguments.drills or [DRILL]
-    if len(named) > 1 or given.shard:
+    if len(named) > 1 or given.shard or given.profile:
         _require_own_names(named)
         return batches.run([_job(word, arguments) for word in named], given)
     return _certify(read_drill(places.at_home(named[0])), arguments)
@@ -102,12 +104,13 @@ def _require_own_names(named: Sequence[str]) -> None:
 def _job(word: str, arguments: argparse.Namespace) -> batch.BatchJob:
     """The job that certifies one of the named files. Raises UsageProblem where that is no drill."""
     drill = read_drill(places.at_home(word))
-    lab = settings_of(drill, argparse.Namespace(**vars(arguments) | {"shard": "all"}), repeat=arguments.trials)
+    lab = settings_of(drill, argparse.Namespace(**vars(arguments) | batches.WHOLE), repeat=arguments.trials)
     chosen = _chosen(arguments, drill)
     others = [each for each in batches.words_without(arguments)[1:] if each not in arguments.drills]
     title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")
     request = batches.request_of(drill, lab, sorted(chosen), arguments.trials, arguments.publish_as_host)
-    return batch.BatchJob(title, ("certify", word, *others), len(chosen) * arguments.trials, request)
+    seconds = job_seconds.of_certificate(len(chosen) * arguments.trials)
+    return batch.BatchJob(title, ("certify", word, *others, f"--batch-dir={lab.reports_dir}"), seconds, request)
 
 
 def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
@@ -144,7 +147,7 @@ def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
         repeat=_repeat(),
         previous=previous,
     )
-    dropped = files.dropped(found, settings.reports_dir)
+    dropped = files.dropped(found, settings.reports_dir, *arguments.batch_dir)
     files.write(found, settings.reports_dir, key, languages.chosen(None))
     _tell(found, dropped, settings.reports_dir)
     return ExitStatus.FAILED if dropped and found.verdict is DrillVerdict.RESTORES else STATUSES[found.verdict]

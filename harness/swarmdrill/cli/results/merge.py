@@ -27,6 +27,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Check that the parts are of one run, write what they left into the reports directory, and say how it ended."""
+    merged_files.require_apart(arguments.parts, settings.reports_dir)
     if any(map(merged_batch.is_shard, arguments.parts)):
         return _of_batch(merged_batch.merge(arguments.parts), settings)
     merged = merging.merge(arguments.parts)
@@ -42,7 +43,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 def _of_batch(merged: merged_batch.MergedBatch, settings: Settings) -> ExitStatus:
     report = _report(merged_batch.write(merged, settings.reports_dir), settings)
     lines = [localized(batch.line(place.name, job.status)) for place, job in merged.jobs.items()]
-    missing = [*map(localized, merged.missing)]
+    missing = [*map(localized, (*merged.missing, *merged.lacking))]
     print(*lines, localized(said("  report: {report}", report=report)), sep="\n")
     summary.add_to_page("".join(f"- {line}\n" for line in (*lines, *missing)))
     for problem in missing:

@@ -11,6 +11,7 @@ from swarmdrill.certify.upgrades.moves import Roster
 from swarmdrill.cli import batches
 from swarmdrill.cli.procedures.shape import settings_of
 from swarmdrill.cli.upgrades import options
+from swarmdrill.fleet import job_seconds
 from swarmdrill.fleet.batch import BatchJob
 
 
@@ -21,11 +22,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if wrong := [pair for pair in arguments.pair if pair.count(",") != 1 or not all(pair.split(","))]:
         raise UsageProblem(said("--pair {pair}: say two engines, as 26.1.5,28.5.2", pair=wrong[0]))
     pairs = [pair.split(",") for pair in arguments.pair] or [[arguments.before, arguments.after]]
-    asked = [vars(arguments) | {"before": before, "after": after, "shard": "all"} for before, after in pairs]
+    asked = [vars(arguments) | {"before": before, "after": after} | batches.WHOLE for before, after in pairs]
     jobs = [job for each in asked for job in _jobs(argparse.Namespace(**each), settings)]
     if arguments.plan:
-        batches.announce(jobs, settings)
-        return ExitStatus.GOOD
+        return ExitStatus.BAD_REQUEST if batches.announce(jobs, settings).lacking else ExitStatus.GOOD
     return batches.run(jobs, settings)
 
 
@@ -40,4 +40,4 @@ def _jobs(arguments: argparse.Namespace, settings: Settings) -> Iterator[BatchJo
     words += [f"--from={arguments.before}", f"--to={arguments.after}"]
     for seed in range(arguments.seed, arguments.seed + (arguments.trials or 1)):
         title = "-to-".join(names) + (f"-seed-{seed}" if arguments.trials else "")
-        yield BatchJob(title, (*words, f"--seed={seed}"), 1, request)
+        yield BatchJob(title, (*words, f"--seed={seed}"), job_seconds.of_upgrade(names), request)

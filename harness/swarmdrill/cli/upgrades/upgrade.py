@@ -51,7 +51,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     options.require_own(arguments)
     if only_looks:
         return _check(arguments, settings)
-    if arguments.pair or settings.shard:
+    if arguments.pair or settings.shard or settings.profile:
         return matrix.run(arguments, settings)
     names, drill = options.engines(arguments, settings), options.drill(arguments, settings)
     own = settings_of(drill, arguments, engine=names[0])

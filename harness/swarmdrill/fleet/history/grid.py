@@ -4,7 +4,7 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import datetime
 from enum import StrEnum
 from itertools import groupby
 from pathlib import Path
@@ -15,14 +15,13 @@ from swarmdrill.base.statistics import wilson
 from swarmdrill.fleet.history.index import Index, IndexedResult, IndexedRun, as_mapping
 from swarmdrill.results.claims import all_claims, outcome_word
 from swarmdrill.results.names import id_of
+from swarmdrill.results.planned import is_same_run
 
 # The worst first: of a claim, then of a scenario.
 _WORST = (
     *("refuted", "failed", "unknown", "broken", "varied", "reproduced"),
     *("held", "not reproduced", "passed", "skipped"),
 )
-# CI may begin the shards of one run hours apart, and the next run of the same commit a day later.
-SAME_RUN = timedelta(hours=12)
 # What differs between reasons of one kind: names of labs, ids (Swarm's have 25 signs), durations of Go, and numbers.
 _PARTICULAR = re.compile(r"\brun-\d[\w-]*|\b(?:[0-9a-f]{6,}|[0-9a-z]{25})\b|\d+(?:[.:hm]\d+)*")
 
@@ -158,7 +157,7 @@ def _columns(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
     for run in runs:
         key = (run.partition, run.commit, run.machines)
         others = shards.get(key, []) if run.partition else []
-        if others and run.part not in {each.part for each in others} and _began(others[0]) - _began(run) < SAME_RUN:
+        if others and run.part not in {each.part for each in others} and is_same_run(_began(others[0]) - _began(run)):
             others.append(run)
             continue
         shards[key] = [run]

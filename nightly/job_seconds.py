@@ -1,0 +1,36 @@
+"""`python -m nightly.job_seconds`: write the seconds by which shards split a batch, from `docs/measured`."""
+
+import json
+from collections import defaultdict
+from statistics import median
+
+from nightly.record import ROOT
+from nightly.upgrades import plans, record
+from swarmdrill.certify.upgrades.outcome import Decision
+from swarmdrill.fleet.job_seconds import KNOWN
+
+
+def as_json() -> str:
+    """What the package's file has to say."""
+    return json.dumps({"certify": _certify(), "upgrade": _upgrade()}, indent=1) + "\n"
+
+
+def _certify() -> dict[str, int]:
+    """The line through the two sizes that the bench measures: one disaster, and four side by side."""
+    measured = json.loads((ROOT / "docs" / "measured" / "procedures.json").read_bytes())
+    seconds = measured["seconds"][measured["sides"][-1]]
+    one, four = median(seconds["certify"]), median(seconds["certify, four"])
+    return {"first lab": round(one), "further lab": round((four - one) / 3)}
+
+
+def _upgrade() -> dict[str, int]:
+    """The median of each pair's ordinary drills that were a go: others may end early, or wait for a time-out."""
+    seconds = defaultdict(list)
+    for each in record.kept():
+        if each.variant in plans.ORDERS and each.verdict is Decision.GO:
+            seconds[f"{each.before},{each.after}"].append(each.seconds)
+    return {pair: round(median(found)) for pair, found in sorted(seconds.items())}
+
+
+if __name__ == "__main__":
+    KNOWN.write_text(as_json(), encoding="utf-8")

@@ -1,0 +1,54 @@
+"""Batches are split evenly by seconds that were measured. `-s` prints the figures."""
+
+from collections.abc import Sequence
+from itertools import permutations
+
+import pytest
+
+from nightly.job_seconds import as_json
+from swarmdrill.base.settings import Shard
+from swarmdrill.fleet import batch
+from swarmdrill.fleet.job_seconds import KNOWN, of_certificate, of_upgrade
+
+PAIRS = [of_upgrade(pair) for pair in permutations(("20.10.5", "20.10.24", "26.1.5", "28.5.2"), 2)]
+BATCHES = {
+    "every pair": PAIRS,
+    "every pair, 3 seeds": PAIRS * 3,
+    "every pair, 20 seeds": PAIRS * 20,
+    "20 stacks": [of_certificate(1 + number % 4) for number in range(20)],
+    "40 stacks": [of_certificate(1 + number % 8) for number in range(40)],
+}
+
+
+def test_the_seconds_are_those_that_were_measured() -> None:
+    assert KNOWN.read_text(encoding="utf-8") == as_json(), "run python -m nightly.job_seconds"
+
+
+def test_an_unknown_pair_is_an_ordinary_one_and_steps_add_up() -> None:
+    assert min(PAIRS) < of_upgrade(("26.1.5", "mine")) < max(PAIRS)
+    way = ("20.10.24", "26.1.5", "28.5.2")
+    assert of_upgrade(way) == of_upgrade(way[:2]) + of_upgrade(way[1:])
+
+
+def ideal(seconds: Sequence[int], shards: int) -> float:
+    """No split of whole jobs ends sooner. Of the longest 12 jobs in 5 shards, for example, some 2 shards have 6."""
+    longest, bounds = sorted(seconds, reverse=True), [sum(seconds) / shards]
+    for count in range(1, len(longest) + 1):
+        each, fuller = divmod(count, shards)
+        if fuller:
+            bounds.append(sum(longest[count - fuller * (each + 1) : count]) / fuller)
+    return max(bounds)
+
+
+@pytest.mark.parametrize("seconds", BATCHES.values(), ids=list(BATCHES))
+def test_no_shard_takes_a_tenth_longer_than_the_ideal_split(seconds: Sequence[int]) -> None:
+    jobs = [batch.BatchJob(str(number), (), each, "") for number, each in enumerate(seconds)]
+    over = {}
+    for shards in range(2, min(16, len(jobs)) + 1):
+        planned = batch.plan(jobs, Shard(1, shards), "").shard.planned
+        assert planned == batch.plan(jobs[::-1], Shard(2, shards), "").shard.planned
+        assert all(planned)
+        assert sorted(int(name) for part in planned for name in part) == list(range(len(jobs)))
+        over[shards] = max(sum(seconds[int(name)] for name in part) for part in planned) / ideal(seconds, shards) - 1
+    print({shards: f"{each:.1%}" for shards, each in over.items()})
+    assert max(over.values()) <= 0.1
