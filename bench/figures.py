@@ -140,6 +140,8 @@ def _row(figure: Figure, values: Sequence[Sequence[float]], head: Mapping[str, S
 
 def _spread(values: Sequence[float], figure: Figure) -> str:
     scale, digits = {"s": (1, 1), "ms": (1000, 1), "times": (1, 2), "MB": (1, 0), "%": (100, 0)}[figure.unit]
+    if figure.unit == "%" and max(values) < 0.01:
+        digits = 1
     median, low, high = (f"{scale * each:.{digits}f}" for each in (statistics.median(values), min(values), max(values)))
     return f"{median} {figure.unit} ({low} to {high}, n = {len(values)})"
 

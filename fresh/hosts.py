@@ -45,6 +45,8 @@ until [ -e ended ] || {{ grep -q '@{PULLED_OUT}' drill.txt && grep -q '@{FULL}' 
 ssh root@{FULL} '{_FILL}'; ssh root@{PULLED_OUT} 'kill 1'
 wait; cat drill.txt; [ "$(cat ended)" = 0 ] &&
     grep -q 'host {PULLED_OUT} is gone' drill.txt && grep -q 'host {FULL} can drill no more' drill.txt"""
+_IMAGES = "; ".join(f"ssh root@{name} docker images -q" for name in HOSTS)
+_ONE_IMAGE = f"{{ {_IMAGES}; }} | uniq -c | grep '^ *{len(HOSTS)} '"
 _LEFT = " && ".join(f"ssh root@{name} '{LEFT.split()[0]} -' < {LEFT.split()[1]}" for name in (SLOW, FULL))
 
 # The controller has no engine.
@@ -53,6 +55,7 @@ PHASES: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
         ROOT: (
             Step(ROOT, "pip install ./swarmdrill-*.whl", f"chmod 600 {KEY} && {INSTALL} && {_SSH}"),
             Step(ROOT, "swarmdrill hosts setup", f"{ACTIVATE} && swarmdrill hosts setup --hosts={LISTED}", 1800),
+            Step(ROOT, "one host has built the image of all", _ONE_IMAGE),
             Step(ROOT, "the same again", f"{ACTIVATE} && swarmdrill hosts setup --hosts={LISTED}", 60),
             Step(ROOT, "swarmdrill hosts doctor", f"{ACTIVATE} && swarmdrill hosts doctor --hosts={LISTED}"),
             Step(

@@ -34,7 +34,6 @@ class TimedDrill(NamedTuple):
 def measure(rounds: int) -> Mapping[str, list[float]]:
     """Of each thing in each round, by name. Raises LabBroken where a drill does not pass."""
     with prepared() as fleet:
-        _drill(fleet.option())  # a host finds out what its containers may do in its first drill
         return collected(_round(fleet, number) for number in range(rounds))
 
 

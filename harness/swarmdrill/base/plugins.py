@@ -17,6 +17,12 @@ if TYPE_CHECKING:
 
 PROCEDURES, PROVIDERS, FAULTS = "swarmdrill.procedures", "swarmdrill.providers", "swarmdrill.faults"
 
+# Names by which the command and the plugin for pytest, which do not import each other, meet in a session.
+# Plugins: the one that reports, and that of a controller whose workers are on other hosts.
+REPORTING, ELSEWHERE = "swarmdrill-reporting", "swarmdrill-elsewhere"
+# What a worker is told: the name of its host, and the file for what it has collected.
+HOST, COLLECTED = "swarmdrill_host", "swarmdrill_collected"
+
 
 def found(group: str) -> Mapping[str, "EntryPoint"]:
     """The entry points of a group by name; nothing is imported.

@@ -15,6 +15,7 @@ from swarmdrill.base.directories import claim_state
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem, is_of_a_test
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error, quoted, said
+from swarmdrill.base.plugins import REPORTING
 from swarmdrill.base.settings import Settings
 from swarmdrill.machines import hosts, removal
 from swarmdrill.observe import diagnostics, vouching
@@ -47,7 +48,6 @@ from swarmdrill.results import sources
 from swarmdrill.results.claims import all_claims
 from swarmdrill.swarm.cluster import Cluster
 
-REPORTING = "swarmdrill-reporting"
 # The fixture that has the lab.
 KEEPER = "_swarmdrill_keeper"
 

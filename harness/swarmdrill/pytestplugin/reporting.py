@@ -16,13 +16,14 @@ from swarmdrill.base.errors import ClaimHeld, ClaimRefuted
 from swarmdrill.base.events import Event, Subscriber
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, of_error, said
+from swarmdrill.base.plugins import HOST
 from swarmdrill.base.settings import Settings
 from swarmdrill.pytestplugin.collecting import last_junit
 from swarmdrill.pytestplugin.items import name_of, title_of, trial_of
 from swarmdrill.pytestplugin.record.notes import Notes, broke, record_of
 from swarmdrill.pytestplugin.record.secrets import sweep, without_secrets
 from swarmdrill.pytestplugin.run_file import RunFile
-from swarmdrill.pytestplugin.session import HOST, controls_workers, told, worker_id
+from swarmdrill.pytestplugin.session import controls_workers, told, worker_id
 from swarmdrill.pytestplugin.xdist.hooks import collected_name, selected_by
 from swarmdrill.report import last_run, summary
 from swarmdrill.report.allure import page as allure_page, session

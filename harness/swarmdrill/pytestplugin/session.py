@@ -9,6 +9,7 @@ import pytest
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error
+from swarmdrill.base.plugins import ELSEWHERE
 from swarmdrill.base.settings import OPTIONS, Settings, claims_of
 from swarmdrill.base.settings.files import beside
 from swarmdrill.pytestplugin.options import flag_of, handed_on
@@ -27,9 +28,6 @@ THROUGH = pytest.StashKey[bool]()
 MARK: "pytest.StashKey[LogMark]" = pytest.StashKey()
 # What a controller tells its workers.
 TOLD_TO_DRILL = "swarmdrill_drills"
-# The plugin of a controller whose workers are on other hosts, and what it tells them: the name of theirs.
-ELSEWHERE = "swarmdrill-elsewhere"
-HOST = "swarmdrill_host"
 _SETTINGS = pytest.StashKey[Settings]()
 
 

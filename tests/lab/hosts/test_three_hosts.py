@@ -112,6 +112,15 @@ def test_a_controller_that_is_killed_leaves_nothing_and_costs_another_one_nothin
     nothing_is_left(fleet, FULL)
 
 
+def test_a_run_that_is_cancelled_ends_without_a_traceback(product: Product, fleet: Fleet) -> None:
+    run = drill(product, fleet.option(SLOW, FULL), *SHORT)
+    wait_for_a_machine(run, fleet, FULL)
+    run.process.terminate()
+    assert (run.wait(), "Traceback" in run.text()) == (ExitStatus.INTERRUPTED, False), run.text()
+    for name in (SLOW, FULL):
+        nothing_is_left(fleet, name)
+
+
 def test_the_engine_logs_of_a_lab_that_broke_come_back(product: Product, fleet: Fleet) -> None:
     reports = f"--reports-dir={product.tmp_path}/reports0"
     run = product.start("drill", fleet.option(FULL), reports, "--scenario=full-flow", "--export=failed")

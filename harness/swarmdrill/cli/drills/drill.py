@@ -7,13 +7,11 @@ import pytest
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.messages import said
+from swarmdrill.base.plugins import REPORTING
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.drills.arguments import named_files, pytest_arguments
 from swarmdrill.cli.host.others import add_hosts
 from swarmdrill.fleet.remote.listed import listed
-
-# The plugin that reports, which knows how each scenario ended.
-REPORTING = "swarmdrill-reporting"
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

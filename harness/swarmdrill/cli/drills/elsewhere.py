@@ -12,16 +12,15 @@ import pytest
 
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
+from swarmdrill.base.plugins import COLLECTED, ELSEWHERE, HOST, REPORTING
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.drills import host_side, on_host
 from swarmdrill.cli.drills.order import DrillOrder
-from swarmdrill.cli.drills.ready_hosts import ReadyHost, have_ready
+from swarmdrill.cli.drills.ready_hosts import ReadyHost
+from swarmdrill.fleet.remote import preparing
 from swarmdrill.fleet.remote.lease import BEAT_SECONDS, WorkerLease
 from swarmdrill.swarm.together import at_once
 
-# As `pytestplugin.session` has them, ELSEWHERE and HOST.
-NAME = "swarmdrill-elsewhere"
-HOST = "swarmdrill_host"
 NO_HOST = "every host is gone"
 
 
@@ -51,14 +50,15 @@ class Workers:
         self._ended: set[tuple[object, str]] = set()
         self._config: pytest.Config | None = None
         # By this pytest names a plugin that is an object.
-        self.__name__ = NAME
+        self.__name__ = ELSEWHERE
         self.places = {each.host.name: each.place for each in hosts}
         self._hosts = [each.host for each in hosts]
 
     def prepare(self, versions: Collection[str]) -> None:
         """Have every host build what machines with these engines are made from; a scenario tries again and says why."""
         if versions:
-            at_once(lambda host: have_ready(host, self._order, f"--engines={','.join(sorted(versions))}"), self._hosts)
+            engines = f"--engines={','.join(sorted(versions))}"
+            at_once(lambda host: preparing.ready(host, self._order.settings, engines), self._hosts)
 
     def pytest_configure(self, config: pytest.Config) -> None:
         """Remember the session."""
@@ -78,7 +78,7 @@ class Workers:
     def pytest_configure_node(self, node: Any) -> None:
         """Say what is to be drilled, and by which channel results come back."""
         results = node.gateway.newchannel()
-        collected = node.workerinput.get(host_side.COLLECTED, "")
+        collected = node.workerinput.get(COLLECTED, "")
         host = node.gateway.spec.via
         # The end of its ssh makes a host that hangs one that is gone.
         self._leases[node] = WorkerLease(node.gateway._group[host]._io.kill, self._beat)
@@ -94,8 +94,7 @@ class Workers:
         if piece is False:
             self._leases[node].end()
         elif piece is True:
-            with suppress(OSError):  # it has ended since
-                channel.send(piece)
+            _return_beat(channel)
         elif isinstance(piece, str):
             self._resigned[node] = piece
         elif isinstance(piece, dict):
@@ -239,9 +238,16 @@ class Workers:
             return False
         self._say(said("{scenario} begins again", scenario=nodeid.rpartition("::")[2]))
         assert self._config is not None
-        reporting: Any = self._config.pluginmanager.get_plugin(host_side.REPORTING)
+        reporting: Any = self._config.pluginmanager.get_plugin(REPORTING)
         reporting.forget(node, nodeid)
         return True
+
+
+def _return_beat(channel: Any) -> None:
+    """A worker that was told to end reads no more, while it may still take its lab down: its proxy would fail."""
+    if channel.gateway in channel.gateway._group:
+        with suppress(OSError):  # it has ended since
+            channel.send(True)
 
 
 def _lives(proxy: Any) -> bool:

@@ -19,6 +19,7 @@ from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.events import Event, Outcome, VerdictGiven
 from swarmdrill.base.languages import speak
 from swarmdrill.base.messages import UNSAID, Message
+from swarmdrill.base.plugins import COLLECTED, REPORTING
 from swarmdrill.base.settings import Settings, forget_settings
 from swarmdrill.cli.drills import arguments
 from swarmdrill.fleet.remote.lease import BEAT_SECONDS, WorkerLease
@@ -28,13 +29,9 @@ from swarmdrill.observe.verdicts import expected_of
 
 # The controller sends these in addition to xdist's own data: a `DrillOrder`, and the channel for the results.
 ORDER, RESULTS = "swarmdrill_order", "swarmdrill_results"
-# `pytestplugin.xdist.hooks.COLLECTED`: the file into which a worker writes what it has collected.
-COLLECTED = "swarmdrill_collected"
 COLLECTED_FILE = "collected.json"
 # It waits until nobody can write there any more, which is the worker alone. A good end leaves it little to do.
 HEIR = 'read -r word; "$0" -m swarmdrill reap; rm -rf -- "$1"; rmdir --ignore-fail-on-non-empty -- "${1%/*}"'
-# The name of the plugin that reports.
-REPORTING = "swarmdrill-reporting"
 
 
 def work(channel: Any) -> None:

@@ -1,7 +1,6 @@
 """Get other hosts ready for a drill, and tell pytest-xdist how to reach them."""
 
 import json
-import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
@@ -10,13 +9,10 @@ from typing import Any
 from swarmdrill.base import trace
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
-from swarmdrill.base.programs import Ended
 from swarmdrill.cli.drills.order import DrillOrder
 from swarmdrill.fleet.remote import package, preparing, shell
 from swarmdrill.fleet.remote.listed import RemoteHost
 from swarmdrill.swarm.together import at_once
-
-READY_SECONDS = 1800
 
 
 @dataclass(frozen=True)
@@ -54,24 +50,17 @@ def gone_since(hosts: Sequence[RemoteHost]) -> dict[str, str]:
     return {name: str(error) for name, error in gone.items()}
 
 
-def have_ready(host: RemoteHost, order: DrillOrder, *more: str) -> Ended:
-    """Have the host get ready itself; `more` are further arguments of that module."""
-    words = shlex.join(["-m", "swarmdrill.pytestplugin.xdist.ready", json.dumps(dict(order.settings)), *more])
-    # By its whole path, by which `preparing.UNUSED` knows that somebody drills there.
-    command = f'{shell.within(host)} && "$(pwd -P)"/{preparing.PYTHON} {words}'
-    return shell.run(host, command, timeout=READY_SECONDS)
-
-
 def _get_one_ready(order: DrillOrder, host: RemoteHost) -> ReadyHost:
-    shell.require_silence(host)
-    within = shell.within(host)
-    there = shell.run(host, f"{within} && pwd -P && {preparing.DIGEST}")
-    directory, _, digest = there.stdout.strip().partition("\n")
-    if digest != package.digest():
-        missing = said("host {host} has another swarmdrill, or none: run `swarmdrill hosts setup`", host=host.name)
-        raise UsageProblem(missing)
-    ended = have_ready(host, order, *([f"--clusters={host.clusters}"] if host.clusters else []))
-    if not ended.ok:
-        raise shell.HostFailed(host, shell.last_words(ended))
-    found = json.loads(ended.stdout.splitlines()[-1])
+    # One connection says all three: that the login is silent, where the directory is, and what is in it.
+    there = shell.run(host, f"echo && {shell.within(host)} && pwd -P && {preparing.DIGEST}")
+    match there.stdout.splitlines():
+        case ["", directory, digest] if digest == package.digest():
+            pass
+        case _:
+            shell.require_silence(host)
+            raise UsageProblem(
+                said("host {host} has another swarmdrill, or none: run `swarmdrill hosts setup`", host=host.name)
+            )
+    told = preparing.ready(host, order.settings, *([f"--clusters={host.clusters}"] if host.clusters else []))
+    found = json.loads(told.splitlines()[-1])
     return ReadyHost(host, directory, found["clusters"], found["place"])

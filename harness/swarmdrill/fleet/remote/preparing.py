@@ -1,13 +1,12 @@
 """Make other hosts ready to drill, look at them, and remove what is swarmdrill's there."""
 
+import json
 import shlex
-import shutil
-from collections.abc import Callable, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from threading import Lock
 from typing import TypeVar
 
 from swarmdrill.base import trace
@@ -15,10 +14,8 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import UNSAID, Message, in_turn, quoted, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.fleet.remote import package, shell
+from swarmdrill.fleet.remote.images import NodeImages
 from swarmdrill.fleet.remote.listed import RemoteHost
-from swarmdrill.machines import hosts as engines
-from swarmdrill.machines.build import releases
-from swarmdrill.machines.containers import image
 from swarmdrill.swarm.together import at_once
 
 T = TypeVar("T")
@@ -33,7 +30,6 @@ MARKER = ".made-by-swarmdrill"
 CONTENTS = f"venv .swarmdrill reports constraints.txt swarmdrill-*.whl {MARKER}"
 PYTHON = "venv/bin/python"
 INSTALL = "pip install --quiet --disable-pip-version-check"
-CLIENT = ".swarmdrill/bin/docker"
 # Debian has it apart; what Python says of that begins with how it failed.
 ABLE = (
     "{ python3 -c 'import ensurepip' 2> /dev/null || "
@@ -77,11 +73,11 @@ def set_up(hosts: Sequence[RemoteHost], settings: Settings) -> None:
         wanted.write_text(package.constraints(), encoding="utf-8")
         with trace.phase("pack this swarmdrill"):
             wheel = package.wheel(Path(temporary))
-        images = _Images(settings, Path(temporary))
+        images = NodeImages(settings, Path(temporary), partial(_ready_for_one_lab, settings))
         on_each(hosts, lambda host: _set_one_up(host, wheel, wanted, images, settings))
 
 
-def _set_one_up(host: RemoteHost, wheel: Path, constraints: Path, images: "_Images", settings: Settings) -> None:
+def _set_one_up(host: RemoteHost, wheel: Path, constraints: Path, images: NodeImages, settings: Settings) -> None:
     within = shell.within(host)
     shell.require_silence(host)
     directory = shlex.quote(host.directory)
@@ -108,39 +104,23 @@ def _set_one_up(host: RemoteHost, wheel: Path, constraints: Path, images: "_Imag
         ended = shell.run(host, command, timeout=SETUP_SECONDS)
         if not ended.ok:
             raise shell.HostFailed(host, quoted(ended.stdout.strip() or ended.stderr.strip()))
-    images.bring(host)
+    if settings.provider == "docker":
+        images.bring(host)
+    # What else a first drill would have to do: build a box, try what containers may do, compile the scenarios.
+    with trace.phase("get {hosts:,} ready", hosts=[host.name]):
+        _ready_for_one_lab(settings, host)
+        shell.call(host, f"{within} && venv/bin/swarmdrill drill {_settings(settings)} --collect-only -q")
 
 
-class _Images:
-    """The node images that this host has, for engines of swarmdrill's: nobody builds them a second time."""
+def ready(host: RemoteHost, settings: Mapping[str, str], *more: str) -> str:
+    """What `pytestplugin.xdist.ready` prints there, with `more` arguments. Raises HostFailed."""
+    words = shlex.join(["-m", "swarmdrill.pytestplugin.xdist.ready", json.dumps(dict(settings)), *more])
+    # By its whole path, by which UNUSED knows that somebody drills there.
+    return shell.call(host, f'{shell.within(host)} && "$(pwd -P)"/{PYTHON} {words}', timeout=SETUP_SECONDS)
 
-    def __init__(self, settings: Settings, directory: Path) -> None:
-        self._engine = engines.asked_for(settings)
-        self._directory = directory
-        self._turn = Lock()
-        self._tags: list[str] = []
-        # This host needs no docker for drills on others.
-        if settings.provider == "docker" and shutil.which(self._engine.client):
-            names = map(image.tag, {**releases.releases(), settings.engine: releases.release(settings.engine)}.values())
-            self._tags = [name for name in names if image.is_built(name, self._engine)]
 
-    def bring(self, host: RemoteHost) -> None:
-        """Load those that the host's engine has not. Where one cannot be brought, the host builds it itself."""
-        # The client is the one that set-up chose there.
-        client = f"{shell.within(host)} && {CLIENT}"
-        for tag in self._tags:
-            if shell.run(host, f"{client} image inspect {shlex.quote(tag)}").ok:
-                continue
-            with suppress(LabBroken), trace.phase("bring {image} to {host}", image=tag, host=host.name):
-                shell.call(host, f"{client} load --quiet", timeout=INSTALL_SECONDS, stdin=self._saved(tag))
-
-    def _saved(self, tag: str) -> Path:
-        """The image as a file, which all hosts get."""
-        file = self._directory / f"image-{self._tags.index(tag)}.tar"
-        with self._turn:
-            if not file.exists():
-                self._engine.docker("save", "--output", str(file), tag, timeout=INSTALL_SECONDS)
-        return file
+def _ready_for_one_lab(settings: Settings, host: RemoteHost) -> None:
+    ready(host, {"provider": settings.provider, "engine": settings.engine}, "--clusters=1")
 
 
 def examine(host: RemoteHost, settings: Settings) -> Condition:

@@ -36,7 +36,7 @@ def within(host: RemoteHost) -> str:
 
 def run(host: RemoteHost, script: str, *, timeout: float = CALL_SECONDS, stdin: Path | None = None) -> Ended:
     """Run a script of sh there and return how it ended. Raises LabBroken where the host cannot be reached."""
-    ended = programs.run(["ssh", *words(host), f"exec sh -c {shlex.quote(script)}"], timeout=timeout, stdin=stdin)
+    ended = programs.run(_command(host, script), timeout=timeout, stdin=stdin)
     if ended.status is None:
         raise HostFailed(host, said("no answer within {seconds:.0f} s", seconds=timeout))
     if ended.status == NOT_REACHED:
@@ -50,6 +50,17 @@ def call(host: RemoteHost, script: str, *, timeout: float = CALL_SECONDS, stdin:
     if not ended.ok:
         raise HostFailed(host, last_words(ended))
     return ended.stdout.strip()
+
+
+def download(host: RemoteHost, script: str, file: Path, *, timeout: float) -> None:
+    """Write what the script prints into a file here. Raises HostFailed."""
+    ended = programs.run(["sh", "-c", 'exec "$@" > "$0"', str(file), *_command(host, script)], timeout=timeout)
+    if not ended.ok:
+        raise HostFailed(host, last_words(ended))
+
+
+def _command(host: RemoteHost, script: str) -> list[str]:
+    return ["ssh", *words(host), f"exec sh -c {shlex.quote(script)}"]
 
 
 def require_silence(host: RemoteHost) -> None:

@@ -51,7 +51,7 @@ def drills(config: pytest.Config) -> bool:
     if places.claims() is not None:
         _require_claims()
     _require_other_ids(announcing)
-    if len(announcing) == len(files) and not _selects(config):
+    if len(announcing) == len(files) and not _selects(config) and _named_are_in(files, config):
         return True
     found = scenarios(config)
     return found is None or bool(found)
@@ -167,10 +167,16 @@ def _files(config: pytest.Config) -> Iterator[Path]:
                     yield Path(directory, name)
 
 
+def _named_are_in(files: Sequence[Path], config: pytest.Config) -> bool:
+    """Whether each `--scenario` is one of swarmdrill's own in these files, whose ids are known without a collection."""
+    named = config.getoption(SCENARIO, None) or ()
+    return all(catalogue.ids(places.scenarios()).get(id_) in files for id_ in named)
+
+
 def _selects(config: pytest.Config) -> bool:
-    """Whether the command line leaves out some of what is in the files."""
+    """Whether the command line leaves out some of what is in the files, other than by ids."""
     option = config.option
-    named = ("keyword", "markexpr", "deselect", "lf", SCENARIO)
+    named = ("keyword", "markexpr", "deselect", "lf", "ignore", "ignore_glob")
     if any("::" in argument for argument in config.args) or any(getattr(option, name, None) for name in named):
         return True
     settings = settings_of(config)

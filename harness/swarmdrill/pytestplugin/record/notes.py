@@ -9,6 +9,7 @@ from pydantic import TypeAdapter
 
 from swarmdrill.base.events import Event, Timed, TrialObserved, VerdictGiven
 from swarmdrill.base.messages import said
+from swarmdrill.base.plugins import HOST
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.statistics import Trial
 from swarmdrill.base.stored import sentences_in, with_sentences, writable
@@ -110,7 +111,7 @@ def _about(item: pytest.Item) -> dict[str, Any]:
             notes["engine"] = engine
     if procedure := procedure_of(item, settings_of(item.config).procedure):
         notes["procedure"] = procedure
-    if host := session.told(item.config).get(session.HOST):
+    if host := session.told(item.config).get(HOST):
         notes["host"] = host
     return notes
 

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from swarmdrill.base.languages import localized
+from swarmdrill.base.plugins import COLLECTED
 from swarmdrill.base.settings import variables
 from swarmdrill.fleet.units import Expected
 from swarmdrill.pytestplugin.collecting import foresight, last_junit, sharding
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
 
 # xdist's own variable for its own answer to `-n auto`.
 AUTO_VARIABLE = "PYTEST_XDIST_AUTO_NUM_WORKERS"
-COLLECTED = "swarmdrill_collected"
 _OWN_WAY = pytest.StashKey[bool]()
 _SELECTED = pytest.StashKey[list[pytest.Item]]()
 _COLLECTED = pytest.StashKey[Path]()
@@ -116,6 +116,7 @@ def prepare_engines(config: pytest.Config) -> None:
 
     found = collected.read(config.stash[_COLLECTED]).scenarios
     versions = {version for each in found.values() for version in each.engines}
+    versions -= {settings_of(config).engine}  # the check of each host has built that one
     if others := elsewhere(config):
         others.prepare(versions)
     else:

@@ -91,7 +91,7 @@ def test_a_host_that_goes_while_others_get_ready_costs_nothing(hosts: Hosts) -> 
 
 
 def test_a_greeting_is_not_taken_for_another_version(hosts: Hosts) -> None:
-    hosts.at_login("beta", "echo Welcome")
+    hosts.at_login("beta", "printf Welcome")
     assert "host beta: its shell prints 'Welcome'" in hosts.drill(hosts=("beta",))[1]
 
 
@@ -141,10 +141,11 @@ def test_a_procedure_of_the_project_is_not_left_out_in_silence(hosts: Hosts) -> 
         (["--host=-oProxyCommand=x"], ExitStatus.BAD_REQUEST, "is no address of a host"),
         (["--host=gw0"], ExitStatus.BAD_REQUEST, "host gw0 is called as a worker is"),
         (["--host=alpha", "-k", "nothing"], ExitStatus.BAD_REQUEST, "no tests ran"),
+        (["--host=alpha", "--scenario=all-well", "--scenario=all-wel"], ExitStatus.BAD_REQUEST, "all-wel"),
         (["--hosts=no.toml"], ExitStatus.BAD_REQUEST, "there is no such file"),
     ],
 )
 def test_what_cannot_be_is_one_clear_line(hosts: Hosts, arguments: list[str], status: int, words: str) -> None:
     found, text = hosts.drill(*arguments, hosts=())
     assert found == status, text
-    assert words in text.splitlines()[-1]
+    assert words in text.strip().splitlines()[-1]
