@@ -3,12 +3,14 @@
 import base64
 import json
 import re
+import subprocess
+import zipfile
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from product.checkout import DRILLS, PROVIDER
+from product.checkout import DRILLS, PROVIDER, SECONDS
 from product.leftovers import leftovers
 from product.running import Product
 
@@ -81,6 +83,38 @@ def test_no_secret_is_written(product: Product, tmp_path: Path) -> None:
         f"{name} in {path}" for path, text in artefacts.items() for name, needle in needles.items() if needle in text
     ]
     assert leaks == []
+
+
+@pytest.mark.nightly
+def test_a_failed_scenario_is_paused_and_exported(product: Product, tmp_path: Path) -> None:
+    """Each printed line enters its machine, Enter removes the lab, and the archive has none of the lab's secrets."""
+    secrets_file = tmp_path / "secrets.json"
+    options = "--pause=failed", "--export=failed", "--managers=3", "--workers=0"
+    run = product.drill_at_a_terminal(str(DRILLS / "test_leaking.py"), *options, SECRETS_FILE=str(secrets_file))
+    run.wait_until(lambda: "Enter goes on" in run.text(), "the pause")
+    secrets = json.loads(secrets_file.read_text())
+    lab = f"run-{run.children()[0]}"
+    assert len(leftovers(lab)["machines"]) == 3
+    names = ["manager1", "manager2", "manager3"]
+    typed = "hostname; sudo docker swarm join-token --quiet manager"
+    for name, line in zip(names, re.findall(r"^  (ssh -F .*)$", run.text(), re.MULTILINE), strict=True):
+        answer = subprocess.check_output(["sh", "-c", line], input=typed, cwd=tmp_path, text=True, timeout=SECONDS)
+        assert answer.split()[-2:] == [name, secrets["manager token"]], "a swarm that was reset has another token"
+
+    run.process.communicate("\n", timeout=SECONDS)
+
+    assert run.wait() == 1, run.text()
+    assert leftovers(lab) == {}
+    (file,) = run.reports.glob("export/*/*")
+    assert str(file) in run.text()
+    with zipfile.ZipFile(file) as archive:
+        texts = {Path(each).name: _readable(Path(archive.extract(each, tmp_path))) for each in archive.namelist()}
+    assert texts.keys() == {"index.html", "transcript.txt", "events.jsonl", "results.json"}
+    assert all(name in texts["index.html"] for name in names)
+    assert all("SWMTKN-[redacted]" in text for text in texts.values()), "the scenario showed its tokens to each"
+    # The middle of a token is the digest of the swarm's certificate; its end is what lets a machine join.
+    needles = [*map(_middle, secrets.values()), secrets["manager token"][-16:], secrets["worker token"][-16:]]
+    assert [(name, needle) for name, text in texts.items() for needle in needles if needle in text] == []
 
 
 def test_the_search_for_secrets_finds_one(tmp_path: Path) -> None:

@@ -126,14 +126,20 @@ class Product:
         """Start a `swarmdrill` command and return at once."""
         return self._start([str(BIN / "swarmdrill"), *arguments], {})
 
-    def _start(self, command: list[str], environment: dict[str, str]) -> Run:
+    def drill_at_a_terminal(self, *arguments: str, **environment: str) -> Run:
+        """Start `swarmdrill drill` as the only child of a terminal, whose keyboard is the run's standard input."""
+        terminal = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))"
+        command = [str(BIN / "swarmdrill"), "drill", f"--reports-dir={self._reports()}", f"--provider={PROVIDER}"]
+        return self._start([str(BIN / "python"), "-c", terminal, *command, *arguments], environment, subprocess.PIPE)
+
+    def _start(self, command: list[str], environment: dict[str, str], stdin: int = subprocess.DEVNULL) -> Run:
         output = self.tmp_path / f"output{len(self.runs)}.txt"
         with output.open("w") as file:
             process = subprocess.Popen(
                 # A shell starts what it puts into the background with SIGINT ignored, and that is inherited.
                 ["env", "--default-signal=INT,TERM", *command],
                 cwd=ROOT,
-                stdin=subprocess.DEVNULL,
+                stdin=stdin,
                 stdout=file,
                 stderr=subprocess.STDOUT,
                 text=True,
