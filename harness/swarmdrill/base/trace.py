@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
+from typing import TypeVar
 
 from swarmdrill.base.errors import is_expectation
 from swarmdrill.base.events import (
@@ -30,6 +31,8 @@ from swarmdrill.base.events import (
 )
 from swarmdrill.base.messages import UNSAID, Argument, Message, as_message, first_line_of, said
 from swarmdrill.base.redaction import redact
+
+_Value = TypeVar("_Value")
 
 
 @dataclass
@@ -106,23 +109,22 @@ def phase(title: str, /, **args: Argument) -> AbstractContextManager[None]:
 
 
 @contextmanager
-def rewording(reword: Callable[[BaseException], None]) -> Iterator[None]:
+def _setting(variable: ContextVar[_Value], value: _Value) -> Iterator[None]:
+    token = variable.set(value)
+    try:
+        yield
+    finally:
+        variable.reset(token)
+
+
+def rewording(reword: Callable[[BaseException], None]) -> AbstractContextManager[None]:
     """In the block, `reword` may change the message of an error before a step that ends with it says so."""
-    token = _reword.set(reword)
-    try:
-        yield
-    finally:
-        _reword.reset(token)
+    return _setting(_reword, reword)
 
 
-@contextmanager
-def calling(hook: PhaseHook, call: Callable[[], None]) -> Iterator[None]:
+def calling(hook: PhaseHook, call: Callable[[], None]) -> AbstractContextManager[None]:
     """Have `call` called at each phase in the block; `hook` is BEFORE_PHASE or AFTER_PHASE."""
-    token = hook.set(call)
-    try:
-        yield
-    finally:
-        hook.reset(token)
+    return _setting(hook, call)
 
 
 @contextmanager
@@ -163,14 +165,9 @@ def step_of(title: Message, *, phase: bool = False) -> Iterator[None]:
         )
 
 
-@contextmanager
-def refusal_of(kind: type[Exception]) -> Iterator[None]:
+def refusal_of(kind: type[Exception]) -> AbstractContextManager[None]:
     """Steps inside that end with an error of this kind were refused, as expected; `outcome.refused` demands it."""
-    token = _refusal.set((kind,))
-    try:
-        yield
-    finally:
-        _refusal.reset(token)
+    return _setting(_refusal, (kind,))
 
 
 def first_line(problem: BaseException) -> str:
@@ -178,14 +175,9 @@ def first_line(problem: BaseException) -> str:
     return (str(problem).strip().splitlines() or [type(problem).__name__])[0]
 
 
-@contextmanager
-def private() -> Iterator[None]:
+def private() -> AbstractContextManager[None]:
     """What commands print within is not recorded: it can be a user's passwords. Their errors are."""
-    token = _is_private.set(True)
-    try:
-        yield
-    finally:
-        _is_private.reset(token)
+    return _setting(_is_private, True)
 
 
 def command_finished(

@@ -53,14 +53,20 @@ def _of_raft(scene: RunScene) -> Message | None:
         case "start" if log:
             last, entries = end_of(log)
             return said("starts with {entries} entries, the last one of term {term}", entries=entries, term=last)
+        case "ignored":
+            return said("ignores that {other} asks for its vote", other=other)
+    return election_told(scene.kind, term, other)
+
+
+def election_told(kind: str, term: int, other: str) -> Message | None:
+    """What a manager did in an election, or None; `kind` is a name of `ElectionKind` in lower case."""
+    match kind:
         case "candidate":
             return said("stands for election in term {term}", term=term)
         case "voted":
             return said("votes for {other} in term {term}", other=other, term=term)
         case "refused":
             return said("refuses its vote to {other} in term {term}", other=other, term=term)
-        case "ignored":
-            return said("ignores that {other} asks for its vote", other=other)
         case "leader":
             return said("has a majority, and leads in term {term}", term=term)
         case "stepped_down":

@@ -9,7 +9,7 @@ from swarmdrill.backup.log_entries import HeldLog
 from swarmdrill.base.messages import Message, as_message, said
 from swarmdrill.raft.elections import ElectionEvent, ElectionKind
 from swarmdrill.raft.model import Log, predict
-from swarmdrill.report.chronicle.captions import probes_told
+from swarmdrill.report.chronicle.captions import election_told, probes_told
 from swarmdrill.training.board.sight import Sight, SwarmRole
 
 # How far a manager's log may be behind that of another one which was read a moment later.
@@ -118,25 +118,12 @@ class Board:
 
     def _heard(self, event: ElectionEvent) -> Message | None:
         """What its engine said, where a room can follow that."""
-        term, other = event.term, self.called(event.other)
         match event.kind:
-            case ElectionKind.CANDIDATE:
-                return said("stands for election in term {term}", term=term)
-            case ElectionKind.VOTED:
-                return said("votes for {other} in term {term}", other=other, term=term)
-            case ElectionKind.REFUSED:
-                return said("refuses its vote to {other} in term {term}", other=other, term=term)
-            case ElectionKind.LEADER:
-                return said("has a majority, and leads in term {term}", term=term)
             case ElectionKind.LEADER_LOST:
                 return said("has no leader now")
-            case ElectionKind.STEPPED_DOWN:
-                return said("leads no more: no majority answers it")
-            case ElectionKind.CONFLICT:
-                return said("replaces entries of its own log by the leader's")
             case ElectionKind.PANIC:
                 return said("its engine panics: {message}", message=event.message)
-        return None
+        return election_told(event.kind.name.lower(), event.term, self.called(event.other))
 
     def explained(self) -> Iterator[Message]:
         """Whether the swarm can decide; and where no manager runs, what starting all of them leads to, and why."""
