@@ -74,6 +74,9 @@ class HostLoss:
     def is_spare(self, node: object) -> bool:
         return node in self.spare
 
+    def spares(self) -> list[PretendedWorker]:
+        return self.spare
+
     def begins_again(self, _node: object, _nodeid: str) -> bool:
         return True
 
@@ -133,7 +136,7 @@ class _Driver:
     def run(self, deadly: Collection[int]) -> Drilled:
         died: list[str] = []
         for _ in range(self.scheduler.numnodes):
-            self.join()
+            self.join(self.start())
         self.scheduler.schedule()
         self.begin()
         while self.ends:
@@ -143,7 +146,7 @@ class _Driver:
                 self.lose(worker)
             elif worker.ran[-1] in deadly:
                 died.append(self.scheduler.remove_node(worker))
-                self.join()
+                self.join(self.start())
                 self.scheduler.schedule()
             else:
                 self.scheduler.mark_test_complete(worker, worker.ran[-1], self.items[worker.ran[-1]].seconds)
@@ -151,12 +154,14 @@ class _Driver:
             self.begin()
         return Drilled(self.now, self.workers, died)
 
-    def join(self) -> PretendedWorker:
+    def start(self) -> PretendedWorker:
         self.idle.add(len(self.workers))
         self.workers.append(worker := PretendedWorker(SimpleNamespace(id=f"gw{len(self.workers)}")))
+        return worker
+
+    def join(self, worker: PretendedWorker) -> None:
         self.scheduler.add_node(worker)
         self.scheduler.add_node_collection(worker, self.names)
-        return worker
 
     def begin(self) -> None:
         for number in sorted(self.idle):
@@ -178,6 +183,7 @@ class _Driver:
         self.loss.lost.append(worker)
         self.scheduler.remove_node(worker)
         if not any(lost for _, _, lost in self.ends):
-            for _ in self.loss.lost:
-                self.loss.spare.append(self.join())
+            self.loss.spare += [self.start() for _ in self.loss.lost]
+            for spare in self.loss.spare:
+                self.join(spare)
                 self.scheduler.schedule()

@@ -52,6 +52,9 @@ class Elsewhere(Protocol):
     def is_spare(self, node: object) -> bool:
         """Whether the worker took the place of a lost one, on a host that has as many as it carries already."""
 
+    def spares(self) -> Collection[Any]:
+        """The spare workers that were started, also those that are not ready yet."""
+
     def begins_again(self, node: object, nodeid: str) -> bool:
         """Whether the scenario that a lost worker was at goes to another one; no if it had come to its outcome."""
 

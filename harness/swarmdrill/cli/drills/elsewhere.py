@@ -230,6 +230,10 @@ class Workers:
         """Whether its host has as many workers as it carries without it."""
         return node in self._spare
 
+    def spares(self) -> Collection[Any]:
+        """The spare workers that were started, also those that are not ready yet."""
+        return self._spare.intersection(self._dealing()._active_nodes)
+
     def begins_again(self, node: object, nodeid: str) -> bool:
         """Whether the scenario has no outcome yet. If so, its reports so far are discarded."""
         if (node, nodeid) in self._ended:

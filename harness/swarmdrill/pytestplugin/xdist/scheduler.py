@@ -101,8 +101,7 @@ class UnitScheduling(LoadScheduling):
         if self._is_spare(node) and any(not (each.shutting_down or self._is_spare(each)) for each in self.nodes):
             return False
         self._take_back()
-        waits = cache(self._waits)
-        index = next((index for index in self._choices(node) if self._is_worth(node, index, waits)), None)
+        index = self._choose(node)
         if index is None:
             return False
         self._take(node, index)
@@ -110,6 +109,23 @@ class UnitScheduling(LoadScheduling):
         self.node2pending[node].append(index)
         node.send_runtest_some([index])
         return True
+
+    def _choose(self, node: WorkerController) -> int | None:
+        """The worker's next item, None where it should get none.
+
+        Spare workers join one by one, and none waits for another. Each begins with the longest item. It gets a second
+        one only where two longer ones stay for each spare worker that is still to come.
+        """
+        if self._is_spare(node) and (coming := self._spares_after(node)):
+            longest = sorted(self.pending, key=lambda index: -self._expected[index].seconds)
+            return next(iter(longest[2 * coming :] if node in self._shape else longest), None)
+        waits = cache(self._waits)
+        return next((index for index in self._choices(node) if self._is_worth(node, index, waits)), None)
+
+    def _spares_after(self, node: WorkerController) -> int:
+        """How many other spare workers will ask for their first item. xdist replaces one that dies before."""
+        spares = self._others.spares() if self._others else ()
+        return sum(not (each is node or each.shutting_down or each in self._shape) for each in spares)
 
     def _is_spare(self, node: WorkerController) -> bool:
         return self._others is not None and self._others.is_spare(node)

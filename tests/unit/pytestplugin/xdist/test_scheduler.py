@@ -226,6 +226,27 @@ def test_a_host_that_is_lost_at_the_end_costs_the_silence_a_boot_and_its_scenari
     assert drilled(by_unit(2, named(items), BOOT, loss), items, BOOT, loss=loss).seconds == 110 + 60 + BOOT + 100
 
 
+@pytest.mark.parametrize(
+    ("seconds", "shares"),
+    [
+        ([400, 390, 380], [[400], [390], [380]]),
+        ([400, 390, 200, 190], [[400], [390], [200, 190]]),
+        ([400, 390, 380, 30, 20, 10], [[400, 10], [390, 20], [380, 30]]),
+    ],
+)
+def test_spare_workers_share_what_a_lost_host_left(seconds: list[int], shares: list[list[int]]) -> None:
+    items, loss = [Expected("", each) for each in seconds], HostLoss(range(3), 100)
+    drilled(by_unit(3, named(items), BOOT, loss), items, BOOT, loss=loss)
+    assert [[seconds[index] for index in spare.ran] for spare in loss.spare] == shares
+
+
+def test_nothing_is_left_for_a_spare_worker_that_has_ended() -> None:
+    items = [Expected("", 100)] * 2
+    ended = PretendedWorker(None, shutting_down=True)
+    loss = HostLoss(range(1), 10, spare=[ended])
+    assert drilled(by_unit(1, named(items), BOOT, loss), items, BOOT, loss=loss).workers[-1].ran == [0, 1]
+
+
 def test_the_work_for_an_item_does_not_grow_with_the_square_of_the_workers() -> None:
     """Counted in calls of functions, which a busy computer does not change."""
     items = catalogue() * 5
