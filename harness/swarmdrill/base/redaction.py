@@ -81,6 +81,11 @@ def redact(text: str) -> str:
     return text
 
 
+def redact_json(text: str) -> str:
+    """Redact JSON string by string: a key that is cut off must not take the document with it."""
+    return redact(_JSON_STRING.sub(lambda string: f'"{redact(string[1])}"', text))
+
+
 def _without_secret(found: re.Match[str]) -> str:
     """The base64 that was found, or a marker where a secret is in it. It may begin after other signs of base64."""
     signs = re.sub(r"\\+[rn]|\s|=", "", found[0])
@@ -104,10 +109,7 @@ def sweep(files: Iterable[Path]) -> list[Path]:
 def sweep_file(path: Path) -> bool:
     """Redact the text file in place; return whether it had to be changed."""
     before = path.read_text(encoding="utf-8", errors="surrogateescape")
-    after = before
-    if path.suffix in {".json", ".jsonl"}:  # string by string: a key cut off must not take the document with it
-        after = _JSON_STRING.sub(lambda string: f'"{redact(string[1])}"', before)
-    after = redact(after)
+    after = redact_json(before) if path.suffix in {".json", ".jsonl"} else redact(before)
     if after == before:
         return False
     path.write_text(after, encoding="utf-8", errors="surrogateescape")

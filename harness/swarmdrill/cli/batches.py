@@ -1,6 +1,7 @@
 """Run a shard's jobs one after the other: each is the ordinary command, with a process and reports of its own."""
 
 import argparse
+import shlex
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
@@ -11,6 +12,7 @@ from swarmdrill.base import places, programs
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import said
+from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings, Shard
 from swarmdrill.certify.certificate.document import drilled_files
 from swarmdrill.certify.request.coded import coded_in, files_of
@@ -31,6 +33,12 @@ def words_without(arguments: argparse.Namespace, *options: str) -> list[str]:
     for option in ("--shard", "--reports-dir", *options):
         parser.add_argument(option)
     return [word for word in parser.parse_known_args(arguments.command_line)[1] if word != "--"]
+
+
+def command_option(arguments: argparse.Namespace) -> str:
+    """The option for pytest that stores this command with the run, without secrets and this computer's own places."""
+    words = words_without(arguments, "--docker-host", "--state-dir")
+    return f"-o=swarmdrill_command={shlex.join(['swarmdrill', *map(redact, words)])}"
 
 
 def request_of(drill: ReadDrill, settings: Settings, *options: object) -> str:

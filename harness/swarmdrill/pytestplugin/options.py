@@ -42,6 +42,7 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
     for name, meaning in DRILLED.items():
         parser.addini(name, help=f"for `swarmdrill certify`: {meaning}", default="")
     parser.addini(projects.CONFTEST, help="for `swarmdrill drill`: the project's conftest.py", default="")
+    parser.addini("swarmdrill_command", help="for `swarmdrill export`: the command that repeats the run", default="")
     parser.addini(_ORIGINS, help="for `swarmdrill drill`: by what name a refusal calls an option", type="args")
     if any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin()):
         _add(parser, unused=set())

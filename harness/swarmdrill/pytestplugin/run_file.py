@@ -108,6 +108,7 @@ class RunFile:
             nodes=there["nodes"],
             load=self._load,
             shard=shard_of(self._config),
+            command=self._config.getini("swarmdrill_command"),
             profile=self._profile,
             selected=selected_by(self._config),
         )

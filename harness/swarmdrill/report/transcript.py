@@ -65,21 +65,12 @@ _SYMBOLS = {
 }
 
 
-class Transcript:
-    """Subscriber that writes both files into `directory`, each event at once, so that a kill loses nothing.
+class TranscriptWriter:
+    """Subscriber that writes each event to both streams. `began` is in seconds since the epoch, by default now."""
 
-    `worker` is the pytest-xdist worker's id (`gw1`) or empty: each process has its own pair of files,
-    `events-gw1.jsonl` and `transcript-gw1.txt`. Files that exist are overwritten. `began` is in seconds since the
-    epoch, by default now.
-    """
-
-    def __init__(self, directory: Path, *, worker: str = "", began: float | None = None) -> None:
-        directory.mkdir(parents=True, exist_ok=True)
-        suffix = f"-{worker}" if worker else ""
-        self.events_path = directory / f"events{suffix}.jsonl"
-        self.text_path = directory / f"transcript{suffix}.txt"
-        self._events = _open(self.events_path)
-        self._text = _open(self.text_path)
+    def __init__(self, events: TextIO, text: TextIO, began: float | None = None) -> None:
+        self._events = events
+        self._text = text
         self._open_steps: dict[int, int] = {}
         self._last_wait: tuple[int, str, str] | None = None
         # The machines' own logs are in UTC, and a transcript is read beside them.
@@ -172,6 +163,21 @@ class Transcript:
 
     def _write_line(self, line: str) -> None:
         self._text.write(line.rstrip() + "\n")
+
+
+class Transcript(TranscriptWriter):
+    """Subscriber that writes both files into `directory`, each event at once, so that a kill loses nothing.
+
+    `worker` is the pytest-xdist worker's id (`gw1`) or empty: each process has its own pair of files,
+    `events-gw1.jsonl` and `transcript-gw1.txt`. Files that exist are overwritten.
+    """
+
+    def __init__(self, directory: Path, *, worker: str = "") -> None:
+        directory.mkdir(parents=True, exist_ok=True)
+        suffix = f"-{worker}" if worker else ""
+        self.events_path = directory / f"events{suffix}.jsonl"
+        self.text_path = directory / f"transcript{suffix}.txt"
+        super().__init__(_open(self.events_path), _open(self.text_path))
 
 
 def _open(path: Path) -> TextIO:

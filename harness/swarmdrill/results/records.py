@@ -112,6 +112,7 @@ class RunRecord:
     )
     shard: Annotated[ShardRecord | None, Field(description="null: the run was not shared")] = None
     job: Annotated[Text, Field(description="its name in a batch, each of whose jobs counts as a shard")] = ""
+    command: Annotated[Text, Field(description="what repeats a certify, verify or upgrade; else empty")] = ""
     profile: Annotated[ProfileRecord | None, Field(description="null: the run was not asked for numbers")] = None
     selected: Annotated[
         tuple[Text, ...], Field(description="the scenarios and trials that it was to drill; empty: not known")
@@ -236,16 +237,21 @@ def new_id(started: datetime, provider: str, engine: str) -> str:
     return f"{started.astimezone(UTC):%Y%m%dT%H%M%SZ}-{provider}-{engine}-{token_hex(3)}"
 
 
+def as_json(stored: StoredRun) -> str:
+    """The text of the run's file, redacted."""
+    document = writable({"schema": SCHEMA, **STORED.dump_python(stored)})
+    # Runs are committed and passed on: where this computer keeps its labs does not belong in them.
+    text = json.dumps(document, indent=1, ensure_ascii=False).replace(f"{places.state()}/", f"{places.STATE_NAME}/")
+    return text + "\n"
+
+
 def write(stored: StoredRun, directory: Path) -> Path:
     """Write the run into a file of its own in `directory`, redacted, and return that. Raises OSError."""
     directory.mkdir(parents=True, exist_ok=True)
     path = directory / f"{stored.run.id}.json"
-    document = writable({"schema": SCHEMA, **STORED.dump_python(stored)})
-    # Runs are committed and passed on: where this computer keeps its labs does not belong in them.
-    text = json.dumps(document, indent=1, ensure_ascii=False).replace(f"{places.state()}/", f"{places.STATE_NAME}/")
     # A concurrent reader of the directory sees the whole file or no file.
     unfinished = path.with_suffix(".tmp")
-    unfinished.write_text(text + "\n", encoding="utf-8")
+    unfinished.write_text(as_json(stored), encoding="utf-8")
     return unfinished.replace(path)
 
 

@@ -19,6 +19,7 @@ from swarmdrill.certify.request.image_archives import require_loadable
 from swarmdrill.certify.verification.plan import RestorePlan, crowded, unsettled
 from swarmdrill.certify.verification.report import BackupVerdict, Verification
 from swarmdrill.certify.verification.restore import ASKED, Asked, RestoredBackup
+from swarmdrill.cli import batches
 from swarmdrill.cli.backups import unlock
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
@@ -44,7 +45,8 @@ def restore(
         return _unknown(offline, said("the lab broke: {problem}", problem=first_line_of(problem))), ExitStatus.LAB_BROKE
     opening = {each.address: unlock.opening(keys, each.files) for each in chosen.members}
     asked = Asked(chosen, images, opening, unsettled(chosen, unlock.keys_in(keys)))
-    told = pytest_arguments(["-n0", NOTHING_DRAWN, "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
+    given = ["-n0", NOTHING_DRAWN, "--tb=line", batches.command_option(arguments), str(SCENARIO)]
+    told = pytest_arguments(given, {}, shape, SCENARIO)
     ending = Ending()
     with _output_to_stderr() if arguments.json else nullcontext():
         status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))

@@ -206,7 +206,7 @@ def _arguments(
     arguments: argparse.Namespace, settings: Settings, drill: ReadDrill, disasters: Sequence[Disaster]
 ) -> list[str]:
     """What pytest is told."""
-    own = [f"-o=swarmdrill_drill_file={drill.file.path.resolve()}"]
+    own = [f"-o=swarmdrill_drill_file={drill.file.path.resolve()}", batches.command_option(arguments)]
     own += ["-o=swarmdrill_publish_as_host=yes"] if arguments.publish_as_host else []
     alone = len(disasters) * arguments.trials == 1
     wanted = {f"--swarmdrill-scenario=procedure[{each.value}]": "swarmdrill_scenario=--disaster" for each in disasters}

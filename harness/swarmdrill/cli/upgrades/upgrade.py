@@ -25,7 +25,7 @@ from swarmdrill.certify.upgrades.moves import Roster
 from swarmdrill.certify.upgrades.outcome import StoredCheck
 from swarmdrill.certify.upgrades.request import Depth
 from swarmdrill.certify.upgrades.told import page, plan
-from swarmdrill.cli import engine_choice
+from swarmdrill.cli import batches, engine_choice
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.plugins import Registered
@@ -71,13 +71,14 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         *([] if arguments.backup else [no_backup()]),
     ]
     key = files.signing_key(arguments.key, shape.state_dir)
-    return _drill(AskedUpgrade(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
+    return _drill(arguments, AskedUpgrade(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
 
 
-def _drill(asked: AskedUpgrade, shape: Settings, key: Path, previous: str) -> ExitStatus:
+def _drill(arguments: argparse.Namespace, asked: AskedUpgrade, shape: Settings, key: Path, previous: str) -> ExitStatus:
     done, began, ending = asked.done, time.monotonic(), Ending()
     digests = {each.name: each.sha256 for each in drilled_files(asked.drill, asked.stacks, {})}
-    told = pytest_arguments(["-n0", NOTHING_DRAWN, "--tb=line", str(SCENARIO)], {}, shape, SCENARIO)
+    given = ["-n0", NOTHING_DRAWN, "--tb=line", batches.command_option(arguments), str(SCENARIO)]
+    told = pytest_arguments(given, {}, shape, SCENARIO)
     status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))
     # A check that is an error decides by itself, and may well say why nothing could be upgraded.
     if done.refused and not any(check.result is CheckResult.ERROR for check in done.checks):

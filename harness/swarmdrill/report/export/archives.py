@@ -1,27 +1,29 @@
 """An archive for each scenario that ended badly: page, transcript, events and results, to send to who can help."""
 
+import os
 import re
 import zipfile
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
+from io import BytesIO, StringIO
 from pathlib import Path
-from tempfile import TemporaryDirectory
 
-from swarmdrill.base import redaction
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
+from swarmdrill.base.redaction import redact, redact_json
 from swarmdrill.report import last_run
 from swarmdrill.report.export import page
 from swarmdrill.report.export.sections import Section, sections
-from swarmdrill.report.transcript import Transcript
+from swarmdrill.report.transcript import TranscriptWriter
 from swarmdrill.results.cases import recalled_title
 from swarmdrill.results.names import label
-from swarmdrill.results.records import RunRecord, ScenarioRecord, ScenarioStatus, StoredRun, read, write
+from swarmdrill.results.records import RunRecord, ScenarioRecord, ScenarioStatus, StoredRun, as_json, read
 
 BAD: Collection[ScenarioStatus] = ("failed", "broken")
 DRILLED: Collection[ScenarioStatus] = (*BAD, "passed")
+PAGE, TRANSCRIPT, EVENTS = "index.html", "transcript.txt", "events.jsonl"
 MOST_BYTES = 20_000_000
 # The clocks of the two files are the same; one of them has whole seconds.
 SLACK = 2.0
@@ -81,52 +83,65 @@ def export(
 
 
 def _write(record: ScenarioRecord, run: RunRecord, section: Section | None, target: Path, most: int) -> Archive:
-    with TemporaryDirectory(dir=target.parent) as place:
-        folder, packed = Path(place) / target.stem, Path(place) / "packed"
-        folder.mkdir()
-        if section:
-            transcript = Transcript(folder, began=section.began)
-            for event in section.events:
-                transcript(event)
-            transcript.close()
-        write(StoredRun(run, (record,)), folder).rename(folder / "results.json")
-        redaction.sweep(folder.iterdir())
-        for left_out in _ever_shorter(folder, partial(page.as_html, record, run, section.events if section else ())):
-            if left_out:
-                (folder / "left-out.txt").write_text(f"{localized(left_out)}\n", encoding="utf-8")
-            with zipfile.ZipFile(packed, "w", zipfile.ZIP_DEFLATED) as archive:
-                for file in sorted(folder.iterdir()):
-                    archive.write(file, file.relative_to(place))
-            if packed.stat().st_size <= most:
-                return Archive(packed.replace(target), record, left_out)
+    """The archive is made in memory, so that a kill leaves none of its parts."""
+    texts = {"results.json": redact_json(as_json(StoredRun(run, (record,))))}
+    if section:
+        events, transcript = StringIO(), StringIO()
+        writer = TranscriptWriter(events, transcript, section.began)
+        for event in section.events:
+            writer(event)
+        texts |= {EVENTS: redact_json(events.getvalue()), TRANSCRIPT: redact(transcript.getvalue())}
+    for left_out in _ever_shorter(texts, partial(page.as_html, record, run, section.events if section else ())):
+        if left_out:
+            texts["left-out.txt"] = f"{localized(left_out)}\n"
+        if len(packed := _packed(texts, target.stem)) <= most:
+            _put(packed, target)
+            return Archive(target, record, left_out)
     raise UsageProblem(
         said("{file} is not written: it has more than {most} bytes without logs", file=target, most=most)
     )
 
 
-def _ever_shorter(folder: Path, as_html: Callable[[int], str]) -> Iterator[str]:
-    """Write the page. Then remove the events; then halve the transcript or the page's texts, whichever is longer.
+def _ever_shorter(texts: dict[str, str], as_html: Callable[[int], str]) -> Iterator[str]:
+    """Add the page. Then remove the events; then halve the transcript or the page's texts, whichever is longer.
 
     Yields after each step what is left out, in words. Ends when nothing can be shortened.
     """
-    events, transcript, index = folder / "events.jsonl", folder / "transcript.txt", folder / "index.html"
-
-    def write_page(longest: int) -> None:
-        index.write_text(as_html(longest), encoding="utf-8", errors="backslashreplace")
-        redaction.sweep([index])
-
-    write_page(longest := page.LONGEST)
+    texts[PAGE] = redact(as_html(longest := page.LONGEST))
     yield ""
-    if not events.exists():
+    if texts.pop(EVENTS, None) is None:
         return
-    events.unlink()
     yield said("without events.jsonl, which is too long")
-    while (content := transcript.read_bytes()) or longest > 1:
-        if longest > 1 and index.stat().st_size > len(content):
-            write_page(longest := longest // 2)
+    while (transcript := texts[TRANSCRIPT]) or longest > 1:
+        if longest > 1 and len(texts[PAGE]) > len(transcript):
+            texts[PAGE] = redact(as_html(longest := longest // 2))
         else:
-            transcript.write_bytes(content[len(content) // 2 + 1 :].partition(b"\n")[2])
+            texts[TRANSCRIPT] = transcript[len(transcript) // 2 + 1 :].partition("\n")[2]
         yield said("without events.jsonl, and with the end of the transcript alone: they are too long")
+
+
+def _packed(texts: Mapping[str, str], folder: str) -> bytes:
+    with zipfile.ZipFile(packed := BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, text in sorted(texts.items()):
+            archive.writestr(f"{folder}/{name}", text.encode(errors="backslashreplace"))
+    return packed.getvalue()
+
+
+def _put(content: bytes, target: Path) -> None:
+    """Write a file that gets its name when it is whole (open(2), O_TMPFILE)."""
+    try:
+        unnamed = os.open(target.parent, os.O_TMPFILE | os.O_WRONLY, 0o666)
+    except (AttributeError, OSError):  # only Linux has such files, and not on NFS
+        unfinished = target.with_suffix(".tmp")
+        unfinished.write_bytes(content)
+        unfinished.replace(target)
+        return
+    with os.fdopen(unnamed, "wb") as file:
+        file.write(content)
+        file.flush()
+        target.unlink(missing_ok=True)
+        # Python before 3.13 follows the link only where it is given a descriptor, which an absolute path ignores.
+        os.link(f"/proc/self/fd/{unnamed}", target, src_dir_fd=unnamed)
 
 
 def _file_name(name: str) -> str:

@@ -18,7 +18,7 @@ from swarmdrill.results.records import RunRecord, ScenarioRecord
 
 # Characters of one text on the page; the transcript has all.
 LONGEST = 200_000
-# Drills of a user's own procedure, backup or upgrade: their commands name files that a run does not know.
+# Drills of a user's own procedure, backup or upgrade: only `RunRecord.command` repeats them, which old runs lack.
 USERS_OWN = ("procedure", "backup", "upgrade")
 MARKS = {"ok": "✓", "refused": "✓", "failed": "✗", "broken": "!"}
 
@@ -50,7 +50,7 @@ def as_html(record: ScenarioRecord, run: RunRecord, events: Sequence[Event], lon
             title=recalled_title(record.title, record.name),
             run=run,
             sentence=lambda text: sentences.get(text) or recalled(text),
-            again=shlex.join(again(record, run)),
+            again=run.command or shlex.join(again(record, run)),
             phases=phases(events),
             pictures=map(
                 Markup, [*whole, *(timeline.svg(event, spoken()) for event in events if isinstance(event, Timed))]

@@ -2,6 +2,9 @@
 
 import json
 import os
+import signal
+import subprocess
+import sys
 import zipfile
 from datetime import UTC, datetime
 from pathlib import Path
@@ -168,3 +171,29 @@ def test_a_secret_that_is_planted_in_the_stream_and_the_record_is_in_no_file(tmp
     for text in unpacked(found).values():
         assert "1a2b31a2b3" not in text
         assert "redacted" in text
+
+
+@pytest.mark.nightly
+@pytest.mark.session
+@pytest.mark.usefixtures("_state")
+def test_a_kill_just_before_the_archive_gets_its_name_leaves_nothing(tmp_path: Path) -> None:
+    happened(tmp_path, "bad")
+    write(stored(record(name="bad", status="failed")), tmp_path / "results")
+    program = """
+import os, sys
+from swarmdrill.cli.main import main
+sys.addaudithook(lambda act, args: act in ("os.link", "os.rename") and ".zip" in str(args) and os.kill(os.getpid(), 9))
+main()
+"""
+    done = subprocess.run([sys.executable, "-c", program, "export", f"--reports-dir={tmp_path}"], check=False)
+    assert done.returncode == -signal.SIGKILL
+    assert [*tmp_path.glob("export/*/*")] == []
+
+
+@pytest.mark.parametrize("flag", [os.O_TMPFILE, os.O_DIRECTORY], ids=["files without a name", "those are refused"])
+def test_a_second_export_replaces_the_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, flag: int) -> None:
+    monkeypatch.setattr(os, "O_TMPFILE", flag)
+    for reason in ("first reason", "second reason"):
+        (found,) = archives.export(stored(record(status="failed", reason=reason)), tmp_path, tmp_path / "out")
+        assert reason in unpacked(found)["index.html"]
+        assert [*(tmp_path / "out").iterdir()] == [found.file]

@@ -1,12 +1,15 @@
 """`--export=failed`: a run leaves an archive of each scenario that ended badly, and nothing secret in it."""
 
+import html
 import zipfile
+from argparse import Namespace
 from pathlib import Path
 
 import pytest
 
 from pretended.drilled.scenarios import SECRET
 from pretended.drills import drill
+from swarmdrill.cli.batches import command_option
 
 pytestmark = pytest.mark.session
 
@@ -25,3 +28,12 @@ def test_each_that_ended_badly_has_its_archive(tmp_path: Path, how: tuple[str, .
     assert "no route to manager2" in files["index.html"]
     assert SECRET not in "".join(files.values())
     assert "SWMTKN-[redacted]" in files["index.html"]
+
+
+@pytest.mark.nightly
+def test_the_command_that_was_typed_is_on_the_page(tmp_path: Path) -> None:
+    typed = Namespace(command_line=["certify", "our shop.yaml", "--trials=2"])
+    session = drill(tmp_path, "--export=failed", "-k", "broken", command_option(typed))
+    (archive,) = session.reports.glob("export/*/*.zip")
+    page = zipfile.Path(archive, f"{archive.stem}/index.html").read_text(encoding="utf-8")
+    assert "<pre>swarmdrill certify 'our shop.yaml' --trials=2</pre>" in html.unescape(page)

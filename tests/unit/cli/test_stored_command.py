@@ -1,0 +1,42 @@
+"""`certify`, `verify` and `upgrade` have their command stored with the run, and nothing private in it."""
+
+from argparse import Namespace
+from pathlib import Path
+
+import pytest
+
+from pretended.drilled.certified import write_drill
+from pretended.logs.written_backup import UNLOCK_KEY, WrittenBackup
+from swarmdrill.cli.backups import restoring
+from swarmdrill.cli.batches import command_option
+from swarmdrill.cli.main import main
+from swarmdrill.cli.upgrades import options
+
+STORED = "-o=swarmdrill_command=swarmdrill"
+
+
+@pytest.mark.parametrize(
+    "typed", ["certify --trials=2", "verify backup --subnet=10.213.7.0/24", "upgrade --from=26.1.5 --to=28.5.2"]
+)
+def test_each_tells_pytest_its_command(typed: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    told: list[str] = []
+
+    def interrupt(arguments: list[str], **_: object) -> int:
+        told.extend(arguments)
+        raise KeyboardInterrupt
+
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "pytest.toml").write_text("[pytest]\n", encoding="utf-8")  # nobody looks further up
+    write_drill(tmp_path)
+    WrittenBackup(days=36500).put(tmp_path / "backup")
+    monkeypatch.setattr("swarmdrill.cli.drills.arguments.named_files", lambda _: [])
+    monkeypatch.setattr(restoring, "require_whole", lambda _: None)
+    monkeypatch.setattr(options, "own_checks", lambda *_: [])
+    monkeypatch.setattr(pytest, "main", interrupt)
+    main([*typed.split(), f"--reports-dir={tmp_path / 'reports'}"])
+    assert f"{STORED} {typed}" in told
+
+
+def test_keys_and_the_places_of_this_computer_are_left_out() -> None:
+    typed = ["verify", UNLOCK_KEY, "--docker-host", "ssh://anna:word@vault", "--state-dir=/srv/anna", "--json"]
+    assert command_option(Namespace(command_line=typed)) == f"{STORED} verify 'SWMKEY-[redacted]' --json"
