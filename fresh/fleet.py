@@ -2,7 +2,7 @@
 
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -45,12 +45,12 @@ class Fleet:
 
 
 @contextmanager
-def prepared() -> Iterator[Fleet]:
+def prepared(names: Sequence[str] = hosts.HOSTS) -> Iterator[Fleet]:
     """Start the hosts and run `swarmdrill hosts setup`; they are removed at the end. Raises LabBroken."""
     image.ensure(releases.release(Settings.read({}, lambda _: None).engine), this_host())
     with locks.held(places.state() / "fresh.lock", said("the trial on fresh machines")), TemporaryDirectory() as own:
         remove_all()
-        with hosts.running(bare.ensure(), clients.of(clients.this_host())) as (given, made):
+        with hosts.running(bare.ensure(), clients.of(clients.this_host()), names) as (given, made):
             fleet = Fleet(made, Path(own))
             _configure_ssh(fleet, given.files)
             if subprocess.run([*SWARMDRILL, "hosts", "setup", fleet.option()], check=False).returncode:

@@ -1,7 +1,7 @@
 """Hosts for a drill from another one: fresh machines, each with an sshd and an engine, on a network of their own."""
 
 import shlex
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
@@ -87,12 +87,14 @@ def started(image: str, configuration: Configuration) -> Iterator[Configuration]
 
 
 @contextmanager
-def running(image: str, configuration: Configuration) -> Iterator[tuple[Configuration, Mapping[str, Machine]]]:
+def running(
+    image: str, configuration: Configuration, names: Sequence[str] = HOSTS
+) -> Iterator[tuple[Configuration, Mapping[str, Machine]]]:
     """As `started`, with the hosts themselves, and none is slow."""
     network = this_host().docker("network", "create", "--label", LABEL, LABEL.replace("=", "-"))
     try:
         there = replace(configuration, network=network)
-        with machines(image, there, HOSTS) as made, ThreadPoolExecutor(len(HOSTS)) as pool:
+        with machines(image, there, names) as made, ThreadPoolExecutor(len(names)) as pool:
             list(pool.map(_open, made.values()))
             yield replace(there, files=there.files | _access(made)), made
     finally:
@@ -108,7 +110,7 @@ def _open(machine: Machine) -> None:
 
 def _access(made: Mapping[str, Machine]) -> dict[str, bytes]:
     """A new key that opens them, the keys by which they are known, and their list."""
-    maker = made[HOSTS[0]]
+    maker = next(iter(made.values()))
     maker.do(ROOT, f"ssh-keygen -q -t ed25519 -N '' -f {KEY}")
     public = maker.get(ROOT, f"{KEY}.pub")
     for machine in made.values():

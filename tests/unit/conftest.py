@@ -18,7 +18,7 @@ from pretended.isolation import unheard
 from pretended.isolation.fence import Fence
 from pretended.world import turns
 from swarmdrill.base import directories
-from swarmdrill.host import client, tools
+from swarmdrill.host import client, libvirt, tools
 from swarmdrill.machines.containers import provider
 
 CHECKOUT = Path(pretended.__file__).resolve().parents[2]
@@ -61,6 +61,7 @@ def a_bare_host(environment_is_left: None, monkeypatch: pytest.MonkeyPatch, tmp_
     monkeypatch.setattr(client, "link", lambda: tmp_path / "nothing-chosen" / "docker")
     monkeypatch.setattr(tools, "ADMIN_DIRECTORIES", ())
     monkeypatch.setattr(directories, "MOUNTS", Path(os.devnull))
+    monkeypatch.setattr(libvirt, "TUN", Path(os.devnull))
     monkeypatch.setattr(provider, "IPVS", tmp_path / "no-ipvs")
     monkeypatch.setattr(provider, "LOOP", tmp_path / "no-loop-devices")
 

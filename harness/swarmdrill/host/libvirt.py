@@ -1,11 +1,16 @@
 """Look at libvirt on this host; change nothing."""
 
+from pathlib import Path
+
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
+from swarmdrill.base.settings import how_to
 from swarmdrill.host import services, tools
 from swarmdrill.host.services import ServiceAnswer
 from swarmdrill.host.tools import ToolFinding
 
 URI = "qemu:///system"
+TUN = Path("/dev/net/tun")
 
 
 def ask() -> ServiceAnswer:
@@ -25,6 +30,25 @@ def examine() -> ToolFinding:
     """Whether libvirt answers, and with which version."""
     answer = ask()
     return ToolFinding(answer.version, answer.error)
+
+
+def examine_tun() -> ToolFinding:
+    """Whether the device is there from which libvirt makes network cards; a container has none of itself."""
+    if TUN.is_char_device():
+        return ToolFinding(str(TUN))
+    return ToolFinding(
+        problem=said("{path} is missing: run `modprobe tun`, or start this container with `--device {path}`", path=TUN)
+    )
+
+
+def require() -> None:
+    """Raise UsageProblem unless libvirt answers and can connect machines."""
+    if error := ask().error:
+        raise UsageProblem(
+            said("libvirt does not answer ({error}): run `{setup}`", error=error, setup=how_to("setup", "libvirt"))
+        )
+    if problem := examine_tun().problem:
+        raise UsageProblem(problem)
 
 
 def machines() -> tuple[str, ...]:

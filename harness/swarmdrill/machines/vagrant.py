@@ -1,6 +1,7 @@
 """Bring a lab's machines up and down through Vagrant, with time-outs and a log that python-vagrant lacks."""
 
 import os
+import re
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager
@@ -164,7 +165,7 @@ def _call(lab: Lab, clock: Clock, seconds: float, verb: str, call: Callable[[_Ti
     try:
         call(_TimedVagrant(seconds, lab.log, environment(lab)))
     except ProgramFailed as problem:
-        tail = "\n".join(lab.log.read_text(errors="replace").splitlines()[-15:])
+        tail = _tail(lab.log.read_text(errors="replace"))
         if problem.returncode in (124, 137):
             late = said("vagrant {verb} took more than {s:.0f} s; the end of {log}:", verb=verb, s=seconds, log=lab.log)
             raise LabBroken(late, tail) from None
@@ -172,6 +173,11 @@ def _call(lab: Lab, clock: Clock, seconds: float, verb: str, call: Callable[[_Ti
         raise LabBroken(
             said("vagrant {verb} failed; the end of {log}:", verb=verb, log=lab.log), "\n".join([tail, *said_last])
         ) from None
+
+
+def _tail(log: str) -> str:
+    """The last lines of Vagrant's log, without Ruby's backtraces: one of those follows the error, and is longer."""
+    return "\n".join([line for line in log.splitlines() if not re.fullmatch(r"\S+:\d+:in [`'][^']*'", line)][-15:])
 
 
 def _last_words(lab: Lab) -> list[str]:

@@ -22,6 +22,7 @@ from swarmdrill.setup import (
     libvirt as setup_libvirt,
     virtualbox as setup_virtualbox,
 )
+from swarmdrill.setup.steps import UserMustAct
 
 # Vagrant 2.3: the oldest the Vagrantfile was run with. Node.js 20.19: `engines` of what Allure 3.18 needs.
 VAGRANT = (2, 3)
@@ -81,6 +82,10 @@ def _of_own_engine(finding: ToolFinding, host: Host) -> ToolFinding:
     return (
         ToolFinding(said("not needed, an engine answers")) if not finding.ok and not engine.ask(host).error else finding
     )
+
+
+def _ask_for_tun() -> None:
+    raise UserMustAct(libvirt.examine_tun().problem)
 
 
 def _libvirtd() -> ToolFinding:
@@ -231,6 +236,7 @@ def _libvirt() -> tuple[Requirement, ...]:
             ("vagrant-libvirt",),
             minimum=VAGRANT_LIBVIRT,
         ),
+        Requirement("TUN device", said("connects virtual machines"), libvirt.examine_tun, make=_ask_for_tun),
         Requirement("libvirt", said("manages virtual machines"), libvirt.examine, make=setup_libvirt.start),
     )
 

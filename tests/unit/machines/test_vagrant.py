@@ -41,7 +41,7 @@ def test_a_machine_that_ended_by_itself_is_named_with_its_last_words(
     monkeypatch.setattr(vagrant, "environment", lambda _: {})
 
     def fails(_: object) -> None:
-        lab.log.write_text("The container started either never left the state\n")
+        lab.log.write_text("The container started either never left the state\n" + 40 * "/lib/warden.rb:48:in `call'\n")
         raise vagrant.ProgramFailed(1, "vagrant up")
 
     with pytest.raises(LabBroken) as broken:

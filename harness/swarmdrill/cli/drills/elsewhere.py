@@ -183,12 +183,12 @@ class Workers:
             group._gateways_to_join.remove(gone)
 
     def _another(self) -> str | None:
-        """A host that is not known to be lost or unfit, None where there is none.
+        """Each in turn of the hosts that are not known to be lost or unfit, None where there is none.
 
         Ends the session where no other worker is left either; what was found is kept.
         """
         if left := [name for name in self.places if name not in self._lost | self._unfit]:
-            return left[0]
+            return left[len(self._spare) % len(left)]
         if all(each.gateway.spec.via in self._lost or self.is_lost(each) for each in self._dealing()._active_nodes):
             pytest.exit(NO_HOST)
         return None

@@ -93,10 +93,7 @@ class Libvirt:
 
     def require(self) -> None:
         """Raise UsageProblem unless virtual machines can be had."""
-        if error := libvirt.ask().error:
-            raise UsageProblem(
-                said("libvirt does not answer ({error}): run `{setup}`", error=error, setup=how_to("setup", self.name))
-            )
+        libvirt.require()
         self._require_qemu()
 
     def _require_qemu(self) -> None:

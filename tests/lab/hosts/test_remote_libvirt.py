@@ -1,0 +1,42 @@
+"""Virtual machines on another host's libvirt, which set-up installs there; the controller needs none."""
+
+import pytest
+
+from fresh.fleet import prepared
+from product.running import Product, Run
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.results.records import read
+
+pytestmark = [pytest.mark.nightly, pytest.mark.xdist_group("hosts")]
+
+HOST = "alpha"
+# Without KVM the machines' processors are emulated.
+SECONDS = 1500
+
+
+def test_the_documents_flow_holds_there(product: Product) -> None:
+    with prepared([HOST]) as fleet:
+
+        def swarmdrill(*words: str) -> Run:
+            run = product.start(*words, fleet.option(), "--provider=libvirt")
+            run.process.wait(SECONDS)
+            return run
+
+        fleet.says(HOST, "rm -f /dev/net/tun")
+        refused = swarmdrill("hosts", "setup")
+        assert (refused.wait(), "/dev/net/tun is missing" in refused.text()) == (ExitStatus.LAB_BROKE, True)
+        fleet.says(HOST, "mkdir -p /dev/net && mknod -m 666 /dev/net/tun c 10 200")
+
+        reports = product.tmp_path / "there"
+        for words in (("hosts", "setup"), ("drill", "--scenario=full-flow", f"--reports-dir={reports}")):
+            run = swarmdrill(*words)
+            assert run.wait() == ExitStatus.GOOD, run.text()
+        (stored,) = map(read, reports.glob("results/*.json"))
+        assert [(stored.run.provider, each.host, each.status) for each in stored.scenarios] == [
+            ("libvirt", HOST, "passed")
+        ]
+        assert "swarmdrill" not in fleet.says(HOST, "virsh list --all; virsh net-list --all")
+
+        cleaned = swarmdrill("hosts", "clean")
+        assert cleaned.wait() == ExitStatus.GOOD, cleaned.text()
+        assert not fleet.says(HOST, "ls; find /var/lib/libvirt /etc/libvirt -name '*swarmdrill*'")
