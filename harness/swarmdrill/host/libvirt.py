@@ -11,6 +11,7 @@ from swarmdrill.host.tools import ToolFinding
 
 URI = "qemu:///system"
 TUN = Path("/dev/net/tun")
+NO_TUN = said("{path} is missing: run `modprobe tun`, or start this container with `--device {path}`", path=TUN)
 
 
 def ask() -> ServiceAnswer:
@@ -34,11 +35,7 @@ def examine() -> ToolFinding:
 
 def examine_tun() -> ToolFinding:
     """Whether the device is there from which libvirt makes network cards; a container has none of itself."""
-    if TUN.is_char_device():
-        return ToolFinding(str(TUN))
-    return ToolFinding(
-        problem=said("{path} is missing: run `modprobe tun`, or start this container with `--device {path}`", path=TUN)
-    )
+    return ToolFinding(str(TUN)) if TUN.is_char_device() else ToolFinding(problem=NO_TUN)
 
 
 def require() -> None:
@@ -47,8 +44,8 @@ def require() -> None:
         raise UsageProblem(
             said("libvirt does not answer ({error}): run `{setup}`", error=error, setup=how_to("setup", "libvirt"))
         )
-    if problem := examine_tun().problem:
-        raise UsageProblem(problem)
+    if not examine_tun().ok:
+        raise UsageProblem(NO_TUN)
 
 
 def machines() -> tuple[str, ...]:

@@ -85,7 +85,7 @@ def _of_own_engine(finding: ToolFinding, host: Host) -> ToolFinding:
 
 
 def _ask_for_tun() -> None:
-    raise UserMustAct(libvirt.examine_tun().problem)
+    raise UserMustAct(libvirt.NO_TUN)
 
 
 def _libvirtd() -> ToolFinding:
