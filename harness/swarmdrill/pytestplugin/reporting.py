@@ -190,7 +190,10 @@ class Reporting:
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """A run that drilled nothing, or less than its profile says, is no good run, although nothing failed."""
-        if not self._worker and session.exitstatus == pytest.ExitCode.OK and self._too_little():
+        if self._worker:
+            return
+        self._record_what_was_cut_short()
+        if session.exitstatus == pytest.ExitCode.OK and self._too_little():
             session.exitstatus = pytest.ExitCode.NO_TESTS_COLLECTED
 
     def _too_little(self) -> list[Message]:
@@ -211,7 +214,6 @@ class Reporting:
                 "_", localized(said("broken in {when}: {nodeid}", when=report.when, nodeid=report.nodeid)), red=True
             )
             terminalreporter.write_line(redaction.redact(report.longreprtext))
-        self._record_what_was_cut_short()
         if not self.records:
             return
         stored = self._file.so_far(self.records)

@@ -79,10 +79,25 @@ def test_vanishing():
     try:
         expect(("D1",), said("it is back"), holds=Path(__file__).with_name("ended").exists(), observed=said("so"))
     finally:
-        events = Path(__file__).parents[1] / "my project" / "reports"
-        while not any("VerdictGiven" in each.read_text() for each in events.glob("events*")):
-            time.sleep(0.05)
-        end_this_host()
+        end_this_host_after(verdicts=1)
+
+@scenario(id="afterwards", title="Its host goes in the tear-down, after another verdict", claims=("D1",))
+@pytest.mark.parametrize("holds", [True, False])
+def test_afterwards(request, holds):
+    request.addfinalizer(lambda: end_this_host_after(verdicts=2))
+    # Sent after the call's report, so the controller has that too.
+    request.addfinalizer(lambda: [each._send() for each in request.config.pluginmanager.get_plugins() if returns(each)])
+    request.addfinalizer(lambda: expect(("D1",), said("it is back"), holds=holds, observed=said("so")))
+    expect(("D1",), said("it is back"), holds=True, observed=said("it is"))
+
+def returns(plugin):
+    return type(plugin).__name__ == "Returning"
+
+def end_this_host_after(verdicts):
+    events = Path(__file__).parents[1] / "my project" / "reports"
+    while sum(each.read_text().count("VerdictGiven") for each in events.glob("events*")) < verdicts:
+        time.sleep(0.05)
+    end_this_host()
 
 @pytest.fixture
 def goes():

@@ -76,7 +76,7 @@ class Ending:
                 return ExitStatus.GOOD
             case pytest.ExitCode.USAGE_ERROR | pytest.ExitCode.NO_TESTS_COLLECTED:
                 return ExitStatus.BAD_REQUEST
-            case pytest.ExitCode.INTERNAL_ERROR:
+            case pytest.ExitCode.INTERNAL_ERROR if "failed" not in self._statuses:
                 return ExitStatus.LAB_BROKE
         broke = "broken" in self._statuses
         if "failed" in self._statuses:

@@ -48,6 +48,8 @@ class Workers:
         self._replaces_lost = False
         # Scenarios that came to their outcome, by worker; their tear-down may be missing.
         self._ended: set[tuple[object, str]] = set()
+        # Those of them to which a failing verdict adds nothing: they have failed, or their tear-down has ended.
+        self._settled: set[tuple[object, str]] = set()
         self._config: pytest.Config | None = None
         # By this pytest names a plugin that is an object.
         self.__name__ = ELSEWHERE
@@ -121,14 +123,19 @@ class Workers:
 
     def pytest_runtest_logreport(self, report: Any) -> None:
         """Remember which scenarios have an outcome: that of a host that goes afterwards stays."""
+        assert self._config is not None
+        run = getattr(report, "node", None), report.nodeid
         if report.when == "call" or (report.when == "setup" and not report.passed):
-            self._ended.add((getattr(report, "node", None), report.nodeid))
+            self._ended.add(run)
+        category, *_ = self._config.hook.pytest_report_teststatus(report=report, config=self._config)
+        if report.when == "teardown" or category == "failed":
+            self._settled.add(run)
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_handlecrashitem(self, crashitem: str, report: Any) -> None:
         """A verdict that fails a scenario does so also where its worker dies before the end."""
         run = report.node, crashitem
-        if run not in self._ended:
+        if run not in self._settled:
             vars(report).update(self._failing.get(run, {}))
 
     def pytest_terminal_summary(self) -> None:
@@ -235,10 +242,10 @@ class Workers:
 
     def begins_again(self, node: object, nodeid: str) -> bool:
         """Whether the scenario has no outcome yet. If so, its reports so far are discarded."""
-        if (node, nodeid) in self._ended:
-            return False
-        if (node, nodeid) in self._failing:
+        if (node, nodeid) in self._failing and (node, nodeid) not in self._settled:
             self._dealing().handle_crashitem(nodeid, node)
+            return False
+        if (node, nodeid) in self._ended:
             return False
         self._say(said("{scenario} begins again", scenario=nodeid.rpartition("::")[2]))
         assert self._config is not None

@@ -149,3 +149,9 @@ def test_the_record_of_statuses_is_what_tells_them_apart() -> None:
     assert ending.status(pytest.ExitCode.TESTS_FAILED) == ExitStatus.FAILED
     assert ending.status(pytest.ExitCode.INTERNAL_ERROR) == ExitStatus.LAB_BROKE
     assert signal.SIGINT + 128 == ExitStatus.INTERRUPTED
+
+
+def test_an_internal_error_hides_no_failure() -> None:
+    ending = Ending()
+    ending._statuses = {"failed", "broken"}
+    assert ending.status(pytest.ExitCode.INTERNAL_ERROR) == ExitStatus.FAILED

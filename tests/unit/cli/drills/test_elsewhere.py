@@ -84,6 +84,17 @@ def test_nor_does_what_was_refuted_and_had_not_ended(hosts: Hosts) -> None:
     assert (hosts.in_allure(), hosts.cases()) == (["failed"], ["test_vanishing"])
 
 
+@pytest.mark.parametrize(
+    ("holds", "ends", "outcome"), [(True, ExitStatus.GOOD, "passed"), (False, ExitStatus.FAILED, "failed")]
+)
+def test_a_tear_down_that_goes_with_its_host_counts_by_its_verdict(
+    hosts: Hosts, holds: bool, ends: ExitStatus, outcome: str
+) -> None:
+    status, text = hosts.drill("-k", f"afterwards and {holds}")
+    assert (status, [each["status"] for each in hosts.stored()["scenarios"]]) == (ends, [outcome]), text
+    assert (hosts.in_allure(), len(hosts.cases())) == ([outcome], 1)
+
+
 def test_a_host_that_goes_while_others_get_ready_costs_nothing(hosts: Hosts) -> None:
     hosts.at_login("beta", "[ ! -e ready ] || exit 255")
     status, text = hosts.drill("-k", "well")
