@@ -5,6 +5,7 @@ import shlex
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
+from hashlib import file_digest
 from pathlib import Path
 
 import swarmdrill
@@ -27,30 +28,58 @@ from swarmdrill.results.planned import ShardRecord
 
 # The shard and the profile are the batch's. Each job has these settings instead, whatever the environment says.
 WHOLE = {"shard": "all", "profile": places.NO_FILE}
+# Shards may differ in these alone. Every other option and setting is compared, so a new one is too.
+_MAY_DIFFER = {
+    *("shard", "reports_dir", "batch_dir", "state_dir", "docker_host", "subnet", "side_by_side", "timeout_scale"),
+    *("key", "unlock_key_file", "ask_unlock_key", "lang", "keep", "export", "pause"),
+    *("command_line", "origin", "named"),  # how the options were given
+}
 
 
-def words_without(arguments: argparse.Namespace, *options: str) -> list[str]:
+def words_without(words: Sequence[str], *options: str) -> list[str]:
     """The command line without these options, and without those that are set for each job."""
     with argparse_translated():
         parser = argparse.ArgumentParser(allow_abbrev=False, add_help=False)
     for option in ("--shard", "--profile", "--reports-dir", *options):
         parser.add_argument(option)
-    return [word for word in parser.parse_known_args(arguments.command_line)[1] if word != "--"]
+    return [word for word in parser.parse_known_args(words)[1] if word != "--"]
+
+
+def shown(words: Sequence[str]) -> str:
+    """A command as it may be stored or printed: without secrets and this computer's own places."""
+    kept = words_without(words, "--docker-host", "--state-dir", "--batch-dir")
+    return shlex.join(["swarmdrill", *map(redact, kept)])
 
 
 def command_option(arguments: argparse.Namespace) -> str:
-    """The option for pytest that stores this command with the run, without secrets and this computer's own places."""
-    words = words_without(arguments, "--docker-host", "--state-dir")
-    return f"-o=swarmdrill_command={shlex.join(['swarmdrill', *map(redact, words)])}"
+    """The option for pytest that stores this command with the run."""
+    return f"-o=swarmdrill_command={shown(arguments.command_line)}"
 
 
-def request_of(drill: ReadDrill, settings: Settings, *options: object) -> str:
-    """What shards must agree on: the contents of a drill's files, its lab, and these options."""
-    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
-    digests = sorted(
-        each.sha256 for each in drilled_files(drill, stacks, files_of(drill, coded_in(drill, loading.named)))
-    )
-    return repr((digests, settings.provider, settings.engine, settings.managers, settings.workers, options))
+def request_of(read: ReadDrill, settings: Settings, arguments: argparse.Namespace, **meant: object) -> str:
+    """What shards must agree on: the contents of a drill's files, and the options and settings.
+
+    `meant` replaces arguments by what they come to for this job, such as an engine's name for the path of its files.
+    """
+    stacks = {each.name: read_compose(read.path(each.file), read.drill.variables) for each in read.drill.all_stacks}
+    files = drilled_files(read, stacks, files_of(read, coded_in(read, loading.named)))
+    asked = vars(arguments) | vars(settings) | meant
+    # The drill that is made of --stack has this machine's paths in it.
+    digests = sorted(each.sha256 for each in files if not (asked.get("stack") and each.name == read.file.path.name))
+    return repr((digests, {name: _compared(asked[name]) for name in sorted(asked.keys() - _MAY_DIFFER)}))
+
+
+def _compared(value: object) -> str:
+    """An option's value: files by their contents, and those of a repeated option in any order."""
+    if isinstance(value, list):
+        return repr(sorted(map(_compared, value)))
+    if isinstance(value, Path) and value.is_dir():
+        files = filter(Path.is_file, sorted(value.rglob("*")))
+        return repr({file.relative_to(value).as_posix(): _compared(file) for file in files})
+    if isinstance(value, Path) and value.is_file():
+        with value.open("rb") as stream:
+            return file_digest(stream, "sha256").hexdigest()
+    return repr(value)
 
 
 def announce(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.BatchRecord:
@@ -70,14 +99,16 @@ def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
     record, reports = announce(jobs, settings), settings.reports_dir
     batch.forget(reports)
     batch.write(record, reports)
+    own = record.shard.planned[record.shard.number - 1]
+    batch.expect(record, own, reports)
     by_name = {job.name: job for job in jobs}
-    for name in record.shard.planned[record.shard.number - 1]:
+    for name in own:
         print(f"\n{name}", flush=True)
         record = replace(record, ended={**record.ended, name: _run_job(by_name[name], reports / batch.JOBS / name)})
         _name_runs(record, name, reports / batch.JOBS / name / "results")
         batch.write(record, reports)
     ended = {reports / batch.JOBS / name: job for name, job in record.ended.items()}
-    whole = merged_batch.MergedBatch(ended, (), record.lacking)
+    whole = merged_batch.MergedBatch(ended, (), record.lacking, record)
     merged_batch.gather(whole, reports)
     print("", *(localized(batch.line(name, job.status)) for name, job in record.ended.items()), sep="\n")
     for problem in record.lacking:

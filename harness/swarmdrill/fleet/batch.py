@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from hashlib import sha256
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Literal, TypeVar
 
 from pydantic import Field, TypeAdapter, ValidationError
 from pydantic.dataclasses import dataclass
@@ -21,6 +21,7 @@ from swarmdrill.results.planned import ShardRecord
 
 FILE = "batch.json"
 JOBS = "jobs"
+_EXPECTED = "expected-drills.json"
 _DOCUMENT = re.compile(r"(certificate|upgrade)\.(dsse\.json|json|html|svg|md)")
 # Records come from other machines, so a name must not lead out of its directory.
 FileName = Annotated[str, Field(pattern=r"^\w[^/\\]*$")]
@@ -30,13 +31,15 @@ FileName = Annotated[str, Field(pattern=r"^\w[^/\\]*$")]
 class BatchJob:
     """One certificate or decision: the `words` of its command, and the `seconds` that it is expected to take.
 
-    `request` has what all shards must agree on, such as the digests of its files.
+    `request` has what all shards must agree on, such as the digests of its files. `drill` is the name that its
+    certificate will have; an upgrade has none.
     """
 
     title: str
     words: tuple[str, ...]
     seconds: int
     request: str
+    drill: str = ""
 
     @property
     def name(self) -> str:
@@ -57,7 +60,7 @@ class JobRecord:
 class BatchRecord:
     """What one shard stores. `requests` has a digest for every job of all shards; `began` is in epoch seconds.
 
-    `profile` names the jobs that all shards together must have.
+    `profile` names the jobs that all shards together must have. `drills` pairs jobs with their drills' names.
     """
 
     format: Literal["swarmdrill.batch/1"]
@@ -67,6 +70,7 @@ class BatchRecord:
     requests: Mapping[FileName, str]
     ended: Mapping[FileName, JobRecord]
     profile: tuple[FileName, ...] = ()
+    drills: tuple[tuple[FileName, str], ...] = ()
 
     @property
     def lacking(self) -> list[Message]:
@@ -85,7 +89,17 @@ class _JobsFile:
     jobs: Annotated[tuple[FileName, ...], Field(min_length=1)]
 
 
+@dataclass(frozen=True, config=CLOSED)
+class _ExpectedDrills:
+    """The names of the drills that a reports directory must have certificates of, by job."""
+
+    format: Literal["swarmdrill.expected-drills/1"]
+    drills: Mapping[str, str]
+
+
 _STORED = TypeAdapter(BatchRecord)
+_STORED_DRILLS = TypeAdapter(_ExpectedDrills)
+_Content = TypeVar("_Content")
 
 
 def read_profile(path: Path) -> tuple[str, ...]:
@@ -105,31 +119,54 @@ def plan(jobs: Sequence[BatchJob], shard: Shard, version: str, profile: tuple[st
     planned = partition.split_jobs({job.name: job.seconds for job in jobs}, shard.of)
     requests = {job.name: sha256(job.request.encode()).hexdigest() for job in jobs}
     own = ShardRecord(shard.number, partition.digest(planned), planned)
-    return BatchRecord("swarmdrill.batch/1", version, time.time(), own, requests, {}, profile)
+    drills = tuple((job.name, job.drill) for job in jobs if job.drill)
+    return BatchRecord("swarmdrill.batch/1", version, time.time(), own, requests, {}, profile, drills)
 
 
 def write(record: BatchRecord, reports: Path) -> None:
     """Store the record; a kill leaves the old one or the new one."""
-    reports.mkdir(parents=True, exist_ok=True)
-    unfinished = reports / f"{FILE}.tmp"
-    unfinished.write_bytes(_STORED.dump_json(record, indent=1) + b"\n")
-    unfinished.replace(reports / FILE)
+    _store(reports / FILE, _STORED.dump_json(record, indent=1))
+
+
+def _store(path: Path, content: bytes) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    unfinished = path.with_name(f"{path.name}.tmp")
+    unfinished.write_bytes(content + b"\n")
+    unfinished.replace(path)
 
 
 def read(reports: Path) -> BatchRecord:
     """The record in a reports directory. Raises UsageProblem where it is damaged."""
-    path = reports / FILE
+    return _load(reports / FILE, _STORED)
+
+
+def _load(path: Path, stored: TypeAdapter[_Content]) -> _Content:
     try:
-        return _STORED.validate_json(path.read_bytes())
+        return stored.validate_json(path.read_bytes())
     except ValidationError as wrong:
         raise UsageProblem(said("{path}: {problem}", path=path, problem=problem(wrong))) from None
 
 
+def expect(record: BatchRecord, jobs: Iterable[str], reports: Path) -> None:
+    """Store that `reports` must have certificates of these jobs, and of those that only the profile has."""
+    if record.drills:
+        known = {**expected(reports), **dict(record.drills)}
+        drills = {job: known.get(job, job) for job in (*jobs, *sorted(set(record.profile) - set(record.requests)))}
+        _store(reports / _EXPECTED, _STORED_DRILLS.dump_json(_ExpectedDrills("swarmdrill.expected-drills/1", drills)))
+
+
+def expected(reports: Path) -> Mapping[str, str]:
+    """The drills of the last batch or merge of certificates, by job. Raises UsageProblem for a damaged file."""
+    return _load(reports / _EXPECTED, _STORED_DRILLS).drills if (reports / _EXPECTED).exists() else {}
+
+
 def forget(reports: Path) -> None:
-    """Remove the last batch's record and documents, so that nobody takes them for this command's."""
+    """Remove the last batch's record, documents and outcomes, so that nobody takes them for this command's."""
     last_run.remove_documents(reports, [FILE])
+    last_run.remove_outcomes(reports)
     for job in (reports / JOBS).glob("*/"):
         last_run.remove_documents(job, documents(job))
+        last_run.remove_outcomes(job)
 
 
 def documents(directory: Path) -> dict[str, str]:

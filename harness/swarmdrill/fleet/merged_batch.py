@@ -3,7 +3,7 @@
 import json
 import shutil
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
@@ -18,11 +18,14 @@ class MergedBatch:
     """How each job ended, by its own directory.
 
     `missing` has a sentence for each planned job without a result, `lacking` for each that only the profile has.
+    `plan` is the record of one of the shards. `reasons` says why the merge fails a job that passed in its shard.
     """
 
     jobs: Mapping[Path, batch.JobRecord]
     missing: Sequence[Message]
     lacking: Sequence[Message]
+    plan: batch.BatchRecord
+    reasons: Mapping[Path, Message] = field(default_factory=dict)
 
     @property
     def status(self) -> ExitStatus:
@@ -39,15 +42,16 @@ def is_shard(directory: Path) -> bool:
 
 
 def _died_early(directory: Path) -> bool:
-    """Whether a directory has no record, and no runs but those that an earlier batch left."""
-    has_other_runs = any(directory.glob("results/*.json")) and not (directory / batch.JOBS).is_dir()
-    return not (directory / batch.FILE).exists() and not has_other_runs
+    """Whether a directory has no record, and its newest run, if any, is of an earlier batch."""
+    newest = max(directory.glob("results/*Z-*.json"), default=None)
+    return not (directory / batch.FILE).exists() and (newest is None or bool(read(newest).run.job))
 
 
 def merge(directories: Sequence[Path]) -> MergedBatch:
     """Add up the shards. Raises UsageProblem where they are not of one batch, or a job is there twice."""
     # A shard that died before it wrote its record is missing, and hides nothing that the others found.
-    directories = [directory for directory in directories if not _died_early(directory)]
+    dead = [directory for directory in directories if _died_early(directory)]
+    directories = [directory for directory in directories if directory not in dead]
     if others := [directory for directory in directories if not is_shard(directory)]:
         raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=others[0]))
     shards = [(directory, batch.read(directory)) for directory in directories]
@@ -69,15 +73,16 @@ def merge(directories: Sequence[Path]) -> MergedBatch:
         for name in planned
         if name not in there
     ]
+    missing += [said("{directory}: no shard is recorded there", directory=place) for place in dead]
     for place in changed:
         jobs[place] = batch.JobRecord(batch.worst([jobs[place].status, ExitStatus.LAB_BROKE]), {}, ())
-    return MergedBatch(jobs, missing, first.lacking)
+    return MergedBatch(jobs, missing, first.lacking, first)
 
 
 def write(merged: MergedBatch, reports: Path) -> Path:
     """Write one report of all jobs, and each job's documents below `jobs`. Returns the place of Allure's results."""
+    batch.expect(merged.plan, merged.plan.requests, reports)
     results = gather(merged, reports)
-    batch.forget(reports)
     for place, job in merged.jobs.items():
         target = reports / batch.JOBS / place.name
         target.mkdir(parents=True, exist_ok=True)
@@ -102,6 +107,9 @@ def gather(merged: MergedBatch, reports: Path) -> Path:
     for part in parts:
         for path in (part.directory / merged_files.RESULTS).glob("*-result.json"):
             _name_job(results / path.name, part.directory.name)
+    for place, job in merged.jobs.items():
+        if job.status is ExitStatus.FAILED and not (job.runs and merged_files.has_failure(place)):
+            merged_files.add_failure(merged.reasons.get(place, batch.line(place.name, job.status)), reports)
     return results
 
 

@@ -49,10 +49,10 @@ def write(merged: Merged, reports: Path) -> Path:
     return results
 
 
-def require_apart(shards: Iterable[Path], reports: Path) -> None:
+def require_apart(shards: Iterable[Path], *targets: Path) -> None:
     """Raise UsageProblem where the merge would be written over one of the shards."""
     for directory in shards:
-        if directory.resolve() == reports:
+        if directory.resolve() in targets:
             raise UsageProblem(
                 said("{directory} is one of the shards: say --reports-dir=DIR for all of them", directory=directory)
             )
@@ -96,6 +96,24 @@ def _write_absent(problems: Sequence[Message], reports: Path) -> None:
         write_in_place(reports / RESULTS, problem, problem, "broken", problem)
     (reports / "junit").mkdir(exist_ok=True)
     ElementTree.ElementTree(suite).write(reports / "junit" / "no-verdict.xml", encoding="utf-8", xml_declaration=True)
+
+
+def add_failure(problem: Message, reports: Path) -> None:
+    """Add a failure that no scenario has to the JUnit file and to Allure's results."""
+    path, suites = last_run.junit(reports), ElementTree.Element("testsuites")
+    suites.extend(_suites(path))
+    suite = ElementTree.SubElement(suites, "testsuite", name=f"{last_run.SUITE} 0", tests="1", errors="0", failures="1")
+    case = ElementTree.SubElement(suite, "testcase", classname="verdict", name=problem)
+    ElementTree.SubElement(case, "failure", message=problem)
+    path.parent.mkdir(exist_ok=True)
+    ElementTree.ElementTree(suites).write(path, encoding="utf-8", xml_declaration=True)
+    session.mark(reports / RESULTS)
+    write_in_place(reports / RESULTS, problem, problem, "failed", problem)
+
+
+def has_failure(reports: Path) -> bool:
+    """Whether the JUnit file of a reports directory has a failed test."""
+    return any(suite.findall("testcase/failure") for suite in _suites(last_run.junit(reports)))
 
 
 def _require_junit(path: Path) -> None:

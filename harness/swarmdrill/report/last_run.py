@@ -130,6 +130,18 @@ def remove(reports: Path, results: Path | None) -> None:
             path.unlink()
 
 
+def remove_outcomes(reports: Path) -> None:
+    """Remove the last run's JUnit files, Allure results and page. Files of other programs stay."""
+    for path in (reports / "junit").glob("*.xml"):
+        if (suite := _JUNIT.search(_head(path))) and (suite[1] or path.name == "scenarios.xml"):
+            path.unlink()
+    if _is_own(results := reports / "allure-results"):
+        for path in results_of_others(results):
+            path.unlink()
+    if _REPORT.search(_head(page := reports / "html" / "index.html")):
+        page.unlink()
+
+
 def allure_files(results: Path) -> list[Path]:
     """The files directly in a directory of Allure's results that are called as sessions call theirs."""
     there = sorted(results.iterdir()) if results.is_dir() else ()

@@ -4,54 +4,23 @@ import json
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
-from uuid import uuid4
 
 import pytest
 
-from pretended.drilled.certified import finding, write_drill
-from pretended.stored_runs import a_run, record, run_id
+from pretended.drilled.batches import DRILLS, PAIRS, Verdicts, shard, three_stacks
+from pretended.drilled.certified import finding
 from swarmdrill.base import programs
 from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.cli.main import main
 from swarmdrill.fleet import batch
 from swarmdrill.host import facts
-from swarmdrill.results.records import write
 
 Printed = pytest.CaptureFixture[str]
-Verdicts = dict[str, DrillVerdict]
-DRILLS = ("blog/drill.yaml", "shop/drill.yaml", "wiki/drill.yaml")
-PAIRS = ("--pair=26.1.5,28.5.2", "--pair", "20.10.24,26.1.5")
 
 
 @pytest.fixture(autouse=True)
 def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
-    """What the lab finds for each of three stacks; `shop` has twice the disasters of the others."""
-    monkeypatch.chdir(tmp_path)
-    Path("pytest.toml").write_text("[pytest]\n", encoding="utf-8")
-    found = dict.fromkeys(("blog", "shop", "wiki"), DrillVerdict.RESTORES)
-    for name in found:
-        Path(name).mkdir()
-        write_drill(Path(name), "stack-removed, swarm-left" if name == "shop" else "stack-removed")
-        file = Path(name, "drill.yaml")
-        file.write_text(file.read_text().replace("name: tar", f"name: {name}"))
-
-    def job(command: Sequence[str]) -> int:
-        reports = Path(command[-2].removeprefix("--reports-dir="))
-        write(a_run(record(name="procedure"), id=run_id(list(found).index(reports.name) + 1)), reports / "results")
-        (reports / "allure-results").mkdir(exist_ok=True)
-        (reports / "allure-results" / f"{uuid4()}-result.json").write_text('{"historyId": "same"}')
-        monkeypatch.setattr(pytest, "main", finding(found[reports.name]))
-        return main(command[3:])
-
-    monkeypatch.setattr(programs, "in_foreground", job)
-    monkeypatch.setattr(facts, "source", lambda _: {"commit": "c0ffee", "clean": True})
-    monkeypatch.setattr("swarmdrill.cli.procedures.certify.pytest_arguments", lambda _, wanted, *__: list(wanted))
-    monkeypatch.setattr("swarmdrill.report.allure.page.generate", lambda *_: Path("index.html"))
-    return found
-
-
-def shard(number: int, *more: str) -> int:
-    return main(["certify", *DRILLS, "--shard", f"{number}/2", f"--reports-dir={number}", *more])
+    return three_stacks(tmp_path, monkeypatch)
 
 
 def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys: Printed) -> None:
@@ -107,7 +76,7 @@ def test_one_stack_never_stands_for_another(verdicts: Verdicts, capsys: Printed)
 def test_a_shard_that_did_not_run_tonight_is_red_everywhere(capsys: Printed) -> None:
     Path("2").mkdir()
     assert (shard(1), main(["merge", "1", "2"])) == (0, 3)
-    assert 'errors="2"' in Path("reports/junit/no-verdict.xml").read_text()
+    assert 'errors="3"' in Path("reports/junit/no-verdict.xml").read_text()
     assert (shard(2), main(["merge", "1", "2"]), list(Path("reports/junit").iterdir())) == (0, 0, [])
     old = batch.read(Path("2"))
     batch.write(replace(old, began=old.began - 24 * 3600), Path("2"))

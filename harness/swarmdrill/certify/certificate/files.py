@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -106,19 +106,31 @@ def _kept(directory: Path) -> Sequence[Path]:
     return sorted(path for path in (directory / EARLIER).glob("*.json") if not path.name.endswith(SIGNED))
 
 
-def dropped(found: Certificate, *directories: Path) -> Sequence[Disaster]:
-    """The disasters that are not in the drill any more, and were at its last good certificate that left none out.
+def dropped(certificates: Iterable[Certificate], *directories: Path) -> Mapping[str, Sequence[Disaster]]:
+    """The disasters that each drill has lost since its last good certificate that left none out, by the drill's name.
 
-    That is looked up among the kept ones, so before this one is. Files that are no certificates are passed over.
+    That is looked up among the earlier ones that are kept in the `directories`.
     """
-    kept = [path for directory in directories for path in _kept(directory)]
-    for path in sorted(kept, key=lambda path: path.name, reverse=True):
+    waiting, lost = {each.name: each for each in certificates}, {}
+    for last in _newest_first(directories):
+        if not waiting:
+            break
+        found = waiting.get(last.name)
+        if found is None or last == found or last.issued > found.issued:
+            continue
+        if last.verdict is DrillVerdict.RESTORES and not last.left_out:
+            there = {each.disaster for each in found.disasters} | set(found.left_out)
+            lost[last.name] = [each.disaster for each in last.disasters if each.disaster not in there]
+            del waiting[last.name]
+    return lost
+
+
+def _newest_first(directories: Iterable[Path]) -> Iterator[Certificate]:
+    """The kept certificates. Files that are no certificates are passed over."""
+    kept = sorted((path for each in directories for path in _kept(each)), key=lambda path: path.name, reverse=True)
+    for path in kept:
         with suppress(ValidationError):
-            last = STORED.validate_json(path.read_bytes())
-            if last.name == found.name and last.verdict is DrillVerdict.RESTORES and not last.left_out:
-                there = {each.disaster for each in found.disasters} | set(found.left_out)
-                return [each.disaster for each in last.disasters if each.disaster not in there]
-    return []
+            yield STORED.validate_json(path.read_bytes())
 
 
 def last_good(certificates: Sequence[Certificate]) -> Mapping[str, Certificate | None]:

@@ -10,6 +10,7 @@ from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files, metrics, signature
 from swarmdrill.cli.ages import read_age
+from swarmdrill.fleet import batch
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -43,7 +44,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         print(f"✗ {localized(problem)}")
     if not found:
         print(localized(said("there is no certificate in {path}", path=settings.reports_dir / files.EARLIER)))
-    last_good = files.last_good(found)
+    last_good = {**dict.fromkeys(batch.expected(settings.reports_dir).values()), **files.last_good(found)}
     if arguments.metrics:
         metrics.write(found, last_good, Path(arguments.metrics), problems=len(refused))
     if limit is None:

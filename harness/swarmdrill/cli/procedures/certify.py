@@ -3,8 +3,6 @@
 import argparse
 import json
 import os
-import shlex
-import sys
 from collections.abc import Mapping, Sequence
 from functools import partial
 from pathlib import Path
@@ -30,6 +28,7 @@ from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.engine_choice import with_engine
 from swarmdrill.cli.procedures import words
+from swarmdrill.cli.procedures.dropped import report_dropped
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
 from swarmdrill.fleet import batch, job_seconds
 from swarmdrill.machines import registry
@@ -88,7 +87,7 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     named = arguments.drills or [DRILL]
     if len(named) > 1 or given.shard or given.profile:
         _require_own_names(named)
-        return batches.run([_job(word, arguments) for word in named], given)
+        return batches.run([_job(word, arguments, given) for word in named], given)
     return _certify(read_drill(places.at_home(named[0])), arguments)
 
 
@@ -101,16 +100,18 @@ def _require_own_names(named: Sequence[str]) -> None:
             raise drill.file.problem(("name",), said("{other} has this name too: give each its own", other=other))
 
 
-def _job(word: str, arguments: argparse.Namespace) -> batch.BatchJob:
+def _job(word: str, arguments: argparse.Namespace, given: Settings) -> batch.BatchJob:
     """The job that certifies one of the named files. Raises UsageProblem where that is no drill."""
     drill = read_drill(places.at_home(word))
     lab = settings_of(drill, argparse.Namespace(**vars(arguments) | batches.WHOLE), repeat=arguments.trials)
     chosen = _chosen(arguments, drill)
-    others = [each for each in batches.words_without(arguments)[1:] if each not in arguments.drills]
+    others = [each for each in batches.words_without(arguments.command_line)[1:] if each not in arguments.drills]
     title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")
-    request = batches.request_of(drill, lab, sorted(chosen), arguments.trials, arguments.publish_as_host)
+    engine = arguments.engine_from and given.engine
+    request = batches.request_of(drill, lab, arguments, drills=None, disaster=chosen, engine_from=engine)
     seconds = job_seconds.of_certificate(len(chosen) * arguments.trials)
-    return batch.BatchJob(title, ("certify", word, *others, f"--batch-dir={lab.reports_dir}"), seconds, request)
+    command = ("certify", word, *others, f"--batch-dir={lab.reports_dir}")
+    return batch.BatchJob(title, command, seconds, request, drill.drill.name)
 
 
 def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
@@ -144,11 +145,13 @@ def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
         collector.outcomes,
         _lab(settings, as_host=arguments.publish_as_host),
         trials=arguments.trials,
-        repeat=_repeat(),
+        repeat=batches.shown(arguments.command_line),
         previous=previous,
     )
-    dropped = files.dropped(found, settings.reports_dir, *arguments.batch_dir)
+    dropped = files.dropped([found], settings.reports_dir, *arguments.batch_dir).get(found.name, ())
     files.write(found, settings.reports_dir, key, languages.chosen(None))
+    if dropped:
+        report_dropped(dropped, settings)
     _tell(found, dropped, settings.reports_dir)
     return ExitStatus.FAILED if dropped and found.verdict is DrillVerdict.RESTORES else STATUSES[found.verdict]
 
@@ -171,7 +174,7 @@ def _tell(found: Certificate, dropped: Sequence[Disaster], reports: Path) -> Non
     """Say the verdict on the terminal, and on the page of a job on GitHub where this is one."""
     language = languages.chosen(None)
     told = words.of_certificate(found, reports, language)
-    told += f"\n{words.of_dropped(dropped, language)}" if dropped else ""
+    told += f"\n✗ {languages.translated(words.why_dropped(dropped), language)}" if dropped else ""
     print(told)
     summary.add_to_page(words.as_markdown(found, told, language))
 
@@ -221,7 +224,3 @@ def _lab(settings: Settings, *, as_host: bool) -> dict[str, str]:
     names = ("provider", "engine", "managers", "workers")
     rewritten = {"ports": "rewritten to mode: host (--publish-as-host)"} if as_host else {}
     return {name: str(getattr(settings, name)) for name in names} | rewritten
-
-
-def _repeat() -> str:
-    return shlex.join(["swarmdrill", *sys.argv[1:]])

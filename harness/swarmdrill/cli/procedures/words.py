@@ -39,13 +39,12 @@ def of_certificate(found: Certificate, directory: Path, language: str = "en") ->
     )
 
 
-def of_dropped(disasters: Sequence[Disaster], language: str = "en") -> str:
+def why_dropped(disasters: Sequence[Disaster]) -> Message:
     """Why a run is red whose certificate is good: it says less than the last one, and nobody may have noticed."""
-    why = said(
+    return said(
         "the drill had {disasters:,} at its last good certificate, and has not now; the next good one says it no more",
         disasters=[each.value for each in disasters],
     )
-    return f"✗ {translated(why, language)}"
 
 
 def as_markdown(found: Certificate, told: str, language: str = "en") -> str:

@@ -9,6 +9,7 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
+from swarmdrill.cli.procedures.dropped import with_dropped
 from swarmdrill.fleet import batch, merged_batch, merged_files, merging
 from swarmdrill.report import summary
 from swarmdrill.report.allure import page as allure_page
@@ -27,9 +28,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Check that the parts are of one run, write what they left into the reports directory, and say how it ended."""
-    merged_files.require_apart(arguments.parts, settings.reports_dir)
+    merged_files.require_apart(arguments.parts, settings.reports_dir, *(settings.reports_dir / batch.JOBS).glob("*/"))
+    # First of all: a merge that is refused must not leave the last one's verdicts.
+    batch.forget(settings.reports_dir)
     if any(map(merged_batch.is_shard, arguments.parts)):
-        return _of_batch(merged_batch.merge(arguments.parts), settings)
+        jobs = merged_batch.merge(arguments.parts)
+        return _of_batch(with_dropped(jobs, *arguments.parts, settings.reports_dir), settings)
     merged = merging.merge(arguments.parts)
     results = merged_files.write(merged, settings.reports_dir)
     report = _report(results, settings)
@@ -43,7 +47,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 def _of_batch(merged: merged_batch.MergedBatch, settings: Settings) -> ExitStatus:
     report = _report(merged_batch.write(merged, settings.reports_dir), settings)
     lines = [localized(batch.line(place.name, job.status)) for place, job in merged.jobs.items()]
-    missing = [*map(localized, (*merged.missing, *merged.lacking))]
+    missing = [*map(localized, (*merged.reasons.values(), *merged.missing, *merged.lacking))]
     print(*lines, localized(said("  report: {report}", report=report)), sep="\n")
     summary.add_to_page("".join(f"- {line}\n" for line in (*lines, *missing)))
     for problem in missing:

@@ -33,10 +33,9 @@ def _jobs(arguments: argparse.Namespace, settings: Settings) -> Iterator[BatchJo
     names, drill = options.engines(arguments, settings), options.drill(arguments, settings)
     lab = replace(settings_of(drill, arguments, engine=names[0]), engine=names[0])
     asked = options.request(arguments, names, Roster(lab.managers, lab.workers, len(names) - 1))
-    # The drill that is made of --stack has this machine's paths in it.
-    stack = arguments.stack and repr((arguments.stack.read_bytes(), arguments.http_port, lab.provider, asked))
-    request = stack or batches.request_of(drill, lab, asked)
-    words = batches.words_without(arguments, "--pair", "--from", "--to", "--seed", "--trials")
+    engines = {"pair": None, "before": names[0], "via": names[1:-1], "after": names[-1]}
+    request = batches.request_of(drill, lab, arguments, **engines, order=asked.order, moves=asked.moves)
+    words = batches.words_without(arguments.command_line, "--pair", "--from", "--to", "--seed", "--trials")
     words += [f"--from={arguments.before}", f"--to={arguments.after}"]
     for seed in range(arguments.seed, arguments.seed + (arguments.trials or 1)):
         title = "-to-".join(names) + (f"-seed-{seed}" if arguments.trials else "")

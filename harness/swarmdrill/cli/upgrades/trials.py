@@ -1,7 +1,6 @@
 """Random upgrades, seed after seed, each in a process and a lab of its own; the first no-go is shrunk."""
 
 import argparse
-import shlex
 import sys
 from collections import Counter
 from collections.abc import Sequence
@@ -16,6 +15,7 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.certify.upgrades.moves import Moves, Roster, written
 from swarmdrill.certify.upgrades.outcome import STORED, Decision, UpgradeOutcome
 from swarmdrill.certify.upgrades.told import page
+from swarmdrill.cli import batches
 
 STATUSES = {
     Decision.GO: ExitStatus.GOOD,
@@ -44,7 +44,7 @@ def run(words: Sequence[str], roster: Roster, seeds: range, settings: Settings) 
                 localized(
                     said(
                         "the shortest moves that failed so: {command} --moves={moves}",
-                        command=shlex.join(["swarmdrill", *others]),
+                        command=batches.shown(others),
                         moves=written(shortest),
                     )
                 )
@@ -104,7 +104,7 @@ def _drilled(words: Sequence[str], reports: Path) -> UpgradeOutcome:
     ended = programs.run(command, timeout=TRIAL_SECONDS)
     if ended.status not in STATUSES.values() or not (reports / page.JSON).exists():
         kind = UsageProblem if ended.status == ExitStatus.BAD_REQUEST else LabBroken
-        raise kind(said("{command} came to no decision", command=shlex.join(command[2:])), ended.stderr.strip())
+        raise kind(said("{command} came to no decision", command=batches.shown(words)), ended.stderr.strip())
     found = STORED.validate_json((reports / page.JSON).read_bytes())
     print(
         f"{localized(page.SIGNS[found.verdict])} {found.moves}: {reports / page.HTML}",

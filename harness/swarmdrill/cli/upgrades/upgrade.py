@@ -2,8 +2,6 @@
 
 import argparse
 import dataclasses
-import shlex
-import sys
 import time
 from collections.abc import Mapping
 from pathlib import Path
@@ -62,7 +60,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if not (pages := [probe.http for probe in drill.drill.probes if probe.http]):
         raise drill.file.problem((), said("an upgrade needs a page to ask for: a probe with http"))
     if arguments.trials and not arguments.plan:
-        return trials.run(sys.argv[1:], roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
+        words = [*arguments.command_line, f"--lang={arguments.lang}"]
+        return trials.run(words, roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
     print(*map(localized, plan.lines(done.request, roster, pages)), sep="\n", flush=True)
     if arguments.plan:
         return ExitStatus.GOOD
@@ -90,7 +89,7 @@ def _drill(arguments: argparse.Namespace, asked: AskedUpgrade, shape: Settings, 
     broke = UNSAID if is_whole else said("the lab broke: {reports} says why", reports=shape.reports_dir)
     broke = said("the lab broke: {problem}", problem=done.broke) if done.broke else done.refused or broke
     engines = {name: releases.release(name).source for name in done.request.versions}
-    repeat = shlex.join(["swarmdrill", *sys.argv[1:]])
+    repeat = batches.shown(arguments.command_line)
     around = Circumstances(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
     found = outcome(done, decide(done, broke), around)
     page.write(found, shape.reports_dir, key)

@@ -123,6 +123,7 @@ def test_trials_end_as_the_worst_and_a_no_go_is_shrunk_for_its_own_cause(
 
     monkeypatch.setattr(trials, "_drilled", drilled)
     settings: Any = SimpleNamespace(reports_dir=Path("r"))
-    assert trials.run(["upgrade", "--from=a", "--order", "random", "--trials=2"], roster, range(2), settings) == status
+    typed = ["upgrade", "--from=a", "--order", "random", "--trials=2", "--docker-host=ssh://anna:word@vault"]
+    assert trials.run(typed, roster, range(2), settings) == status
     assert ("--from=a --moves=leader\n" in capsys.readouterr().out) == ("no-go" in verdicts)
     assert len(set(places)) == len(places), "no drill writes over another"

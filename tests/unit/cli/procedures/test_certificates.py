@@ -127,12 +127,14 @@ def test_trials_are_told_together() -> None:
 def test_a_drill_that_lost_a_disaster_is_noticed_once() -> None:
     less = certificate(1, disasters=BOTH[:1])
     write(certificate(9), certificate(3, disasters=BOTH[:1], left_out=BOTH[1:]), certificate(2, name="other"))
-    assert files.dropped(less, Path("reports")) == [Disaster.ALL_MANAGERS_LOST]
-    assert files.dropped(certificate(1, disasters=BOTH[:1], left_out=BOTH[1:]), Path("reports")) == []
+    assert files.dropped([less], Path("reports"))[less.name] == [Disaster.ALL_MANAGERS_LOST]
+    assert files.dropped([certificate(1, disasters=BOTH[:1], left_out=BOTH[1:])], Path("reports"))[less.name] == []
     write(replace(less, verdict=DrillVerdict.UNKNOWN))
-    assert files.dropped(certificate(0, disasters=BOTH[:1]), Path("reports")), "a lab that broke hides nothing"
+    assert files.dropped([certificate(0, disasters=BOTH[:1])], Path("reports"))[less.name], (
+        "a lab that broke hides nothing"
+    )
     write(less)
-    assert files.dropped(certificate(0, disasters=BOTH[:1]), Path("reports")) == []
+    assert files.dropped([certificate(0, disasters=BOTH[:1])], Path("reports"))[less.name] == []
 
 
 def test_what_nobody_signed_counts_for_nothing(capsys: pytest.CaptureFixture[str]) -> None:

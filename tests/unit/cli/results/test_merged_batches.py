@@ -1,0 +1,160 @@
+"""Nothing that a batch or its merge leaves is green by accident."""
+
+import json
+import shutil
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from pretended.drilled.batches import DRILLS, PAIRS, Verdicts, shard, three_stacks
+from pretended.drilled.certified import finding
+from pretended.stored_runs import a_run, record
+from swarmdrill.base import programs
+from swarmdrill.certify.judging.reasons import DrillVerdict
+from swarmdrill.cli.main import main
+from swarmdrill.cli.procedures import certify
+from swarmdrill.cli.upgrades import upgrade
+from swarmdrill.fleet import batch
+from swarmdrill.results.records import write
+
+Printed = pytest.CaptureFixture[str]
+
+
+@pytest.fixture(autouse=True)
+def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
+    return three_stacks(tmp_path, monkeypatch)
+
+
+MERGE = ("merge", "1", "2")
+ABLE = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1)
+AGE = ("certificates", "--max-age=26h")
+
+
+def drop() -> None:
+    Path(DRILLS[1]).write_text(Path(DRILLS[1]).read_text().replace(", swarm-left", ""))
+
+
+def failures() -> list[str]:
+    """The messages of Allure's failed results; JUnit has as many failures."""
+    results = [json.loads(path.read_bytes()) for path in Path("reports/allure-results").glob("*-result.json")]
+    found = [each["statusDetails"]["message"] for each in results if each.get("status") == "failed"]
+    assert sum(path.read_text().count("<failure ") for path in Path("reports/junit").glob("*")) == len(found)
+    return found
+
+
+@pytest.mark.parametrize("gone", [["reports"], ["1", "2"], ["reports", "1/certificates"]])
+def test_a_job_that_lost_a_disaster_and_moved_fails_in_the_merge(gone: list[str]) -> None:
+    assert (shard(1), shard(2), main(MERGE)) == (0, 0, 0)
+    for directory in gone:
+        shutil.rmtree(directory)
+    drop()
+    assert (shard(1), shard(2), main(MERGE), main(MERGE)) == (0, 0, 1, 1)
+    (failure,) = failures()
+    assert failure.startswith("shop: the drill had swarm-left")
+    assert (shard(2), main(MERGE), failures()) == (0, 0, [])
+
+
+@pytest.mark.parametrize("more", [[], ["--shard=1/1"]])
+def test_a_dropped_disaster_is_red_in_junit_and_allure(more: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
+    asked = ["certify", DRILLS[1], *more]
+    assert main(asked) == 0
+    drop()
+    assert (main(asked), len(failures())) == (1, 1)
+    assert (main(asked), failures()) == (0, [])
+
+
+@pytest.mark.parametrize(
+    "words", [("merge", "1", "1"), ("merge", "typo"), ("certify", "a", "b"), ("certify", *DRILLS), ("upgrade", *PAIRS)]
+)
+def test_what_is_refused_or_ended_leaves_no_old_verdict(words: Sequence[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    assert (shard(1), main(["merge", "1"])) == (0, 3)
+    Path("reports/html").mkdir()
+    Path("reports/html/index.html").write_text("<title>swarmdrill</title>")
+    Path("reports/junit/scenarios.xml").write_text('<testsuite name="swarmdrill"/>')
+    Path("reports/junit/mine.xml").write_text('<testsuite name="pytest"/>')
+    monkeypatch.setattr(programs, "in_foreground", lambda _: 130)
+    assert main(words) in (2, 130)
+    patterns = ("jobs/*/*", "junit/*", "html/*", "allure-results/*-result.json")
+    assert [path.name for each in patterns for path in Path("reports").glob(each)] == ["mine.xml"]
+
+
+def test_a_merge_removes_nothing_from_a_job_that_it_was_given() -> None:
+    assert (shard(1), main(["merge", "1/jobs/shop", "--reports-dir=1"])) == (0, 2)
+    assert batch.documents(Path("1/jobs/shop"))
+
+
+def test_no_named_directory_is_passed_over(capsys: Printed) -> None:
+    assert (shard(1), shard(2), main([*MERGE, "typo"])) == (0, 0, 3)
+    assert "typo: no shard is recorded" in capsys.readouterr().err
+    Path("3/jobs").mkdir(parents=True)
+    write(a_run(record(status="failed")), Path("3/results"))
+    assert main([*MERGE, "3"]) == 2
+    assert "3 is no shard" in capsys.readouterr().err
+
+
+def test_a_planned_drill_without_a_certificate_is_too_old(capsys: Printed) -> None:
+    Path(DRILLS[2]).write_text(Path(DRILLS[2]).read_text().replace("name: wiki", "name: pages"))
+    assert (shard(1), main([*AGE, "--reports-dir=1"]), main(["merge", "1"]), main(AGE)) == (0, 0, 3, 1)
+    assert "pages: no drill was ever good" in capsys.readouterr().out
+    assert (main(["merge", "typo"]), main(AGE)) == (2, 1)
+    assert (shard(2), main(MERGE), main(AGE)) == (0, 0, 0)
+    Path("nightly.toml").write_text('jobs = ["gone"]')
+    assert (main(["certify", DRILLS[0], "--profile=nightly.toml"]), main(AGE)) == (2, 1)
+
+
+@pytest.mark.parametrize("trials", [[], ["--order=random", "--trials=1"], None])
+def test_no_document_or_message_has_the_password_of_the_engine(
+    trials: list[str] | None, monkeypatch: pytest.MonkeyPatch, capsys: Printed
+) -> None:
+    words = ["certify", DRILLS[0]] if trials is None else ["upgrade", "--from=26.1.5", "--to=28.5.2", *trials]
+    words += ["--docker-host=ssh://anna:HUNTER2@127.0.0.1:1"]
+    monkeypatch.setattr(sys, "argv", ["swarmdrill", *words])
+    monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
+    monkeypatch.setattr(upgrade, "pytest_arguments", lambda *_: [])
+    monkeypatch.setattr("swarmdrill.machines.registry.asked_for", lambda _: ABLE)
+    monkeypatch.setattr(programs, "run", lambda *_, **__: SimpleNamespace(status=2, stderr=""))
+    main(words)
+    left = "".join([*capsys.readouterr(), *(path.read_text() for path in Path("reports").glob("*.*"))])
+    assert f"swarmdrill {words[0]} {words[1]}" in left
+    assert "HUNTER2" not in left
+
+
+def requests(*words: str) -> object:
+    """What a shard records for the merge to compare."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(programs, "in_foreground", lambda _: 130)
+        assert main([*words, "--shard=1/1"]) == 130
+    return batch.read(Path("reports")).requests
+
+
+@pytest.mark.parametrize(
+    "option", ["--api-client=traefik=1.24", "--publish-as-host", "--backup=blog", "--check-context=live", "--registry"]
+)
+def test_upgrades_with_other_checks_are_another_request(option: str) -> None:
+    assert requests("upgrade", PAIRS[0]) != requests("upgrade", PAIRS[0], option)
+
+
+@pytest.mark.parametrize("words", [("certify", DRILLS[0]), ("upgrade", PAIRS[0])])
+def test_a_new_option_counts_and_a_host_s_own_does_not(words: Sequence[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    module = certify if words[0] == "certify" else upgrade
+    add = module.add_arguments
+    monkeypatch.setattr(module, "add_arguments", lambda parser: (add(parser), parser.add_argument("--new")))
+    plain = requests(*words)
+    assert requests(*words, "--timeout-scale=2", "--key=mine", "--lang=ja") == plain != requests(*words, "--new=1")
+    monkeypatch.setenv("SWARMDRILL_REGISTRY", "yes")
+    assert requests(*words) != plain
+
+
+@pytest.mark.parametrize("option", ["--backup={}", "--daemon-json={}/d.json", "--stack={}/compose.yaml"])
+def test_files_count_by_their_contents(option: str) -> None:
+    Path("blog/compose.yaml").write_text("services: {web: {image: nginx}}\nconfigs: {d: {file: d.json}}\n")
+    Path("blog/d.json").write_text("{}")
+    shutil.copytree("blog", "copy")
+    first = requests("upgrade", PAIRS[0], option.format("blog"))
+    assert requests("upgrade", PAIRS[0], option.format("copy")) == first
+    Path("blog/d.json").write_text('{"debug": true}')
+    assert requests("upgrade", PAIRS[0], option.format("blog")) != first
