@@ -1,5 +1,6 @@
 # Drills backup and restore of a Docker Swarm in four pods side by side. The volume claim `swarmdrill` has a repository with
 # ci/swarmdrill/, as docs/ci.md says, and gets the reports. When the job has ended: `swarmdrill merge reports/part-*`.
+# More than 20 h after the first pod began, that needs an option such as --max-age=3d.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -17,7 +17,7 @@ from swarmdrill.base.languages import localized, speaking, spoken
 from swarmdrill.base.messages import UNSAID, Message, of_error, said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings, ini_file
-from swarmdrill.cli import shared_options
+from swarmdrill.cli import attempted, shared_options
 from swarmdrill.cli.help_page import HelpPage, argparse_translated
 
 
@@ -130,8 +130,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
         # Marks like ✓ are in no old encoding, and nobody wants a report to end for that.
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="replace")
+    return attempted.noted(sys.argv[1:] if arguments is None else arguments, _in_its_language)
+
+
+def _in_its_language(arguments: Sequence[str]) -> int:
     try:
-        language, words = shared_options.take_language(sys.argv[1:] if arguments is None else arguments)
+        language, words = shared_options.take_language(arguments)
     except UsageProblem as problem:
         return _complain(of_error(problem), ExitStatus.BAD_REQUEST)
     with speaking(language):

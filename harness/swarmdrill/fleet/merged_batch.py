@@ -4,11 +4,12 @@ import json
 import shutil
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
 from pathlib import Path
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
-from swarmdrill.fleet import batch, merged_files, merging
+from swarmdrill.fleet import batch, fresh_shards, merged_files, merging
 from swarmdrill.report import last_run
 from swarmdrill.results.records import read
 
@@ -44,17 +45,16 @@ def _died_early(directory: Path) -> bool:
     return not (directory / batch.FILE).exists() and not has_other_runs
 
 
-def merge(directories: Sequence[Path]) -> MergedBatch:
+def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> MergedBatch:
     """Add up the shards. Raises UsageProblem where they are not of one batch, or a job is there twice."""
     # A shard that died before it wrote its record is missing, and hides nothing that the others found.
     directories = [directory for directory in directories if not _died_early(directory)]
     if others := [directory for directory in directories if not is_shard(directory)]:
         raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=others[0]))
-    shards = [(directory, batch.read(directory)) for directory in directories]
+    shards, stale = fresh_shards.read(directories, max_age)
     merging.require_same("version", [(place, each.version) for place, each in shards])
     merging.require_same("partition", [(place, each.shard.partition) for place, each in shards])
     merging.require_same("profile", [(place, ", ".join(each.profile) or "none") for place, each in shards])
-    merging.require_one_night([(place, each.began) for place, each in shards])
     first = shards[0][1]
     for name in first.requests:
         merging.require_same(name, [(place, each.requests.get(name, "")[:12]) for place, each in shards])
@@ -62,6 +62,7 @@ def merge(directories: Sequence[Path]) -> MergedBatch:
     jobs = {place / batch.JOBS / name: job for place, each in shards for name, job in each.ended.items()}
     changed = [place for place, job in jobs.items() if batch.documents(place) != job.documents]
     missing = [said("{directory}: its documents are missing or were changed", directory=place) for place in changed]
+    missing += stale
     there = {place.name for place in jobs}
     missing += [
         said("missing: {name}, of shard {number}/{of}", name=name, number=number, of=first.shard.of)

@@ -43,8 +43,8 @@ def write(merged: Merged, reports: Path) -> Path:
         _copy(last_run.results_of_others(part.directory / RESULTS), results)
         _copy(sorted((part.directory / "results").glob(f"{part.stored.run.id}.json")), reports / "results")
         _copy(sorted((part.directory / "certificates").glob("*")), reports / "certificates")
-    _merge_junit([part.directory / "junit" for part in merged.parts], reports / "junit")
-    _write_absent([*merged.missing, *merged.lacking], reports)
+    _merge_junit([*dict.fromkeys(part.directory / "junit" for part in merged.parts)], reports / "junit")
+    _write_absent(merged.problems, reports)
     session.write_session(results, _environment(merged.parts))
     return results
 
@@ -66,10 +66,14 @@ def _copy(files: Iterable[Path], target: Path) -> None:
 
 def _copy_streams(part: Part, reports: Path) -> None:
     """Event streams, transcripts and documents have the same names in every part: here the run's id is in them."""
-    documents = [path for path in sorted(part.directory.iterdir()) if _DOCUMENT.fullmatch(path.name)]
+    there = sorted(part.directory.iterdir())
+    documents = [path for path in there if _DOCUMENT.fullmatch(path.name) or _OF_A_PART.fullmatch(path.name)]
     for path in (*last_run.streams(part.directory), *documents):
-        name, ending = re.split(r"(?=[-.])", path.name, maxsplit=1)
-        shutil.copyfile(path, reports / f"{name}-{part.stored.run.id}{ending}")
+        if not last_run.run_of(path):
+            name, ending = re.split(r"(?=[-.])", path.name, maxsplit=1)
+            shutil.copyfile(path, reports / f"{name}-{part.stored.run.id}{ending}")
+        elif last_run.run_of(path) == part.stored.run.id:  # the part is a merge itself
+            shutil.copyfile(path, reports / path.name)
 
 
 def _merge_junit(directories: Sequence[Path], target: Path) -> None:

@@ -24,7 +24,14 @@ from swarmdrill.pytestplugin.items import (
     wants_the_document,
 )
 from swarmdrill.pytestplugin.markers import CASE_MARKER, MARKER
-from swarmdrill.pytestplugin.session import claims_file, controls_workers, settings_of, told_to_drill, worker_id
+from swarmdrill.pytestplugin.session import (
+    claims_file,
+    controls_workers,
+    reports_of_shard,
+    settings_of,
+    told_to_drill,
+    worker_id,
+)
 
 pytest_plugins = (
     "swarmdrill.pytestplugin.collecting.collection",
@@ -42,6 +49,7 @@ def pytest_configure(config: pytest.Config) -> None:
     """Check the options that were given, and let a controller of workers begin its drill before it starts them."""
     config.addinivalue_line("markers", f"{MARKER}(about): a drill; what markers.scenario puts on it")
     config.addinivalue_line("markers", f"{CASE_MARKER}(about): a row of its parameters; what markers.case puts on it")
+    _note_a_shard(config)
     # Before the first test file is imported, which may name one of them.
     if (own := claims_file(config)) != places.claims():
         places.take_claims_from(own)
@@ -52,6 +60,17 @@ def pytest_configure(config: pytest.Config) -> None:
         from swarmdrill.pytestplugin import drill  # noqa: PLC0415  (it loads the lab, and every report)
 
         drill.begin(config)
+
+
+def _note_a_shard(config: pytest.Config) -> None:
+    """Before anything can be refused. A variable alone does not count: other tests of the job see that too."""
+    reports = reports_of_shard(config)
+    if reports is None or worker_id(config) or _only_looks(config) or config.option.help:
+        return
+    from swarmdrill.report import attempts  # noqa: PLC0415  (it loads pydantic)
+
+    attempts.begin("pytest", reports)
+    attempts.remove_junit(reports)
 
 
 def pytest_exception_interact(call: pytest.CallInfo[object], report: object) -> None:

@@ -3,6 +3,7 @@
 import time
 from collections.abc import Iterable
 from contextlib import suppress
+from dataclasses import replace
 from datetime import UTC, datetime
 from pathlib import Path
 
@@ -58,14 +59,16 @@ class RunFile:
         """
         self._written = time.monotonic()
         try:
-            self._checkpoint = _write(self.so_far(records), self._settings.stored_runs / UNFINISHED)
+            self._checkpoint = _write(StoredRun(self._run(), tuple(records)), self._settings.stored_runs / UNFINISHED)
         except OSError as problem:
             return said("no results are kept: {problem}", problem=problem)
         return said("results so far: {checkpoint}", checkpoint=self._checkpoint)
 
     def so_far(self, records: Iterable[ScenarioRecord]) -> StoredRun:
-        """The session until now, with these scenarios."""
-        return StoredRun(self._run(), tuple(records))
+        """The session at its summary, with these scenarios and its exit status."""
+        session = self._config.pluginmanager.get_plugin("session")
+        status = int(session.exitstatus) if isinstance(session, pytest.Session) else None
+        return StoredRun(replace(self._run(), pytest_status=status), tuple(records))
 
     def keep(self, stored: StoredRun) -> str:
         """Store the whole run in the place of its checkpoint. Returns a line for the terminal: the path, or why not."""

@@ -6,11 +6,12 @@ from typing import TYPE_CHECKING, Any, Protocol
 
 import pytest
 
+from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error
 from swarmdrill.base.plugins import ELSEWHERE
-from swarmdrill.base.settings import OPTIONS, Settings, claims_of
+from swarmdrill.base.settings import OPTIONS, Settings, claims_of, unchecked
 from swarmdrill.base.settings.files import beside
 from swarmdrill.pytestplugin.options import flag_of, handed_on
 
@@ -77,6 +78,12 @@ def settings_of(config: pytest.Config) -> Settings:
 def claims_file(config: pytest.Config) -> Path | None:
     """The user's own file of claims; whether it is there is not asked. No other setting is looked at."""
     return claims_of(_given(config), _ini(config))
+
+
+def reports_of_shard(config: pytest.Config) -> Path | None:
+    """The reports directory where the command line names a shard, else None. No setting is checked."""
+    given = _given(config)
+    return None if given["shard"] in (None, "all") else places.meant(unchecked("reports_dir", given, _ini(config)))
 
 
 def _given(config: pytest.Config) -> Mapping[str, Any]:

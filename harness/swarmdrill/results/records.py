@@ -117,6 +117,7 @@ class RunRecord:
     selected: Annotated[
         tuple[Text, ...], Field(description="the scenarios and trials that it was to drill; empty: not known")
     ] = ()
+    pytest_status: Annotated[int | None, Field(description="the exit status of its session; null: not known")] = None
 
     @property
     def began(self) -> float:

@@ -18,7 +18,7 @@ CI = ROOT / "examples" / "ci"
 PARTS = 4
 # In the place of a drill: it leaves the results of the part that it was asked for. Everything else is the real command.
 SWARMDRILL = f"""#!{sys.executable}
-import sys
+import sys, time
 sys.path[:0] = {[str(ROOT / "harness"), str(ROOT / "tests")]!r}
 from pretended.stored_runs import a_run, record, run_id
 from swarmdrill.base.settings import Settings
@@ -35,6 +35,7 @@ settings = Settings.read(given, lambda _: None)
 planned = tuple((f"scenario-{{number}}",) for number in range(settings.shard.of))
 shard = ShardRecord(settings.shard.number, digest(planned), planned)
 about = dict(id=run_id(shard.number), shard=shard, commit="c0ffee", clean=True)
+about["started"] = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
 write(a_run(record(name=planned[shard.number - 1][0]), **about), settings.reports_dir / "results")
 """
 

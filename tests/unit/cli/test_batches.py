@@ -15,6 +15,7 @@ from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.cli.main import main
 from swarmdrill.fleet import batch
 from swarmdrill.host import facts
+from swarmdrill.report import attempts
 from swarmdrill.results.records import write
 
 Printed = pytest.CaptureFixture[str]
@@ -37,11 +38,12 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
 
     def job(command: Sequence[str]) -> int:
         reports = Path(command[-2].removeprefix("--reports-dir="))
-        write(a_run(record(name="procedure"), id=run_id(list(found).index(reports.name) + 1)), reports / "results")
-        (reports / "allure-results").mkdir(exist_ok=True)
+        (reports / "allure-results").mkdir(parents=True, exist_ok=True)
         (reports / "allure-results" / f"{uuid4()}-result.json").write_text('{"historyId": "same"}')
         monkeypatch.setattr(pytest, "main", finding(found[reports.name]))
-        return main(command[3:])
+        ended = main(command[3:])
+        write(a_run(record(name="procedure"), id=run_id(list(found).index(reports.name) + 1)), reports / "results")
+        return ended
 
     monkeypatch.setattr(programs, "in_foreground", job)
     monkeypatch.setattr(facts, "source", lambda _: {"commit": "c0ffee", "clean": True})
@@ -111,8 +113,20 @@ def test_a_shard_that_did_not_run_tonight_is_red_everywhere(capsys: Printed) -> 
     assert (shard(2), main(["merge", "1", "2"]), list(Path("reports/junit").iterdir())) == (0, 0, [])
     old = batch.read(Path("2"))
     batch.write(replace(old, began=old.began - 24 * 3600), Path("2"))
-    assert main(["merge", "1", "2"]) == 2
+    assert main(["merge", "1", "2", "--max-age=2d"]) == 3
     assert "24 h older" in capsys.readouterr().err
+
+
+def test_stale_shards_are_missing_and_hide_no_failure(verdicts: Verdicts) -> None:
+    merge = ["merge", "1", "2"]
+    assert (shard(1), shard(2), shard(2, "--managers=x"), main(merge), shard(2)) == (0, 0, 2, 3, 0)
+    for place in map(Path, "12"):
+        old = batch.read(place)
+        batch.write(replace(old, began=old.began - 14 * 86400, version="older"), place)
+        (place / attempts.FILE).unlink()
+    assert (main(merge), main([*merge, "--max-age=3w"])) == (2, 0)
+    verdicts["shop"] = DrillVerdict.DOES_NOT
+    assert (shard(1), main(merge)) == (1, 1)
 
 
 def test_another_stack_or_commit_is_refused_by_name(monkeypatch: pytest.MonkeyPatch, capsys: Printed) -> None:

@@ -18,6 +18,7 @@ from swarmdrill.report.allure import session
 from swarmdrill.results.planned import ProfileRecord, ShardRecord
 from swarmdrill.results.records import write
 
+ANY_AGE = "--max-age=9999w"
 PLANNED = (("a", "b"), ("c",), ("d", "e"))
 
 
@@ -166,7 +167,7 @@ def test_a_shard_that_died_early_hides_nothing(
     if left == "an older run":
         dead = shard(tmp_path, 2, planned=planned)
         (dead / "transcript.txt").write_text("Times are UTC. Began 2025-11-11 09:13:00.\n")
-    assert main(["merge", "shard-2", "shard-1"]) == ended
+    assert main(["merge", "shard-2", "shard-1", ANY_AGE]) == ended
     printed = capsys.readouterr()
     assert f"1 {status}" in printed.out
     assert "missing: full-flow, of shard 2/2" in printed.err
@@ -181,12 +182,15 @@ def test_a_dead_shard_is_red_where_no_other_knows_its_scenarios(tmp_path: Path) 
 
 
 @pytest.mark.usefixtures("command_line")
-@pytest.mark.parametrize(("later", "ended", "runs"), [("13:00:00", 0, 1), ("20:00:00", 0, 1), ("20:00:01", 2, 2)])
+@pytest.mark.parametrize(("later", "ended", "runs"), [("13:00:00", 0, 1), ("20:00:00", 0, 1), ("20:00:01", 3, 2)])
 def test_merge_and_history_agree_on_what_one_run_is(tmp_path: Path, later: str, ended: int, runs: int) -> None:
     for number, time in enumerate(("00:00:00", later), start=1):
         part = shard(tmp_path, number, planned=PLANNED[:2], started=f"2025-11-10T{time}Z")
         shutil.copytree(part / "results", "reports/results", dirs_exist_ok=True)
-    assert (main(["merge", "shard-1", "shard-2"]), main(["history", "--results=reports/results"])) == (ended, 0)
+    assert (main(["merge", "shard-1", "shard-2", ANY_AGE]), main(["history", "--results=reports/results"])) == (
+        ended,
+        0,
+    )
     assert json.loads(Path("reports/history/history.json").read_bytes())["stored"] == runs
 
 

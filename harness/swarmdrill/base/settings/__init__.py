@@ -120,9 +120,13 @@ class Settings:
 
 def claims_of(given: Mapping[str, Any], ini: Callable[[str], str | None]) -> Path | None:
     """The file of claims alone, of what `Settings.read` takes; nothing is checked, and no other setting is read."""
-    (option,) = (each for each in OPTIONS if each.name == "claims")
-    _, named = _chosen(option, given, ini, option.flag)
-    return _file(named or option.default)
+    return _file(unchecked("claims", given, ini))
+
+
+def unchecked(name: str, given: Mapping[str, Any], ini: Callable[[str], str | None]) -> str:
+    """The text of one setting, also where `Settings.read` would refuse it or another."""
+    (option,) = (each for each in OPTIONS if each.name == name)
+    return _chosen(option, given, ini, option.flag)[1] or option.default
 
 
 def _file(named: str) -> Path | None:

@@ -9,8 +9,9 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
+from swarmdrill.cli.ages import read_age
 from swarmdrill.fleet import batch, merged_batch, merged_files, merging
-from swarmdrill.report import summary
+from swarmdrill.report import attempts, summary
 from swarmdrill.report.allure import page as allure_page
 
 
@@ -23,19 +24,40 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=places.at_home,
         help=said("the reports directory of a shard, one for each"),
     )
+    # Less than a day, so that last night's shards do not pass for tonight's.
+    parser.add_argument(
+        "--max-age",
+        metavar="TIME",
+        default="20h",
+        help=said("a part that began longer ago counts as missing: 26h, 7d, 2w (default: 20h)"),
+    )
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Check that the parts are of one run, write what they left into the reports directory, and say how it ended."""
     merged_files.require_apart(arguments.parts, settings.reports_dir)
+    if (before := attempts.last(settings.reports_dir)) and before.command == attempts.MERGE:
+        attempts.remove_junit(settings.reports_dir)
+    attempt = attempts.begin(attempts.MERGE, settings.reports_dir)
+    max_age = read_age(arguments.max_age, "hdw", "26h, 7d or 2w")
     if any(map(merged_batch.is_shard, arguments.parts)):
-        return _of_batch(merged_batch.merge(arguments.parts), settings)
-    merged = merging.merge(arguments.parts)
+        jobs = merged_batch.merge(arguments.parts, max_age)
+        status = _of_batch(jobs, settings)
+        runs = tuple(Path(file).stem for job in jobs.jobs.values() for file in job.runs)
+    else:
+        merged = merging.merge(arguments.parts, max_age)
+        status = _of_drills(merged, settings)
+        runs = tuple(part.stored.run.id for part in merged.parts)
+    attempts.end(attempt, settings.reports_dir, status, runs)
+    return status
+
+
+def _of_drills(merged: merging.Merged, settings: Settings) -> ExitStatus:
     results = merged_files.write(merged, settings.reports_dir)
     report = _report(results, settings)
     print(summary.as_text(merged.records, report), end="")
     summary.write_page(merged.records, report)
-    for problem in (*merged.missing, *merged.lacking):
+    for problem in merged.problems:
         print(f"  {localized(problem)}", file=sys.stderr)
     return merged.status
 

@@ -1,0 +1,47 @@
+"""Note the beginning of a command that can be a shard before any of its options is checked, and then its end."""
+
+import argparse
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.settings import ini_file, unchecked
+from swarmdrill.cli.help_page import argparse_translated
+
+_SHARED = ("drill", "certify", "upgrade")
+# With these options, of swarmdrill or of pytest, nothing is meant to be drilled.
+_ONLY_LOOKS = {
+    *("-h", "--help", "-V", "--version", "--plan", "--co", "--collect-only", "--collectonly", "--markers"),
+    *("--fixtures", "--funcargs", "--fixtures-per-test", "--setup-plan", "--setupplan", "--cache-show"),
+}
+
+
+def noted(words: Sequence[str], command: Callable[[Sequence[str]], int]) -> int:
+    """Run the command of these words, and return its exit status."""
+    with argparse_translated():
+        parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+        for option in ("--lang", "--reports-dir", "--shard"):
+            parser.add_argument(option, nargs="?")
+        given, rest = parser.parse_known_args(words)
+    if not rest or rest[0] not in _SHARED or _ONLY_LOOKS.intersection(rest):
+        return command(words)
+    from swarmdrill.report import attempts  # noqa: PLC0415  (other commands start without pydantic)
+
+    try:
+        reports = places.meant(unchecked("reports_dir", vars(given), _ini)).resolve()
+        attempt = attempts.begin(rest[0], reports)
+    except (UsageProblem, OSError, RuntimeError):  # there is no such place, and the command says so
+        return command(words)
+    if unchecked("shard", vars(given), _ini) != "all":
+        attempts.remove_junit(reports)
+    status = command(words)
+    attempts.end(attempt, reports, status)
+    return status
+
+
+def _ini(key: str) -> str | None:
+    """A damaged ini file is one of the ways to fail early."""
+    with suppress(UsageProblem, OSError):
+        return ini_file()(key)
+    return None

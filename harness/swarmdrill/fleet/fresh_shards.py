@@ -1,0 +1,36 @@
+"""Which shards of a batch are tonight's. The others count as missing, and hide nothing that these found."""
+
+from collections.abc import Sequence
+from datetime import timedelta
+from pathlib import Path
+
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.messages import Message, said
+from swarmdrill.fleet import batch, merging
+from swarmdrill.report import attempts
+
+
+def read(directories: Sequence[Path], max_age: timedelta) -> tuple[list[tuple[Path, batch.BatchRecord]], list[Message]]:
+    """The records that count, and a sentence for each shard that is stale or ended worse than its jobs.
+
+    Raises UsageProblem where no record counts.
+    """
+    shards = [(directory, batch.read(directory)) for directory in directories]
+    began = [record.began for _, record in shards]
+    fresh, problems = [], []
+    for place, record in shards:
+        attempt = attempts.last(place)
+        if stale := merging.stale(place, record.began, began, max_age):
+            problems.append(stale)
+        elif attempt and attempt.began > record.began:
+            problems.append(
+                said("{directory}: a later run began there, and was ended before it stored anything", directory=place)
+            )
+        else:
+            fresh.append((place, record))
+            is_good = not record.lacking and all(job.status == ExitStatus.GOOD for job in record.ended.values())
+            if is_good and attempt and attempt.status:
+                problems.append(merging.ended_badly(place, attempt.status))
+    if not fresh:
+        raise UsageProblem(problems[0])
+    return fresh, problems

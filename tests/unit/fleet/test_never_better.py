@@ -1,0 +1,102 @@
+"""A merge never ends better than one of its parts, and takes no earlier run for tonight's."""
+
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from itertools import count
+from pathlib import Path
+
+import pytest
+
+from pretended.drills import drill as session_of
+from pretended.stored_runs import a_run, record, run_id
+from swarmdrill.cli.main import main
+from swarmdrill.report import attempts
+from swarmdrill.results.records import write
+
+JUNIT = "junit/scenarios.xml"
+
+
+@pytest.fixture(autouse=True)
+def _command_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "here").mkdir()
+    monkeypatch.chdir(tmp_path / "here")
+    Path("pytest.toml").write_text("[pytest]\n", encoding="utf-8")
+    monkeypatch.setattr("swarmdrill.report.allure.page.generate", lambda *_: Path("index.html"))
+
+
+def drill(name: str, status: str = "passed", ended: int = 0, days: int = 0) -> None:
+    """The command, with a planted session that drilled one scenario into the directory of that name."""
+
+    def session(*_: object) -> int:
+        id_ = next(each for each in map(run_id, count(1)) if not any(Path().rglob(f"{each}.json")))
+        started = f"{datetime.now(UTC) - timedelta(days=days):%Y-%m-%dT%H:%M:%SZ}"
+        run = a_run(record(name=name, status=status), id=id_, started=started, commit=str(days))
+        write(run, Path(name, "results"))
+        Path(name, "events.jsonl").write_text('{"event": "x"}\n')
+        Path(name, "junit").mkdir(exist_ok=True)
+        Path(name, JUNIT).write_text('<testsuite name="swarmdrill"><testcase/></testsuite>')
+        return ended
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("swarmdrill.cli.drills.drill.run", session)
+        assert main(["drill", f"--reports-dir={name}"]) == ended
+
+
+@pytest.mark.parametrize(("ended", "merged"), [(1, 1), (2, 2), (3, 3), (130, 3)])
+def test_a_part_keeps_how_it_ended(ended: int, merged: int) -> None:
+    drill("a", ended=ended)
+    drill("b")
+    assert main(["merge", "a", "b"]) == merged
+    assert f"ended with {ended}" in Path("reports/junit/no-verdict.xml").read_text()
+    drill("a")
+    assert main(["merge", "a", "b"]) == 0
+
+
+@pytest.mark.parametrize("wrong", ["--managers=x", "--lang=x", "--shard=3/2", "--hosts=absent.toml", "--engine"])
+def test_the_last_run_does_not_stand_in_for_one_that_failed_early(wrong: str) -> None:
+    drill("a")
+    drill("b")
+    with suppress(SystemExit):
+        main(["drill", "--reports-dir", "a", "--shard=1/2", wrong])
+    assert (main(["merge", "a", "b"]), Path("a", JUNIT).exists()) == (3, False)
+
+
+def test_help_is_no_attempt_and_a_damaged_note_vouches_for_nothing() -> None:
+    drill("a")
+    with pytest.raises(SystemExit):
+        main(["drill", "--reports-dir=a", "--shard=1/2", "--help"])
+    assert main(["merge", "a"]) == 0
+    Path("a", attempts.FILE).write_text("")
+    assert main(["merge", "a"]) == 2
+
+
+def test_an_old_run_counts_only_on_request_and_hides_no_failure() -> None:
+    drill("a", days=14)
+    assert (main(["merge", "a", "--max-age=3w"]), main(["merge", "a"])) == (0, 2)
+    assert (main(["merge", "reports", "--reports-dir=c", "--max-age=3w"]), Path("reports", JUNIT).exists()) == (
+        2,
+        False,
+    )
+    drill("b", "failed", 1)
+    assert main(["merge", "a", "b"]) == 1
+
+
+@pytest.mark.parametrize(("status", "more", "ended"), [("failed", (), 1), ("passed", ("gone",), 3), ("passed", (), 0)])
+def test_a_merge_of_a_merge_says_the_same(status: str, more: tuple[str, ...], ended: int) -> None:
+    drill("a", status)
+    drill("b")
+    for _ in range(2):
+        assert (main(["merge", "a", "b", *more, "--reports-dir=ab"]), main(["merge", "ab"])) == (ended, ended)
+    assert Path("reports", JUNIT).read_text().count("<testcase") == 2
+    assert {path.name for path in Path("reports").glob("events*")} == {f"events-{run_id(n)}.jsonl" for n in (1, 2)}
+
+
+@pytest.mark.session
+@pytest.mark.nightly
+def test_plain_pytest_keeps_its_end_and_notes_its_beginning(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    (tmp_path / "test_bad.py").write_text("import nope\n")
+    session = session_of(tmp_path, "test_bad.py", "-k", "some", "--shard=1/1", "--continue-on-collection-errors")
+    assert (session.status, main(["merge", str(session.reports)])) == (1, 3)
+    session_of(tmp_path, "--shard=1/1", "--managers=x")
+    assert main(["merge", str(session.reports)]) == 2
+    assert "a later run began there" in capsys.readouterr().err
