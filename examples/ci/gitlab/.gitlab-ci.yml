@@ -28,7 +28,7 @@ default:
     paths:
       - reports/
     reports:
-      junit: reports/junit/scenarios.xml
+      junit: reports/junit/*.xml
 
 drill on containers:
   tags: [swarmdrill-privileged]

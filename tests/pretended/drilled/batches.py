@@ -35,11 +35,12 @@ def three_stacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
 
     def job(command: Sequence[str]) -> int:
         reports = Path(command[-2].removeprefix("--reports-dir="))
-        write(a_run(record(name="procedure"), id=run_id(list(found).index(reports.name) + 1)), reports / "results")
-        (reports / "allure-results").mkdir(exist_ok=True)
+        (reports / "allure-results").mkdir(parents=True, exist_ok=True)
         (reports / "allure-results" / f"{uuid4()}-result.json").write_text('{"historyId": "same"}')
         monkeypatch.setattr(pytest, "main", finding(found[reports.name]))
-        return main(command[3:])
+        ended = main(command[3:])
+        write(a_run(record(name="procedure"), id=run_id(list(found).index(reports.name) + 1)), reports / "results")
+        return ended
 
     # Certificates are ordered by whole seconds, and these drills take less.
     began, seconds = datetime.now(UTC) - timedelta(hours=1), count()

@@ -166,7 +166,14 @@ class TestProfile:
     def test_it_can_be_read(self) -> None:
         containers = ["catalogue", "fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "hosts", "lab"]
         containers += ["browser", "procedures", "upgrades", "challenges", "unit"]
-        assert list(profile.steps()) == [*containers, "vm-answers", "drill-vm", "vm-scenarios", "vm-procedures"]
+        assert list(profile.steps()) == [
+            *containers,
+            "vm-answers",
+            "drill-vm",
+            "vm-hosts",
+            "vm-scenarios",
+            "vm-procedures",
+        ]
 
     def test_the_catalogue_is_whole(self) -> None:
         """A scenario that is added has to be expected: the counts are those of the catalogue."""
