@@ -4,7 +4,7 @@ import itertools
 import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
@@ -49,12 +49,12 @@ class Trace:
         return lambda: self._subscribers.remove(subscriber)
 
     def emit(self, event: Event) -> None:
-        """Deliver `event`. A subscriber that raises is a harness error and is not hidden."""
+        """Deliver `event`. A subscriber's error is raised once the others have it too: a full disk hides no verdict."""
         if UNHEARD.get():
             return
-        with self._lock:
-            for subscriber in tuple(self._subscribers):
-                subscriber(event)
+        with self._lock, ExitStack() as deliveries:
+            for subscriber in self._subscribers[::-1]:
+                deliveries.callback(subscriber, event)
 
     def next_id(self) -> int:
         """A step id, unique within the process."""

@@ -64,11 +64,12 @@ def test_lasting():
         time.sleep(0.05)
     time.sleep(2)
 
-@scenario(id="disk-fills-late", title="The disk is full after a verdict", claims=("D1",))
-def test_filling_late():
-    expect(("D1",), said("it is back"), holds=True, observed=said("it is"))
-    Path("full").touch()
-    raise OSError(28, "No space left on device")
+@scenario(id="disk-fills-late", title="The disk is full as a verdict is written", claims=("D1",))
+@pytest.mark.parametrize("holds", [True, False])
+def test_filling_late(holds, monkeypatch):
+    first = not Path(__file__).with_name("ended").exists()
+    monkeypatch.setattr("swarmdrill.report.transcript.Transcript.__call__", lambda *_: test_filling())
+    expect(("D1",), said("it is back"), holds=holds or not first, observed=said("so"))
 
 @scenario(id="host-goes-later", title="Its host goes when all is said", claims=("D1",))
 def test_going_later(goes):
@@ -139,7 +140,6 @@ class Hosts:
         self._programs.mkdir()
         ready = json.dumps({"clusters": 2, "place": PLACE})
         script(self._programs / "ssh", SSH.format(hosts=hosts, ready=ready))
-        script(self._programs / "vagrant", "exit 1")
         script(self._programs / "sh", 'exec /bin/sh "$@"')
         # Where an engine keeps everything: /proc is always full.
         script(self._programs / "docker", "if [ -e full ]; then echo /proc; else echo /nowhere; fi")

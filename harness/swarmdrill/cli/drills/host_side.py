@@ -132,24 +132,12 @@ class Resigning:
     def __init__(self, channel: Any, settings: Settings) -> None:
         self._channel = channel
         self._settings = settings
-        # Whether the scenario has come to a verdict.
-        self._judged = False
-        trace.TRACE.subscribe(self._hear)
-
-    def _hear(self, event: Event) -> None:
-        if isinstance(event, VerdictGiven) and event.outcome is not Outcome.UNKNOWN:
-            self._judged = True
-
-    @pytest.hookimpl(tryfirst=True)
-    def pytest_runtest_setup(self) -> None:
-        """Another scenario begins."""
-        self._judged = False
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> None:
-        """A verdict stays, whatever the host is like: every machine has vouched for itself."""
+        """As where a host is gone, a verdict that fails the scenario stays: `Returning` has sent it."""
         problem = call.excinfo.value if call.excinfo else None
-        if isinstance(problem, Exception) and not isinstance(problem, AssertionError) and not self._judged:
+        if isinstance(problem, Exception) and not isinstance(problem, AssertionError):
             self._resign()
 
     @pytest.hookimpl(tryfirst=True)

@@ -9,6 +9,9 @@ from pretended.reported.hosts import Hosts
 from swarmdrill.base.errors import ExitStatus
 
 pytestmark = pytest.mark.session
+BY_VERDICT = pytest.mark.parametrize(
+    ("holds", "ends", "outcome"), [(True, ExitStatus.GOOD, "passed"), (False, ExitStatus.FAILED, "failed")]
+)
 
 
 @pytest.fixture
@@ -19,6 +22,7 @@ def hosts(project: Path) -> Hosts:
 def test_what_hosts_find_comes_back(hosts: Hosts) -> None:
     status, text = hosts.drill("-k", "well or no-lab")
     assert status == ExitStatus.LAB_BROKE, text
+    assert "Vagrant" not in text, "a controller needs none"
     stored = hosts.stored()
     assert {each["name"]: each["status"] for each in stored["scenarios"]} == {"all-well": "passed", "no-lab": "broken"}
     assert (stored["run"]["parallel"], sorted(stored["run"]["hosts"])) == (4, ["alpha", "beta"])
@@ -60,10 +64,13 @@ def test_the_other_workers_of_such_a_host_come_to_their_end(hosts: Hosts) -> Non
     assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {"lasts": "passed"}
 
 
-def test_a_verdict_is_not_given_back_with_a_full_disk(hosts: Hosts) -> None:
-    status, text = hosts.drill("-k", "disk-fills-late")
-    assert status == ExitStatus.LAB_BROKE, text
-    assert [each["status"] for each in hosts.stored()["scenarios"]] == ["broken"]
+@BY_VERDICT
+def test_only_a_failing_verdict_stays_with_a_full_disk(
+    hosts: Hosts, holds: bool, ends: ExitStatus, outcome: str
+) -> None:
+    status, text = hosts.drill("-k", f"disk-fills-late and {holds}")
+    assert (status, [each["status"] for each in hosts.stored()["scenarios"]]) == (ends, [outcome]), text
+    assert ("[True] begins again" in text, "can drill no more" in text) == (holds, True), text
 
 
 def test_what_had_its_outcome_does_not_begin_again(hosts: Hosts) -> None:
@@ -84,9 +91,7 @@ def test_nor_does_what_was_refuted_and_had_not_ended(hosts: Hosts) -> None:
     assert (hosts.in_allure(), hosts.cases()) == (["failed"], ["test_vanishing"])
 
 
-@pytest.mark.parametrize(
-    ("holds", "ends", "outcome"), [(True, ExitStatus.GOOD, "passed"), (False, ExitStatus.FAILED, "failed")]
-)
+@BY_VERDICT
 def test_a_tear_down_that_goes_with_its_host_counts_by_its_verdict(
     hosts: Hosts, holds: bool, ends: ExitStatus, outcome: str
 ) -> None:
