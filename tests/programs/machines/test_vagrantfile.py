@@ -195,3 +195,24 @@ def test_swarmdrills_own_are_found_from_the_vagrantfile(lab: Path) -> None:
     planned(lab, definition="containers/machines.rb", docker_host="unix:///made-on.sock")
     done = load(lab, "status")
     assert done.stdout.split() == [word for name in NAMES for word in (name, "docker")], done.stderr
+
+
+# A port that accepts and hangs up, as Docker's proxy does until sshd listens. Says how many sockets stay open.
+KNOCK = """
+require "net/ssh"
+server = TCPServer.new("127.0.0.1", 0)
+Thread.new { loop { server.accept.close } }
+GC.disable
+5.times do
+  Net::SSH.start("127.0.0.1", "root", port: server.addr[1], config: false)
+rescue Net::SSH::Disconnect, SystemCallError
+  next
+end
+puts ObjectSpace.each_object(Socket).count { |socket| !socket.closed? }
+"""
+
+
+def test_the_wait_for_sshd_uses_up_no_open_files(lab: Path) -> None:
+    """A login by ssh has 1,024 of them, and a boot beside nine others failed with "Too many open files"."""
+    done = load(lab, "up", program=LOAD + KNOCK)
+    assert done.stdout.splitlines()[-1] == "0", done.stderr
