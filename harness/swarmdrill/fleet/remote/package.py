@@ -17,6 +17,8 @@ NAME = "swarmdrill"
 BUILD_SECONDS = 300
 # What pip writes beside a package when it installs it (PyPA, "Recording installed projects").
 _OF_THE_INSTALLER = ("INSTALLER", "RECORD", "REQUESTED", "direct_url.json")
+# Code, and data that it acts on: claims, stacks, procedures, the seconds that shards are dealt by.
+_DECISIVE = (".py", ".rb", "Vagrantfile", ".sh", ".toml", ".json", ".yaml", ".yml")
 
 
 @cache
@@ -24,9 +26,9 @@ def digest() -> str:
     """Of all that drills, and the versions of what it needs: hosts whose digests differ would drill something else."""
     found = hashlib.sha256()
     for root in (places.PACKAGE, places.scenarios()):
-        # The claims' expectations and the files that machines are built from count as well.
+        # All files that machines are built from count as well.
         nodes = (path for path in (root / "machines" / "nodes").rglob("*") if path.is_file() and path.suffix != ".pyc")
-        for path in sorted({*root.rglob("*.py"), *root.rglob("*.toml"), *nodes}):
+        for path in sorted({*nodes, *(path for path in root.rglob("*") if path.name.endswith(_DECISIVE))}):
             name = path.relative_to(root).as_posix()
             # The wheel has the scenarios in the package.
             if not name.startswith("scenarios/"):

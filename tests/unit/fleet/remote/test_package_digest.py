@@ -1,0 +1,18 @@
+"""A host is refused wherever its swarmdrill would drill something else."""
+
+from pathlib import Path
+
+import pytest
+
+from swarmdrill.base import places
+from swarmdrill.fleet.remote import package
+
+
+@pytest.mark.parametrize("name", ["Vagrantfile", "machines.rb", "stack.yaml", "seconds.json", "claims.toml", "lab.py"])
+def test_another_file_is_another_digest(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(places, "PACKAGE", tmp_path)
+    monkeypatch.setattr(places, "scenarios", lambda: tmp_path / "scenarios")
+    (tmp_path / name).write_text("one")
+    before = package.digest.__wrapped__()
+    (tmp_path / name).write_text("two")
+    assert package.digest.__wrapped__() != before
