@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import re
 import sys
 import zipfile
 from functools import cache
@@ -17,8 +18,8 @@ NAME = "swarmdrill"
 BUILD_SECONDS = 300
 # What pip writes beside a package when it installs it (PyPA, "Recording installed projects").
 _OF_THE_INSTALLER = ("INSTALLER", "RECORD", "REQUESTED", "direct_url.json")
-# Code, and data that it acts on: claims, stacks, procedures, the seconds that shards are dealt by.
-_DECISIVE = (".py", ".rb", "Vagrantfile", ".sh", ".toml", ".json", ".yaml", ".yml")
+# Code, which may have no suffix, and data that it acts on: claims, stacks, procedures, the shards' seconds.
+_DECISIVE = re.compile(r"[\w-]+|\w.*\.(py|rb|service|cfg|toml|json|yaml)")
 
 
 @cache
@@ -28,7 +29,9 @@ def digest() -> str:
     for root in (places.PACKAGE, places.scenarios()):
         # All files that machines are built from count as well.
         nodes = (path for path in (root / "machines" / "nodes").rglob("*") if path.is_file() and path.suffix != ".pyc")
-        for path in sorted({*nodes, *(path for path in root.rglob("*") if path.name.endswith(_DECISIVE))}):
+        for path in sorted(
+            {*nodes, *(path for path in root.rglob("*") if _DECISIVE.fullmatch(path.name) and path.is_file())}
+        ):
             name = path.relative_to(root).as_posix()
             # The wheel has the scenarios in the package.
             if not name.startswith("scenarios/"):

@@ -8,7 +8,7 @@ from swarmdrill.base import places
 from swarmdrill.fleet.remote import package
 
 
-@pytest.mark.parametrize("name", ["Vagrantfile", "machines.rb", "stack.yaml", "seconds.json", "claims.toml", "lab.py"])
+@pytest.mark.parametrize("name", ["Vagrantfile", "machines.rb", "stack.yaml", "seconds.json", "ask-pages", "lab.py"])
 def test_another_file_is_another_digest(name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(places, "PACKAGE", tmp_path)
     monkeypatch.setattr(places, "scenarios", lambda: tmp_path / "scenarios")
