@@ -116,9 +116,8 @@ def prepare_engines(config: pytest.Config) -> None:
 
     found = collected.read(config.stash[_COLLECTED]).scenarios
     versions = {version for each in found.values() for version in each.engines}
-    versions -= {settings_of(config).engine}  # the check of each host has built that one
     if others := elsewhere(config):
-        others.prepare(versions)
+        others.prepare(versions - {settings_of(config).engine})  # each host built that one as it got ready
     else:
         preflight.prepare_engines(settings_of(config), versions)
 
