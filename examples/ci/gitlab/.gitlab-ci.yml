@@ -28,7 +28,7 @@ default:
     paths:
       - reports/
     reports:
-      junit: reports/junit/*.xml
+      junit: reports/junit/scenarios.xml
 
 drill on containers:
   tags: [swarmdrill-privileged]
