@@ -21,7 +21,7 @@ default:
   image: debian:trixie-20260421@sha256:35b8ff74ead4880f22090b617372daff0ccae742eb5674455d542bef71ef1999
   timeout: 75 minutes
   interruptible: true # by a newer pipeline of the same branch
-  artifacts:
+  artifacts: &kept # a job's own `artifacts` replaces all of this
     name: reports-$CI_JOB_NAME_SLUG
     when: always
     expire_in: 2 weeks
@@ -46,6 +46,7 @@ drill in parts:
   script:
     - '"$RUN" swarmdrill drill -n auto --shard="$CI_NODE_INDEX/$CI_NODE_TOTAL" --reports-dir="reports/part-$CI_NODE_INDEX"'
   artifacts:
+    <<: *kept
     reports:
       junit: reports/part-*/junit/scenarios.xml
 
@@ -57,6 +58,10 @@ put the parts together:
       when: always # also where a part failed or is missing: then this job is red too, and says what is not there
   script:
     - '"$RUN" sh -c "swarmdrill merge reports/part-*"'
+  artifacts:
+    <<: *kept
+    reports:
+      junit: reports/junit/*.xml # no-verdict.xml names what is missing
 
 drill on machines:
   tags: [swarmdrill-kvm]

@@ -7,6 +7,7 @@ from pathlib import Path
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.fleet import batch, merging
+from swarmdrill.fleet.parts import ended_badly
 from swarmdrill.report import attempts
 
 
@@ -30,7 +31,7 @@ def read(directories: Sequence[Path], max_age: timedelta) -> tuple[list[tuple[Pa
             fresh.append((place, record))
             is_good = not record.lacking and all(job.status == ExitStatus.GOOD for job in record.ended.values())
             if is_good and attempt and attempt.status:
-                problems.append(merging.ended_badly(place, attempt.status))
+                problems.append(ended_badly(place, attempt.status))
     if not fresh:
         raise UsageProblem(problems[0])
     return fresh, problems

@@ -10,7 +10,8 @@ from pathlib import Path
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.fleet import batch, fresh_shards, merged_files, merging
-from swarmdrill.report import last_run
+from swarmdrill.fleet.parts import Part
+from swarmdrill.report import attempts, last_run
 from swarmdrill.results.records import read
 
 
@@ -44,8 +45,8 @@ def is_shard(directory: Path) -> bool:
 
 def _died_early(directory: Path) -> bool:
     """Whether a directory has no record, and its newest run, if any, is of an earlier batch."""
-    newest = max(directory.glob("results/*Z-*.json"), default=None)
-    return not (directory / batch.FILE).exists() and (newest is None or bool(read(newest).run.job))
+    newest = (read(directory / "results" / f"{id_}.json") for id_ in attempts.stored_ids(directory)[-1:])
+    return not (directory / batch.FILE).exists() and all(each.run.job for each in newest)
 
 
 def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> MergedBatch:
@@ -94,9 +95,7 @@ def write(merged: MergedBatch, reports: Path) -> Path:
 
 def gather(merged: MergedBatch, reports: Path) -> Path:
     """Put the jobs' results where `history`, `export` and `certificates` look. Returns the place of Allure's."""
-    parts = [
-        merging.Part(place, read(place / "results" / run)) for place, job in merged.jobs.items() for run in job.runs
-    ]
+    parts = [Part(place, read(place / "results" / run)) for place, job in merged.jobs.items() for run in job.runs]
     undecided = [
         batch.line(place.name, job.status)
         for place, job in merged.jobs.items()

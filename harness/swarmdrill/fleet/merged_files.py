@@ -8,7 +8,8 @@ from xml.etree import ElementTree
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
-from swarmdrill.fleet.merging import Merged, Part
+from swarmdrill.fleet.merging import Merged
+from swarmdrill.fleet.parts import Part
 from swarmdrill.report import last_run
 from swarmdrill.report.allure import session
 from swarmdrill.report.allure.interrupted import write_in_place
@@ -44,7 +45,9 @@ def write(merged: Merged, reports: Path) -> Path:
         _copy(sorted((part.directory / "results").glob(f"{part.stored.run.id}.json")), reports / "results")
         _copy(sorted((part.directory / "certificates").glob("*")), reports / "certificates")
     _merge_junit([*dict.fromkeys(part.directory / "junit" for part in merged.parts)], reports / "junit")
-    _write_absent(merged.problems, reports)
+    _write_absent((*merged.missing, *merged.lacking), reports)
+    for failure in merged.failed:
+        add_failure(failure, reports)
     session.write_session(results, _environment(merged.parts))
     return results
 

@@ -10,43 +10,22 @@ from pathlib import Path
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
-from swarmdrill.report import attempts, last_run
-from swarmdrill.results.names import id_of, label
+from swarmdrill.fleet.parts import Part, ended_badly, failures_without_a_run, parts_in
+from swarmdrill.report import attempts
 from swarmdrill.results.planned import ProfileRecord, is_same_run
-from swarmdrill.results.records import RunRecord, ScenarioRecord, StoredRun, read, too_little
+from swarmdrill.results.records import RunRecord, ScenarioRecord, too_little
 
 # A commit is known by its first digits.
 _DIGITS = 12
-# The scenarios of `certify` and `upgrade`. Those commands judge more than a scenario's status says.
-_JUDGED_LATER = ("procedure", "upgrade")
 # pytest's exit statuses for a usage error and for too few tests. Its others do not tell failed from broken.
 _PYTEST_REFUSED = (4, 5)
-
-
-@dataclass(frozen=True)
-class Part:
-    """A reports directory, and a run of the last command in it."""
-
-    directory: Path
-    stored: StoredRun
-
-    @property
-    def labels(self) -> list[str]:
-        """What ran, as a partition calls it."""
-        return [label(record.name, record.trial) for record in self.stored.scenarios]
-
-    @property
-    def column(self) -> tuple[object, ...]:
-        """On what it was drilled: the same scenario on another engine is another result."""
-        run = self.stored.run
-        return run.provider, run.engine, run.managers, run.workers
 
 
 @dataclass(frozen=True)
 class Merged:
     """All parts together. `missing` has a sentence for each absent scenario or run, `lacking` for each low count.
 
-    `failed` has one for each part that failed although none of its scenarios did.
+    `failed` has one for each failure that is in no stored scenario.
     """
 
     parts: tuple[Part, ...]
@@ -78,17 +57,21 @@ class Merged:
 def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Merged:
     """Add up what reports directories have. A run that began more than `max_age` ago counts as missing.
 
-    Raises UsageProblem where none has a run, and where they are not of one run: another commit, another partition, or
-    the same scenario twice.
+    Raises UsageProblem where none has a run or a failure, and where they are not of one run: another commit, another
+    partition, or the same scenario twice.
     """
-    found = [each for directory in directories for each in _parts(directory)]
+    found = [each for directory in directories for each in parts_in(directory)]
     there = [each for each in found if isinstance(each, Part)]
     found = [(_too_old(each, there, max_age) or each) if isinstance(each, Part) else each for each in found]
     parts = tuple(each for each in found if isinstance(each, Part))
     # A shard that died hides nothing that the others found. It is red by itself: it may be the only one of its engine.
     missing = [each for each in found if not isinstance(each, Part)]
+    unfinished = [each for each in directories if each not in {part.directory for part in there}]
+    failed = tuple(failure for each in unfinished for failure in failures_without_a_run(each, max_age))
     if not parts:
-        raise UsageProblem(missing[0])
+        if not failed:
+            raise UsageProblem(missing[0])
+        return Merged((), tuple(missing), (), failed)
     _require_one(parts, "version", lambda run: version_of(run.swarmdrill, commit=run.commit, clean=run.clean))
     columns: defaultdict[tuple[object, ...], list[Part]] = defaultdict(list)
     for part in parts:
@@ -101,7 +84,7 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
         require_once([(part.directory, part.labels) for part in each])
         missing += _missing(each)
         lacking += _lacking(each)
-    return reduce(_no_better_than, parts, Merged(parts, tuple(missing), tuple(lacking)))
+    return reduce(_no_better_than, parts, Merged(parts, tuple(missing), tuple(lacking), failed))
 
 
 def _no_better_than(merged: Merged, part: Part) -> Merged:
@@ -124,13 +107,6 @@ def _no_better_than(merged: Merged, part: Part) -> Merged:
     return merged if worse.status == merged.status else worse
 
 
-def ended_badly(directory: Path, status: int) -> Message:
-    """The sentence for a part whose exit status is worse than its results."""
-    return said(
-        "{directory}: the last command there ended with {status}; see its output", directory=directory, status=status
-    )
-
-
 def version_of(package: str, *, commit: str = "", clean: bool | None = None) -> str:
     """What drilled it: the commit, where it ran in a checkout, else the package's version."""
     return (commit[:_DIGITS] or package) + (" and changes" if clean is False else "")
@@ -138,34 +114,6 @@ def version_of(package: str, *, commit: str = "", clean: bool | None = None) -> 
 
 def _asked(profile: ProfileRecord | None) -> str:
     return f"{profile.name} ({dict(sorted(profile.scenarios.items()))})" if profile else "none"
-
-
-def _parts(directory: Path) -> Sequence[Part | Message]:
-    """The runs of the last command in a directory, or why it has none."""
-    if not attempts.stored_ids(directory):
-        return [
-            said("{directory}: no run is stored there; name the reports directory of each shard", directory=directory)
-        ]
-    parts = [Part(directory, read(directory / "results" / f"{id_}.json")) for id_ in _last_ids(directory)]
-    # A run keeps its start in whole seconds, so it may have ended one later.
-    began = max(last_run.beginnings(directory, merged=False), default=0)
-    if all(began > part.stored.run.ended + 1 for part in parts):
-        return [
-            said("{directory}: a later run began there, and was ended before it stored anything", directory=directory)
-        ]
-    if any(id_of(record.name) in _JUDGED_LATER for part in parts for record in part.stored.scenarios):
-        raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=directory))
-    return parts
-
-
-def _last_ids(directory: Path) -> Sequence[str]:
-    """All runs of a merge, one of a drill, and none of a command that failed early."""
-    stored, attempt = attempts.stored_ids(directory), attempts.last(directory)
-    if attempt is None:
-        return sorted({last_run.run_of(stream) for stream in last_run.streams(directory)} - {""}) or stored[-1:]
-    if attempt.command == attempts.MERGE and not last_run.beginnings(directory, merged=False):
-        return attempt.runs
-    return [each for each in stored if each not in attempt.earlier][-1:]
 
 
 def _too_old(part: Part, parts: Sequence[Part], max_age: timedelta) -> Message | None:

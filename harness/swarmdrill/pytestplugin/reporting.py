@@ -158,7 +158,7 @@ class Reporting:
             reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
             reporter.ensure_newline()
             reporter.write_line(summary.line(record))
-            if self._file.checkpoint_is_due:
+            if self._file.checkpoint_is_due(self.records):
                 # The drill goes on after a problem. The summary names it, if it lasts.
                 self._file.checkpoint(self.records)
 

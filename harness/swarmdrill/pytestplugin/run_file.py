@@ -1,7 +1,7 @@
 """The file in which a session's results are stored. A long session has checkpoints, so that a kill loses little."""
 
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -47,10 +47,10 @@ class RunFile:
         self._written = time.monotonic()
         self._checkpoint: Path | None = None
 
-    @property
-    def checkpoint_is_due(self) -> bool:
-        """Whether nothing was stored for five minutes."""
-        return time.monotonic() - self._written >= CHECKPOINT_SECONDS
+    def checkpoint_is_due(self, records: Sequence[ScenarioRecord]) -> bool:
+        """Whether the last record is the first failure, or nothing was stored for five minutes."""
+        *earlier, last = (record.status == "failed" for record in records)
+        return (last and not any(earlier)) or time.monotonic() - self._written >= CHECKPOINT_SECONDS
 
     def checkpoint(self, records: Iterable[ScenarioRecord]) -> str:
         """Store the scenarios that have ended. Returns a line for the terminal: the path, or why not.

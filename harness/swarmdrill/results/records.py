@@ -27,7 +27,7 @@ from swarmdrill.results.planned import ProfileRecord, ShardRecord
 
 SCHEMA = 1
 SCHEMA_FILE = Path(__file__).with_name("results.schema.json")
-# Below the stored runs: the checkpoints of sessions that still run, or were killed. Only a campaign reads them.
+# Below the stored runs: the checkpoints of sessions that still run, or were killed.
 UNFINISHED = "unfinished"
 ScenarioStatus = Literal["passed", "failed", "broken", "skipped"]
 Seconds = Annotated[float, Field(ge=0)]

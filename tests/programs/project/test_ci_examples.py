@@ -198,9 +198,13 @@ def test_reports_are_kept_whatever_happens_on_github(example: str) -> None:
 
 
 def test_reports_are_kept_whatever_happens_on_gitlab() -> None:
-    artifacts = read("examples/ci/gitlab/.gitlab-ci.yml")["default"]["artifacts"]
-    assert artifacts["when"] == "always"
-    assert artifacts["reports"]["junit"] == JUNIT
+    """GitLab does not merge a job's own artifacts with the default (gitlab-org/gitlab#440672)."""
+    pipeline = read("examples/ci/gitlab/.gitlab-ci.yml")
+    usual = pipeline["default"]["artifacts"]
+    assert usual["reports"]["junit"] == JUNIT
+    for name, job in jobs(pipeline).items():
+        kept = job.get("artifacts", usual)
+        assert (kept.get("when"), kept.get("paths")) == ("always", ["reports/"]), name
 
 
 @pytest.fixture

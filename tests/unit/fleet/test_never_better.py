@@ -11,7 +11,7 @@ from pretended.drills import drill as session_of
 from pretended.stored_runs import a_run, record, run_id
 from swarmdrill.cli.main import main
 from swarmdrill.report import attempts
-from swarmdrill.results.records import write
+from swarmdrill.results.records import UNFINISHED, write
 
 JUNIT = "junit/scenarios.xml"
 
@@ -47,7 +47,8 @@ def test_a_part_keeps_how_it_ended(ended: int, merged: int) -> None:
     drill("a", ended=ended)
     drill("b")
     assert main(["merge", "a", "b"]) == merged
-    assert f"ended with {ended}" in Path("reports/junit/no-verdict.xml").read_text()
+    file, tag = (JUNIT, "failure") if merged == 1 else ("junit/no-verdict.xml", "error")
+    assert f'<{tag} message="a: the last command there ended with {ended}' in Path("reports", file).read_text()
     drill("a")
     assert main(["merge", "a", "b"]) == 0
 
@@ -89,6 +90,31 @@ def test_a_merge_of_a_merge_says_the_same(status: str, more: tuple[str, ...], en
         assert (main(["merge", "a", "b", *more, "--reports-dir=ab"]), main(["merge", "ab"])) == (ended, ended)
     assert Path("reports", JUNIT).read_text().count("<testcase") == 2
     assert {path.name for path in Path("reports").glob("events*")} == {f"events-{run_id(n)}.jsonl" for n in (1, 2)}
+
+
+def killed(name: str, status: str, minutes: int = 1) -> None:
+    """Plant the checkpoint of a drill that began so many minutes ago."""
+    started = f"{datetime.now(UTC) - timedelta(minutes=minutes):%Y-%m-%dT%H:%M:%SZ}"
+    write(a_run(record(name=name, status=status), id=run_id(9), started=started), Path(name, "results", UNFINISHED))
+
+
+@pytest.mark.parametrize(
+    ("status", "minutes", "ended"), [("failed", 1, 1), ("passed", 1, 3), ("broken", 1, 3), ("failed", 24 * 60, 3)]
+)
+def test_a_kill_does_not_turn_tonights_failure_into_a_broken_lab(status: str, minutes: int, ended: int) -> None:
+    killed("a", status, minutes)
+    drill("b")
+    assert main(["merge", "a", "b"]) == ended
+    assert ('<failure message="a: a failed there' in Path("reports", JUNIT).read_text()) == (ended == 1)
+
+
+def test_that_failure_needs_no_other_part_and_lasts_until_the_next_command() -> None:
+    killed("a", "failed")
+    drill("b")
+    assert (main(["merge", "a", "--reports-dir=alone"]), main(["merge", "alone", "b"])) == (1, 1)
+    assert (main(["drill", "--reports-dir=a", "--managers=x"]), main(["merge", "a", "b"])) == (2, 3)
+    drill("a")
+    assert main(["merge", "a", "b"]) == 0
 
 
 @pytest.mark.session

@@ -23,7 +23,7 @@ class UnitScheduling(LoadScheduling):
     Assign the worker's own unit first (`units.units`); then an unstarted unit; then the end of another worker's unit.
     The last two may need another lab: assign them only where they end earlier on this worker than on the others.
 
-    A worker has two items, or is told that no more come: xdist 3.8 begins an item only when it knows the next one
+    A worker has two items, or is told that no more come: xdist 3.9 begins an item only when it knows the next one
     (remote.py). A node id that is not in `expected` has the usual shape and takes no time.
     """
 

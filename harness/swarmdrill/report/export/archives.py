@@ -113,17 +113,21 @@ def _ever_shorter(texts: dict[str, str], as_html: Callable[[int], str]) -> Itera
         return
     yield said("without events.jsonl, which is too long")
     while (transcript := texts[TRANSCRIPT]) or longest > 1:
-        if longest > 1 and len(texts[PAGE]) > len(transcript):
+        if longest > 1 and len(_encoded(texts[PAGE])) > len(_encoded(transcript)):
             texts[PAGE] = redact(as_html(longest := longest // 2))
         else:
             texts[TRANSCRIPT] = transcript[len(transcript) // 2 + 1 :].partition("\n")[2]
         yield said("without events.jsonl, and with the end of the transcript alone: they are too long")
 
 
+def _encoded(text: str) -> bytes:
+    return text.encode(errors="backslashreplace")
+
+
 def _packed(texts: Mapping[str, str], folder: str) -> bytes:
     with zipfile.ZipFile(packed := BytesIO(), "w", zipfile.ZIP_DEFLATED) as archive:
         for name, text in sorted(texts.items()):
-            archive.writestr(f"{folder}/{name}", text.encode(errors="backslashreplace"))
+            archive.writestr(f"{folder}/{name}", _encoded(text))
     return packed.getvalue()
 
 

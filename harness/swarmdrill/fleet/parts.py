@@ -1,0 +1,91 @@
+"""What the last command left in a reports directory: whole runs, or only the news of a failure."""
+
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from pathlib import Path
+
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.messages import Message, said
+from swarmdrill.report import attempts, last_run
+from swarmdrill.results.names import id_of, label
+from swarmdrill.results.records import UNFINISHED, StoredRun, read
+
+# The scenarios of `certify` and `upgrade`. Those commands judge more than a scenario's status says.
+_JUDGED_LATER = ("procedure", "upgrade")
+
+
+@dataclass(frozen=True)
+class Part:
+    """A reports directory, and a run of the last command in it."""
+
+    directory: Path
+    stored: StoredRun
+
+    @property
+    def labels(self) -> list[str]:
+        """What ran, as a partition calls it."""
+        return [label(record.name, record.trial) for record in self.stored.scenarios]
+
+    @property
+    def column(self) -> tuple[object, ...]:
+        """On what it was drilled: the same scenario on another engine is another result."""
+        run = self.stored.run
+        return run.provider, run.engine, run.managers, run.workers
+
+
+def parts_in(directory: Path) -> Sequence[Part | Message]:
+    """The runs of the last command in a directory, or why it has none."""
+    if not attempts.stored_ids(directory):
+        return [
+            said("{directory}: no run is stored there; name the reports directory of each shard", directory=directory)
+        ]
+    parts = [Part(directory, read(directory / "results" / f"{id_}.json")) for id_ in _last_ids(directory)]
+    # A run keeps its start in whole seconds, so it may have ended one later.
+    began = max(last_run.beginnings(directory, merged=False), default=0)
+    if all(began > part.stored.run.ended + 1 for part in parts):
+        return [
+            said("{directory}: a later run began there, and was ended before it stored anything", directory=directory)
+        ]
+    if any(id_of(record.name) in _JUDGED_LATER for part in parts for record in part.stored.scenarios):
+        raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=directory))
+    return parts
+
+
+def _last_ids(directory: Path) -> Sequence[str]:
+    """All runs of a merge, one of a drill, and none of a command that failed early."""
+    stored, attempt = attempts.stored_ids(directory), attempts.last(directory)
+    if attempt is None:
+        return sorted({last_run.run_of(stream) for stream in last_run.streams(directory)} - {""}) or stored[-1:]
+    if attempt.command == attempts.MERGE and not last_run.beginnings(directory, merged=False):
+        return attempt.runs
+    return [each for each in stored if each not in attempt.earlier][-1:]
+
+
+def failures_without_a_run(directory: Path, max_age: timedelta) -> list[Message]:
+    """What failed in a directory whose last command stored no whole run, if that began within `max_age`.
+
+    Only names are taken from a killed run: its reports were not swept for secrets.
+    """
+    attempt, since = attempts.last(directory), time.time() - max_age.total_seconds()
+    if attempt and attempt.command == attempts.MERGE and attempt.status == ExitStatus.FAILED:
+        return [ended_badly(directory, ExitStatus.FAILED)] if attempt.began >= since else []
+    checkpoint = max(directory.glob(f"results/{UNFINISHED}/*Z-*.json"), default=None)
+    if checkpoint is None or checkpoint.stem < max(attempts.stored_ids(directory), default=""):
+        return []
+    stored = read(checkpoint)
+    # A run keeps its start in whole seconds.
+    if stored.run.began + 1 < max(since, attempt.began if attempt else 0):
+        return []
+    return [
+        said("{directory}: {name} failed there before the run was killed", directory=directory, name=name)
+        for name in (label(each.name, each.trial) for each in stored.scenarios if each.status == "failed")
+    ]
+
+
+def ended_badly(directory: Path, status: int) -> Message:
+    """The sentence for a part whose exit status is worse than its results."""
+    return said(
+        "{directory}: the last command there ended with {status}; see its output", directory=directory, status=status
+    )
