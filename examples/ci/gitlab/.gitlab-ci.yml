@@ -19,7 +19,6 @@ variables:
 default:
   # By its digest: what runs here is root. The same as in in-debian.
   image: debian:trixie-20260421@sha256:35b8ff74ead4880f22090b617372daff0ccae742eb5674455d542bef71ef1999
-  timeout: 75 minutes
   interruptible: true # by a newer pipeline of the same branch
   artifacts: &kept # a job's own `artifacts` replaces all of this
     name: reports-$CI_JOB_NAME_SLUG
@@ -32,6 +31,7 @@ default:
 
 drill on containers:
   tags: [swarmdrill-privileged]
+  timeout: 75 minutes # in each job: GitLab ignores it under `default`
   rules:
     - if: $CI_PIPELINE_SOURCE =~ /^(merge_request_event|schedule|web)$/
   script:
@@ -40,6 +40,7 @@ drill on containers:
 # The same in four jobs side by side, and then together.
 drill in parts:
   tags: [swarmdrill-privileged]
+  timeout: 75 minutes
   parallel: 4
   rules:
     - if: $CI_PIPELINE_SOURCE =~ /^(schedule|web)$/
@@ -52,6 +53,7 @@ drill in parts:
 
 put the parts together:
   tags: [swarmdrill-privileged]
+  timeout: 75 minutes
   needs: [drill in parts]
   rules:
     - if: $CI_PIPELINE_SOURCE =~ /^(schedule|web)$/
@@ -65,6 +67,7 @@ put the parts together:
 
 drill on machines:
   tags: [swarmdrill-kvm]
+  timeout: 75 minutes
   rules:
     - if: $CI_PIPELINE_SOURCE =~ /^(schedule|web)$/
   variables:

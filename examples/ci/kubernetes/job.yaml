@@ -9,11 +9,13 @@ spec:
   completionMode: Indexed
   completions: 4
   parallelism: 4
-  backoffLimit: 0 # a drill that failed is an answer, and is not asked for again
+  backoffLimitPerIndex: 0 # a drill that failed is an answer: it is not repeated, and the others go on (Kubernetes 1.29)
   activeDeadlineSeconds: 3600
   template:
     spec:
       restartPolicy: Never
+      shareProcessNamespace: true # so that process 1 is the pod's, which reaps what the engine leaves
+      terminationGracePeriodSeconds: 300 # a drill that is stopped stores what it has found
       containers:
         - name: drill
           # By its digest: what runs here is root. The same as in in-debian.
@@ -23,7 +25,7 @@ spec:
             - ci/swarmdrill/prepare-debian
             - sh
             - -c
-            - swarmdrill drill -n auto --shard="$((JOB_COMPLETION_INDEX + 1))/4" --reports-dir="reports/part-$JOB_COMPLETION_INDEX"
+            - exec swarmdrill drill -n auto --shard="$((JOB_COMPLETION_INDEX + 1))/4" --reports-dir="reports/part-$JOB_COMPLETION_INDEX"
           env:
             - name: PACKAGE # which swarmdrill: a commit, or the path of a wheel in the repository
               value: swarmdrill @ git+https://github.com/OWNER/swarmdrill@COMMIT

@@ -10,7 +10,7 @@ from pathlib import Path
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.fleet import batch, fresh_shards, merged_files, merging
-from swarmdrill.fleet.parts import Part
+from swarmdrill.fleet.parts import Part, damaged_junit
 from swarmdrill.report import attempts, last_run
 from swarmdrill.results.records import read
 
@@ -67,7 +67,7 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     jobs = {place / batch.JOBS / name: job for place, each in shards for name, job in each.ended.items()}
     changed = [place for place, job in jobs.items() if batch.documents(place) != job.documents]
     missing = [said("{directory}: its documents are missing or were changed", directory=place) for place in changed]
-    missing += stale
+    missing += [*stale, *damaged_junit(jobs)]
     there = {place.name for place in jobs}
     missing += [
         said("missing: {name}, of shard {number}/{of}", name=name, number=number, of=first.shard.of)

@@ -3,13 +3,14 @@
 import re
 import shutil
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from xml.etree import ElementTree
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.fleet.merging import Merged
-from swarmdrill.fleet.parts import Part
+from swarmdrill.fleet.parts import Part, junit_suites
 from swarmdrill.report import last_run
 from swarmdrill.report.allure import session
 from swarmdrill.report.allure.interrupted import write_in_place
@@ -35,7 +36,7 @@ def write(merged: Merged, reports: Path) -> Path:
     last_run.remove_documents(reports, filter(_OF_A_PART.fullmatch, there))
     last_run.remove(reports, results)
     for path in (reports / "junit").glob("*.xml"):
-        if all(re.fullmatch(rf"{last_run.SUITE}( \d+)+", suite.get("name", "")) for suite in _suites(path)):
+        if all(re.fullmatch(rf"{last_run.SUITE}( \d+)+", suite.get("name", "")) for suite in junit_suites(path)):
             path.unlink()  # of the last merge
     session.mark(results)
     (reports / "results").mkdir(exist_ok=True)
@@ -84,11 +85,13 @@ def _merge_junit(directories: Sequence[Path], target: Path) -> None:
     for name in sorted({path.name for directory in directories for path in directory.glob("*.xml")}):
         suites = ElementTree.Element("testsuites")
         for number, directory in enumerate(directories, start=1):
-            for suite in _suites(directory / name):
-                suite.set("name", f"{suite.get('name', '')} {number}".strip())
-                suites.append(suite)
-        target.mkdir(exist_ok=True)
-        ElementTree.ElementTree(suites).write(target / name, encoding="utf-8", xml_declaration=True)
+            with suppress(UsageProblem):  # the merge is red for it: `parts.damaged_junit`
+                for suite in junit_suites(directory / name):
+                    suite.set("name", f"{suite.get('name', '')} {number}".strip())
+                    suites.append(suite)
+        if len(suites):
+            target.mkdir(exist_ok=True)
+            ElementTree.ElementTree(suites).write(target / name, encoding="utf-8", xml_declaration=True)
 
 
 def _write_absent(problems: Sequence[Message], reports: Path) -> None:
@@ -108,7 +111,7 @@ def _write_absent(problems: Sequence[Message], reports: Path) -> None:
 def add_failure(problem: Message, reports: Path) -> None:
     """Add a failure that no scenario has to the JUnit file and to Allure's results."""
     path, suites = last_run.junit(reports), ElementTree.Element("testsuites")
-    suites.extend(_suites(path))
+    suites.extend(junit_suites(path))
     suite = ElementTree.SubElement(suites, "testsuite", name=f"{last_run.SUITE} 0", tests="1", errors="0", failures="1")
     case = ElementTree.SubElement(suite, "testcase", classname="verdict", name=problem)
     ElementTree.SubElement(case, "failure", message=problem)
@@ -119,21 +122,16 @@ def add_failure(problem: Message, reports: Path) -> None:
 
 
 def has_failure(reports: Path) -> bool:
-    """Whether the JUnit file of a reports directory has a failed test."""
-    return any(suite.findall("testcase/failure") for suite in _suites(last_run.junit(reports)))
+    """Whether the JUnit file of a reports directory can be read and has a failed test."""
+    with suppress(UsageProblem):
+        return any(suite.findall("testcase/failure") for suite in junit_suites(last_run.junit(reports)))
+    return False
 
 
 def _require_junit(path: Path) -> None:
     """Raise UsageProblem for a file that is no result of tests, and would be replaced."""
-    if not _suites(path):
+    if not junit_suites(path):
         raise UsageProblem(said("{path} is no JUnit file, and would be replaced: move it away", path=path))
-
-
-def _suites(path: Path) -> list[ElementTree.Element]:
-    try:
-        return list(ElementTree.parse(path).getroot().iter("testsuite")) if path.exists() else []
-    except ElementTree.ParseError as problem:
-        raise UsageProblem(said("{path} is no JUnit file: {problem}", path=path, problem=problem)) from None
 
 
 def _environment(parts: Sequence[Part]) -> dict[str, str]:

@@ -10,7 +10,15 @@ from pathlib import Path
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
-from swarmdrill.fleet.parts import Part, ended_badly, failures_without_a_run, parts_in
+from swarmdrill.fleet.parts import (
+    Part,
+    damaged_junit,
+    ended_badly,
+    failures_before_the_kill,
+    is_failed_merge,
+    killed_run,
+    parts_in,
+)
 from swarmdrill.report import attempts
 from swarmdrill.results.planned import ProfileRecord, is_same_run
 from swarmdrill.results.records import RunRecord, ScenarioRecord, too_little
@@ -66,13 +74,16 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     parts = tuple(each for each in found if isinstance(each, Part))
     # A shard that died hides nothing that the others found. It is red by itself: it may be the only one of its engine.
     missing = [each for each in found if not isinstance(each, Part)]
-    unfinished = [each for each in directories if each not in {part.directory for part in there}]
-    failed = tuple(failure for each in unfinished for failure in failures_without_a_run(each, max_age))
-    if not parts:
-        if not failed:
-            raise UsageProblem(missing[0])
-        return Merged((), tuple(missing), (), failed)
-    _require_one(parts, "version", lambda run: version_of(run.swarmdrill, commit=run.commit, clean=run.clean))
+    missing += damaged_junit(part.directory for part in parts)
+    killed = [each for each in map(killed_run, directories) if each and not _too_old(each, there, max_age)]
+    failed = (
+        *(failure for each in killed for failure in failures_before_the_kill(each)),
+        *(ended_badly(each, ExitStatus.FAILED) for each in directories if is_failed_merge(each, max_age)),
+    )
+    if not parts and not failed:
+        raise UsageProblem(missing[0])
+    if counted := (*parts, *killed):
+        _require_one(counted, "version", lambda run: version_of(run.swarmdrill, commit=run.commit, clean=run.clean))
     columns: defaultdict[tuple[object, ...], list[Part]] = defaultdict(list)
     for part in parts:
         columns[part.column].append(part)

@@ -1,10 +1,11 @@
 """What the last command left in a reports directory: whole runs, or only the news of a failure."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from pathlib import Path
+from xml.etree import ElementTree
 
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, said
@@ -38,10 +39,15 @@ class Part:
 def parts_in(directory: Path) -> Sequence[Part | Message]:
     """The runs of the last command in a directory, or why it has none."""
     if not attempts.stored_ids(directory):
+        if killed_run(directory):
+            return [said("{directory}: no run is stored there, since it was killed", directory=directory)]
         return [
             said("{directory}: no run is stored there; name the reports directory of each shard", directory=directory)
         ]
-    parts = [Part(directory, read(directory / "results" / f"{id_}.json")) for id_ in _last_ids(directory)]
+    try:
+        parts = [Part(directory, read(directory / "results" / f"{id_}.json")) for id_ in _last_ids(directory)]
+    except UsageProblem as damaged:
+        return [damaged.message]
     # A run keeps its start in whole seconds, so it may have ended one later.
     began = max(last_run.beginnings(directory, merged=False), default=0)
     if all(began > part.stored.run.ended + 1 for part in parts):
@@ -63,25 +69,51 @@ def _last_ids(directory: Path) -> Sequence[str]:
     return [each for each in stored if each not in attempt.earlier][-1:]
 
 
-def failures_without_a_run(directory: Path, max_age: timedelta) -> list[Message]:
-    """What failed in a directory whose last command stored no whole run, if that began within `max_age`.
-
-    Only names are taken from a killed run: its reports were not swept for secrets.
-    """
-    attempt, since = attempts.last(directory), time.time() - max_age.total_seconds()
-    if attempt and attempt.command == attempts.MERGE and attempt.status == ExitStatus.FAILED:
-        return [ended_badly(directory, ExitStatus.FAILED)] if attempt.began >= since else []
+def killed_run(directory: Path) -> Part | None:
+    """The checkpoint of the last command in a directory, where that stored no whole run."""
     checkpoint = max(directory.glob(f"results/{UNFINISHED}/*Z-*.json"), default=None)
-    if checkpoint is None or checkpoint.stem < max(attempts.stored_ids(directory), default=""):
-        return []
-    stored = read(checkpoint)
+    if checkpoint is None or checkpoint.stem <= max(attempts.stored_ids(directory), default=""):
+        return None
+    try:
+        stored, attempt = read(checkpoint), attempts.last(directory)
+    except UsageProblem:  # the run is missing all the same
+        return None
     # A run keeps its start in whole seconds.
-    if stored.run.began + 1 < max(since, attempt.began if attempt else 0):
-        return []
+    return None if attempt and attempt.began > stored.run.began + 1 else Part(directory, stored)
+
+
+def failures_before_the_kill(killed: Part) -> list[Message]:
+    """Only names are taken from a killed run: its reports were not swept for secrets."""
     return [
-        said("{directory}: {name} failed there before the run was killed", directory=directory, name=name)
-        for name in (label(each.name, each.trial) for each in stored.scenarios if each.status == "failed")
+        said("{directory}: {name} failed there before the run was killed", directory=killed.directory, name=name)
+        for name, record in zip(killed.labels, killed.stored.scenarios, strict=True)
+        if record.status == "failed"
     ]
+
+
+def is_failed_merge(directory: Path, max_age: timedelta) -> bool:
+    """Whether the last command there, within `max_age`, was a merge that had failures of killed runs alone."""
+    last = attempts.last(directory)
+    if last is None or time.time() - last.began > max_age.total_seconds():
+        return False
+    return (last.command, last.status, last.runs) == (attempts.MERGE, ExitStatus.FAILED, ())
+
+
+def junit_suites(path: Path) -> list[ElementTree.Element]:
+    """The suites of a JUnit file, none where it is not there. Raises UsageProblem where it is damaged."""
+    try:
+        return list(ElementTree.parse(path).getroot().iter("testsuite")) if path.exists() else []
+    except ElementTree.ParseError as problem:
+        raise UsageProblem(said("{path} is no JUnit file: {problem}", path=path, problem=problem)) from None
+
+
+def damaged_junit(directories: Iterable[Path]) -> Iterator[Message]:
+    """A sentence for each JUnit file of these reports directories that cannot be read, as after a full disk."""
+    for path in sorted({path for each in directories for path in each.glob("junit/*.xml")}):
+        try:
+            junit_suites(path)
+        except UsageProblem as damaged:
+            yield damaged.message
 
 
 def ended_badly(directory: Path, status: int) -> Message:

@@ -151,16 +151,19 @@ class Reporting:
         run = getattr(report, "node", None), report.nodeid
         self._phases[run][report.when] = report
         # The report of a worker that died is of no phase, and no other follows.
-        if report.when in ("setup", "call"):
-            return
-        record = self._record(self._phases.pop(run))
+        if report.when not in ("setup", "call"):
+            record = self._record(self._phases.pop(run))
+            if not self._worker:
+                reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
+                reporter.ensure_newline()
+                reporter.write_line(summary.line(record))
         if not self._worker:
-            reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
-            reporter.ensure_newline()
-            reporter.write_line(summary.line(record))
-            if self._file.checkpoint_is_due(self.records):
+            # A tear-down takes long enough for a kill, so a failure does not wait for it.
+            failing = (phases for phases in self._phases.values() if any(each.failed for each in phases.values()))
+            known = [*self.records, *(record_of(each, partial(collected_name, self._config)) for each in failing)]
+            if self._file.checkpoint_is_due(known):
                 # The drill goes on after a problem. The summary names it, if it lasts.
-                self._file.checkpoint(self.records)
+                self._file.checkpoint(known)
 
     def _record(self, phases: Mapping[str, Any]) -> ScenarioRecord:
         record = record_of(phases, partial(collected_name, self._config))
@@ -225,7 +228,7 @@ class Reporting:
         terminalreporter.write_line(f"  {localized(kept)}")
         for problem in self._too_little():
             terminalreporter.write_line(f"  {localized(problem)}", red=True)
-        summary.write_page(self.records, report)
+        summary.write_page(self.records, report, self._too_little())
         if self._settings.export != "never":
             from swarmdrill.report.export import archives  # noqa: PLC0415  (most sessions write none)
 

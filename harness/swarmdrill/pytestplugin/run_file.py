@@ -46,18 +46,19 @@ class RunFile:
         self._load = facts.load()
         self._written = time.monotonic()
         self._checkpoint: Path | None = None
+        self._has_failure = False
 
     def checkpoint_is_due(self, records: Sequence[ScenarioRecord]) -> bool:
-        """Whether the last record is the first failure, or nothing was stored for five minutes."""
-        *earlier, last = (record.status == "failed" for record in records)
-        return (last and not any(earlier)) or time.monotonic() - self._written >= CHECKPOINT_SECONDS
+        """Whether these have the first failure, or nothing was stored for five minutes."""
+        is_first = not self._has_failure and _any_failed(records)
+        return is_first or (bool(records) and time.monotonic() - self._written >= CHECKPOINT_SECONDS)
 
-    def checkpoint(self, records: Iterable[ScenarioRecord]) -> str:
+    def checkpoint(self, records: Sequence[ScenarioRecord]) -> str:
         """Store the scenarios that have ended. Returns a line for the terminal: the path, or why not.
 
         A checkpoint lies apart, so that nobody takes it for a whole run whose reports were swept for secrets.
         """
-        self._written = time.monotonic()
+        self._written, self._has_failure = time.monotonic(), _any_failed(records)
         try:
             self._checkpoint = _write(StoredRun(self._run(), tuple(records)), self._settings.stored_runs / UNFINISHED)
         except OSError as problem:
@@ -120,6 +121,10 @@ class RunFile:
         """That of the machines, on the host that they are on."""
         settings = self._settings
         return registry.for_lab(default_lab(), settings) if settings.reuse else registry.asked_for(settings)
+
+
+def _any_failed(records: Iterable[ScenarioRecord]) -> bool:
+    return any(record.status == "failed" for record in records)
 
 
 def _write(stored: StoredRun, directory: Path) -> Path:

@@ -47,9 +47,9 @@ def line(record: ScenarioRecord) -> str:
     return f"{_MARKS[record.status]} {localized(title)}  {_seconds(record.lasted):>8}{word}"
 
 
-def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None) -> str:
+def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None, problems: Sequence[str] = ()) -> str:
     """The same for `GITHUB_STEP_SUMMARY`; links to nothing, since the report is an artifact there."""
-    lines = ["## swarmdrill", "", _count(records), ""]
+    lines = ["## swarmdrill", "", *(f"✗ {_cell(localized(each))}\n" for each in problems), _count(records), ""]
     if told := _overhead(records):
         lines[-1:] = ["", f"{told[0].upper()}{told[1:]}", ""]
     if records:
@@ -83,9 +83,9 @@ def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None) ->
     return "\n".join(lines) + "\n"
 
 
-def write_page(records: Sequence[ScenarioRecord], report: Path | str | None) -> None:
-    """Add the summary to the page that GitHub shows of a job, where this is one."""
-    add_to_page(as_markdown(records, report))
+def write_page(records: Sequence[ScenarioRecord], report: Path | str | None, problems: Sequence[str]) -> None:
+    """Add the summary to the page that GitHub shows of a job, where this is one; `problems` stand first."""
+    add_to_page(as_markdown(records, report, problems))
 
 
 def add_to_page(markdown: str) -> None:

@@ -1,7 +1,6 @@
 """The examples for CI: `make lint` validates them, their shell is shell, and their names are this project's."""
 
 import configparser
-import os
 import re
 import shlex
 import shutil
@@ -58,7 +57,6 @@ def read(example: str) -> Any:
 
 
 # The same for GitLab and for everybody else: in-debian is run with it below.
-IMAGE = read("examples/ci/gitlab/.gitlab-ci.yml")["default"]["image"]
 
 
 def jobs(content: Any) -> dict[str, Any]:
@@ -205,87 +203,4 @@ def test_reports_are_kept_whatever_happens_on_gitlab() -> None:
     for name, job in jobs(pipeline).items():
         kept = job.get("artifacts", usual)
         assert (kept.get("when"), kept.get("paths")) == ("always", ["reports/"]), name
-
-
-@pytest.fixture
-def checkout(tmp_path: Path) -> Path:
-    """The scripts in a checkout of their own, with programs that only say how they were called."""
-    root = tmp_path / "a repository"
-    shutil.copytree(CI, root / "ci" / "swarmdrill")
-    (tmp_path / "bin").mkdir()
-    for name in ("docker", "apt-get", "chown", "python3", "swarmdrill", "pip"):
-        program = tmp_path / "bin" / name
-        program.write_text(f'#!/bin/sh\necho "{name} $*"\nexit "${{DOCKER_STATUS:-0}}"\n', encoding="utf-8")
-        program.chmod(0o755)
-    (tmp_path / "place").mkdir()
-    (tmp_path / "place" / "bin").symlink_to(tmp_path / "bin")
-    return root
-
-
-def call(checkout: Path, script: str, *command: str, **variables: str) -> tuple[int, list[str]]:
-    """Exit status and output of one of the scripts; it never sees this machine's control groups."""
-    inherited = {
-        key: value for key, value in os.environ.items() if not key.startswith(("GITHUB_", "OWNER", "SWARMDRILL_"))
-    }
-    path = f"{checkout.parent / 'bin'}{os.pathsep}{inherited['PATH']}"
-    done = subprocess.run(
-        [checkout / "ci" / "swarmdrill" / script, *command],
-        cwd=checkout.parent,
-        env={
-            **inherited,
-            "PATH": path,
-            "CGROUPS": str(checkout.parent / "cgroup"),
-            "PACKAGE": "a wheel",
-            "PLACE": str(checkout.parent / "place"),
-            **variables,
-        },
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-    )
-    return done.returncode, done.stdout.splitlines()
-
-
-def test_in_debian_runs_the_command_in_a_privileged_container(checkout: Path) -> None:
-    status, said = call(checkout, "in-debian", "swarmdrill", "drill", "-n", "auto", SWARMDRILL_ENGINE="28.5.2")
-    assert status == 0
-    assert said[0].startswith("docker run --rm --init")
-    assert f"--privileged --volume /var/lib/docker --volume {checkout}:{checkout} --workdir {checkout}" in said[0]
-    assert said[0].endswith(f" {IMAGE} {checkout}/ci/swarmdrill/prepare-debian swarmdrill drill -n auto")
-    assert "--env PACKAGE --env SWARMDRILL_ENGINE " in said[0]
-    assert "GITHUB_STEP_SUMMARY" not in said[0]
-    _, said = call(checkout, "in-debian", "true", GITHUB_STEP_SUMMARY="/some/summary")
-    assert "--env GITHUB_STEP_SUMMARY --volume /some/summary:/some/summary" in said[0]
-
-
-def test_in_debian_fails_as_the_command_does(checkout: Path) -> None:
-    assert call(checkout, "in-debian", "swarmdrill", "drill", DOCKER_STATUS="2")[0] == 2
-
-
-def test_prepare_debian_gets_what_set_up_needs_and_gives_files_back(checkout: Path) -> None:
-    status, said = call(checkout, "prepare-debian", "sh", "-c", "pwd; exit 3", OWNER="1000:1000")
-    assert status == 3
-    assert said[0] == "apt-get update --quiet"
-    assert said[1].endswith("--no-install-recommends ca-certificates git python3 python3-venv")
-    assert said[2:5] == [
-        f"python3 -m venv {checkout.parent / 'place'}",
-        "pip install --quiet --disable-pip-version-check a wheel",
-        "swarmdrill setup",
-    ]
-    assert said[5:] == [str(checkout), "chown --recursive --no-dereference 1000:1000 ."]
-    assert call(checkout, "prepare-debian", "true")[1][5:] == []
-
-
-@pytest.mark.parametrize("nested", [True, False])
-def test_control_groups_are_handed_down_in_a_container_only(checkout: Path, nested: bool) -> None:
-    """A host's root group, which has no cgroup.type, must stay as it is."""
-    cgroup = checkout.parent / "cgroup"
-    cgroup.mkdir()
-    for name, content in (("cgroup.procs", "1\n7\n"), ("cgroup.controllers", "cpu memory pids\n")):
-        (cgroup / name).write_text(content, encoding="ascii")
-    if nested:
-        (cgroup / "cgroup.type").touch()
-    assert call(checkout, "prepare-debian", "true")[0] == 0
-    assert (cgroup / "init" / "cgroup.procs").exists() is nested
-    control = cgroup / "cgroup.subtree_control"
-    assert (control.read_text(encoding="ascii") if control.exists() else "") == ("+cpu +memory +pids\n" * nested)
+        assert "timeout" in pipeline.get(job.get("extends"), job), "that of `default` is ignored (gitlab#213634)"

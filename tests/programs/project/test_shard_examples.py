@@ -103,13 +103,15 @@ def kubernetes(repository: Path) -> Iterator[str]:
     job = read("kubernetes/job.yaml")["spec"]
     (container,) = job["template"]["spec"]["containers"]
     assert (job["completions"], job["completionMode"]) == (PARTS, "Indexed")
+    assert (job.get("backoffLimit"), job["backoffLimitPerIndex"]) == (None, 0), "a red pod would end the others"
     for index in range(PARTS):
         run(repository, container["command"], JOB_COMPLETION_INDEX=str(index))
     yield run(repository, ["sh", "-c", merge_in("kubernetes/job.yaml")])
 
 
 def slurm(repository: Path) -> Iterator[str]:
-    for task in range(1, PARTS + 1):
+    ((first, last),) = re.findall(r"#SBATCH --array=(\d+)-(\d+)", (CI / "slurm" / "drill.sbatch").read_text())
+    for task in range(int(first), int(last) + 1):
         array = {"SLURM_ARRAY_TASK_ID": str(task), "SLURM_ARRAY_TASK_COUNT": str(PARTS), "SLURM_JOB_ID": "7"}
         run(repository, [str(CI / "slurm" / "drill.sbatch")], **array)
     yield run(repository, ["sh", "-c", merge_in("slurm/drill.sbatch")])

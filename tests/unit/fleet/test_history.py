@@ -94,6 +94,25 @@ def test_shards_are_one_run_and_each_night_is_one(tmp_path: Path, known: Index) 
 
 
 @pytest.mark.parametrize(
+    ("nights", "changed"),
+    [("HR H", False), ("HR HH", True), ("HH R", True), ("HR H HR", False), ("HH H HR", True)],
+)
+def test_an_absent_shard_changes_no_claim(tmp_path: Path, known: Index, nights: str, changed: bool) -> None:
+    """Each word is a night, each letter a shard of two that found D1 held or refuted."""
+    planned = (("a",), ("b",))
+    for night, shards in enumerate(nights.split(), start=1):
+        for part, letter in enumerate(shards, start=1):
+            one = record(says("D1", HELD if letter == "H" else REFUTED), name=planned[part - 1][0])
+            about = {"shard": ShardRecord(part, digest(planned), planned), "started": f"2025-11-0{night}T09:00:00Z"}
+            ran(tmp_path, 2 * night + part, one, **about)
+    found, missing = looked(known, tmp_path), [2 - len(each) for each in reversed(nights.split())]
+    assert ("D1" in [change.row.name for change in found.changes]) == changed
+    assert [run["missing"] for run in json.loads(document.as_json(found))["runs"]] == missing
+    assert html.as_html(found).count(">1 missing<") == sum(missing)
+    assert ("The newest run is incomplete" in html.as_html(found)) == bool(missing[0])
+
+
+@pytest.mark.parametrize(
     ("failed", "changes"), [((1, 20), 1), ((20, 1), 1), ((1, 2), 0)], ids=["far more", "far fewer", "by chance"]
 )
 def test_a_share_that_is_another_is_a_change(

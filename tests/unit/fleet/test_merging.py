@@ -249,11 +249,3 @@ def test_a_shard_is_not_written_over(tmp_path: Path) -> None:
     parts = all_shards(tmp_path)
     with pytest.raises(UsageProblem, match="is one of the shards"):
         merged_files.write(merge(parts), parts[0])
-
-
-def test_a_junit_file_that_was_cut_off_is_named(tmp_path: Path) -> None:
-    part = shard(tmp_path, 1, planned=(("a",),))
-    left_by(part)
-    (part / "junit" / "scenarios.xml").write_text("<testsuites>")
-    with pytest.raises(UsageProblem, match=r"scenarios\.xml is no JUnit file"):
-        merged_files.write(merge([part]), tmp_path / "all")

@@ -92,10 +92,11 @@ def test_a_merge_of_a_merge_says_the_same(status: str, more: tuple[str, ...], en
     assert {path.name for path in Path("reports").glob("events*")} == {f"events-{run_id(n)}.jsonl" for n in (1, 2)}
 
 
-def killed(name: str, status: str, minutes: int = 1) -> None:
+def killed(name: str, status: str, minutes: int = 1, number: int = 9, commit: str = "0") -> None:
     """Plant the checkpoint of a drill that began so many minutes ago."""
     started = f"{datetime.now(UTC) - timedelta(minutes=minutes):%Y-%m-%dT%H:%M:%SZ}"
-    write(a_run(record(name=name, status=status), id=run_id(9), started=started), Path(name, "results", UNFINISHED))
+    run = a_run(record(name=name, status=status), id=run_id(number), started=started, commit=commit)
+    write(run, Path(name, "results", UNFINISHED))
 
 
 @pytest.mark.parametrize(
@@ -115,6 +116,43 @@ def test_that_failure_needs_no_other_part_and_lasts_until_the_next_command() -> 
     assert (main(["drill", "--reports-dir=a", "--managers=x"]), main(["merge", "a", "b"])) == (2, 3)
     drill("a")
     assert main(["merge", "a", "b"]) == 0
+
+
+def test_only_the_newest_checkpoint_counts_until_a_whole_run_follows_and_only_of_this_commit() -> None:
+    drill("b")
+    killed("a", "passed", number=5)
+    killed("a", "failed", number=6)
+    assert main(["merge", "a", "b"]) == 1
+    killed("a", "failed", number=7, commit="another")
+    assert main(["merge", "a", "b"]) == 2
+    now = f"{datetime.now(UTC):%Y-%m-%dT%H:%M:%SZ}"
+    write(a_run(record(name="a"), id=run_id(8), started=now, commit="0"), Path("a/results"))
+    assert main(["merge", "a", "b"]) == 0
+
+
+def test_the_terminal_githubs_page_and_export_tell_of_that_failure(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("GITHUB_STEP_SUMMARY", "page.md")
+    drill("a")
+    attempts.begin("drill", Path("a"))
+    killed("a", "failed", minutes=0)
+    drill("b")
+    assert main(["merge", "a", "b"]) == 1
+    assert "a failed there" in capsys.readouterr().err
+    assert "a failed there" in Path("page.md").read_text().partition("1 passed")[0]
+    assert (main(["export", "--reports-dir=a"]), "a failed there" in capsys.readouterr().out) == (2, True)
+    assert (main(["export"]), "ended with 1" in capsys.readouterr().out) == (0, True)
+
+
+@pytest.mark.parametrize("file", [JUNIT, f"results/{run_id(1)}.json"])
+@pytest.mark.parametrize(("status", "ended"), [("failed", 1), ("passed", 3)])
+def test_a_file_that_was_cut_off_is_named_and_hides_no_failure(file: str, status: str, ended: int) -> None:
+    drill("a")
+    drill("b", status)
+    Path("a", file).write_text("")
+    assert main(["merge", "a", "b"]) == ended
+    assert f"a/{file}" in Path("reports/junit/no-verdict.xml").read_text()
 
 
 @pytest.mark.session

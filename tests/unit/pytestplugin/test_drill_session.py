@@ -232,8 +232,9 @@ def test_a_session_that_is_killed_leaves_a_checkpoint_that_is_no_whole_run(tmp_p
         merging.merge([session.reports])
 
 
-def test_the_first_failure_is_stored_at_once_and_outlives_a_kill(tmp_path: Path) -> None:
-    failing = KILLED.replace("run_file.CHECKPOINT_SECONDS = 0", "").replace("pass", "assert False", 1)
+def test_the_first_failure_is_stored_at_once_and_outlives_a_kill_in_its_tear_down(tmp_path: Path) -> None:
+    failing = KILLED.replace("run_file.CHECKPOINT_SECONDS = 0", "").replace("test_first()", "test_first(request)")
+    failing = failing.replace("pass", "request.addfinalizer(test_killed); assert False", 1)
     (tmp_path / "test_killed.py").write_text(failing)
     session = drill(tmp_path, "test_killed.py", "--deselect=test_it.py")
     assert session.status == -signal.SIGKILL, session.text

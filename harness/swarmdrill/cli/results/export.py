@@ -3,9 +3,12 @@
 import argparse
 
 from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
+from swarmdrill.fleet import parts
+from swarmdrill.report import attempts
 from swarmdrill.report.export import archives
 
 
@@ -21,8 +24,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> None:
-    """Write them, and say where they are."""
+    """Write them, and say where they are. Raises UsageProblem where the last run was killed, or there is none."""
     reports = settings.reports_dir
+    if killed := parts.killed_run(reports):
+        for failure in parts.failures_before_the_kill(killed):
+            print(localized(failure))
+        raise UsageProblem(
+            said("run {name} has not ended, or was killed: its files may hold secrets", name=killed.stored.run.id)
+        )
     statuses = archives.DRILLED if arguments.all else archives.BAD
     runs = archives.last_runs(reports, settings.stored_runs)
     found = [
@@ -41,5 +50,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
                 )
             )
         )
+        if (last := attempts.last(reports)) and last.status:
+            print(localized(parts.ended_badly(reports, last.status)))
     for each in found:
         print(each)

@@ -68,6 +68,8 @@ def _looked(file: Path, directories: list[Path], most: int) -> grid.Grid:
 
 def _say(found: grid.Grid) -> None:
     print(localized(said("{stored} stored runs, {columns} shown", stored=found.stored, columns=len(found.columns))))
+    if found.incomplete:
+        print(localized(found.incomplete))
     changes = found.changes
     for change in changes[:SHOWN]:
         was, became = change.before, change.after

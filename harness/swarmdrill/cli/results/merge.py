@@ -57,7 +57,7 @@ def _of_drills(merged: merging.Merged, settings: Settings) -> ExitStatus:
     results = merged_files.write(merged, settings.reports_dir)
     report = _report(results, settings)
     print(summary.as_text(merged.records, report), end="")
-    summary.write_page(merged.records, report)
+    summary.write_page(merged.records, report, merged.problems)
     for problem in merged.problems:
         print(f"  {localized(problem)}", file=sys.stderr)
     return merged.status

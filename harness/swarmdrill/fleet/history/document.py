@@ -26,6 +26,7 @@ class HistoryRun:
     provider: Text
     engine: Text
     commit: Text
+    missing: Annotated[int, Field(description="how many planned scenarios have no result", ge=0)] = 0
 
 
 @dataclass(frozen=True, config=OPEN)
@@ -77,8 +78,8 @@ def as_json(grid: Grid) -> str:
     found = HistoryDocument(
         stored=grid.stored,
         runs=tuple(
-            HistoryRun(run.id, run.started, run.provider, run.engine, run.commit)
-            for run in (column.first for column in grid.columns)
+            HistoryRun(run.id, run.started, run.provider, run.engine, run.commit, missing)
+            for run, missing in ((column.first, column.missing) for column in grid.columns)
         ),
         rows=tuple(
             HistoryRow(_kind(row.kind), row.name, row.title, tuple(map(_counts, row.cells))) for row in grid.rows

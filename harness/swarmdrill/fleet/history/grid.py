@@ -10,7 +10,7 @@ from itertools import groupby
 from pathlib import Path
 
 from swarmdrill.base.events import Outcome
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.base.statistics import wilson
 from swarmdrill.fleet.history.index import Index, IndexedResult, IndexedRun, as_mapping
 from swarmdrill.results.claims import all_claims, outcome_word
@@ -50,6 +50,11 @@ class GridColumn:
     def first(self) -> IndexedRun:
         """The one that began first."""
         return self.runs[-1]
+
+    @property
+    def missing(self) -> int:
+        """How many planned scenarios have no result here: a shard is absent, or a run was cut short."""
+        return max(0, self.first.planned - sum(run.drilled for run in self.runs))
 
 
 @dataclass(frozen=True)
@@ -124,6 +129,13 @@ class Grid:
         return [row for row in self.rows if row.kind is kind]
 
     @property
+    def incomplete(self) -> Message:
+        """A warning where the newest run lacks scenarios, else UNSAID."""
+        if self.columns and (missing := self.columns[0].missing):
+            return said("The newest run is incomplete: it lacks {number} of its scenarios.", number=missing)
+        return UNSAID
+
+    @property
     def changes(self) -> list[RowChange]:
         """What the newest run found otherwise."""
         found = (self._change(row) for row in self.rows)
@@ -134,9 +146,17 @@ class Grid:
             return None
         newest, *others = self.columns
         for column, before in zip(others, row.cells[1:], strict=True):
-            if before is not None and column.first.machines == newest.first.machines:
-                return RowChange(row, before, after, column) if after.differs_from(before) else None
+            if before is None or column.first.machines != newest.first.machines or _may_lack(column, before, after):
+                continue
+            is_change = after.differs_from(before) and not _may_lack(newest, after, before)
+            return RowChange(row, before, after, column) if is_change else None
         return None
+
+
+def _may_lack(column: GridColumn, cell: GridCell, other: GridCell) -> bool:
+    """Whether a column's missing scenarios may be all that tells its cell from another. A worse outcome is news."""
+    is_worse = _WORST.index(cell.outcome) < _WORST.index(other.outcome)
+    return column.missing > 0 and cell.trials < other.trials and not is_worse
 
 
 def grid(index: Index, most: int) -> Grid:

@@ -13,11 +13,11 @@ from swarmdrill.results.precedence import verdict_on
 from swarmdrill.results.records import SCHEMA, RunRecord, StoredRun, read
 
 # Another form of the tables makes the index anew.
-_FORM = 3
+_FORM = 4
 _TABLES = """
 CREATE TABLE run (
   path TEXT PRIMARY KEY, stamp TEXT, id TEXT, started TEXT, made_of TEXT, machines TEXT, engine TEXT, provider TEXT,
-  partition TEXT, part INTEGER
+  partition TEXT, part INTEGER, drilled INTEGER, planned INTEGER
 );
 CREATE TABLE found (path TEXT, kind TEXT, name TEXT, title TEXT, outcome TEXT, reason TEXT, times INTEGER);
 CREATE INDEX by_run ON found (path);
@@ -29,7 +29,8 @@ class IndexedRun:
     """A stored run; `commit` is empty where it is not known.
 
     `machines` says on what it was drilled, and with which procedure: what differs there is another experiment. Of a
-    shard, `partition` is that of all shards, and `part` its number.
+    shard, `partition` is that of all shards, and `part` its number. It `drilled` so many scenarios; all shards
+    together `planned` so many.
     """
 
     path: str
@@ -41,6 +42,8 @@ class IndexedRun:
     provider: str
     partition: str
     part: int
+    drilled: int
+    planned: int
 
 
 @dataclass(frozen=True)
@@ -109,7 +112,8 @@ class Index:
         machines = " ".join((run.provider, run.engine, f"{run.managers}+{run.workers}", *procedures))
         shard = (run.shard.partition, run.shard.number) if run.shard else ("", 0)
         columns = (path, stamp, run.id, run.started, run.commit, machines, run.engine, run.provider, *shard)
-        self._database.execute("INSERT INTO run VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", columns)
+        counts = (len(stored.scenarios), sum(map(len, run.shard.planned)) if run.shard else len(run.selected))
+        self._database.execute("INSERT INTO run VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", (*columns, *counts))
 
     def _add_results(self, path: str) -> None:
         rows = [(path, *what, times) for what, times in Counter(_found(read(Path(path)))).items()]
@@ -118,8 +122,8 @@ class Index:
     def runs(self) -> list[IndexedRun]:
         """All runs, the newest first; one that lies in two directories is there once."""
         asked = (
-            "SELECT min(path), id, started, made_of, machines, engine, provider, partition, part FROM run "
-            "GROUP BY id ORDER BY started DESC, id DESC"
+            "SELECT min(path), id, started, made_of, machines, engine, provider, partition, part, drilled, planned "
+            "FROM run GROUP BY id ORDER BY started DESC, id DESC"
         )
         return [IndexedRun(*row) for row in self._database.execute(asked)]
 

@@ -18,6 +18,7 @@ from swarmdrill.cli.main import main
 from swarmdrill.cli.procedures import certify
 from swarmdrill.cli.upgrades import upgrade
 from swarmdrill.fleet import batch
+from swarmdrill.report import attempts
 from swarmdrill.results.records import write
 
 Printed = pytest.CaptureFixture[str]
@@ -158,3 +159,19 @@ def test_files_count_by_their_contents(option: str) -> None:
     assert requests("upgrade", PAIRS[0], option.format("copy")) == first
     Path("blog/d.json").write_text('{"debug": true}')
     assert requests("upgrade", PAIRS[0], option.format("blog")) != first
+
+
+def test_a_shard_that_ended_worse_than_its_jobs_is_red() -> None:
+    assert (shard(1), shard(2), main(MERGE)) == (0, 0, 0)
+    attempt = attempts.last(Path("2"))
+    assert attempt is not None
+    attempts.end(attempt, Path("2"), 130)
+    assert main(MERGE) == 3
+
+
+def test_a_jobs_damaged_junit_file_is_red() -> None:
+    assert (shard(1), shard(2)) == (0, 0)
+    place = next(Path("1/jobs").iterdir()) / "junit"
+    place.mkdir(exist_ok=True)
+    (place / "scenarios.xml").write_text("<testsuites>")
+    assert main(MERGE) == 3
