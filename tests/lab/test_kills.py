@@ -50,7 +50,7 @@ PAIRS = [(signal.SIGINT, at_boot), (signal.SIGTERM, in_scenario), (signal.SIGKIL
     ],
 )
 def test_nothing_is_left(product: Product, number: signal.Signals, moment: Callable[[Run], None]) -> None:
-    run = product.drill(QUICK)
+    run = product.drill(QUICK, "-k", "restart" if moment is in_scenario else "leader")
     moment(run)
     run.signal(number)
     assert run.wait() != 0
@@ -63,7 +63,8 @@ def test_ctrl_c_lets_make_drill_take_its_lab_down(product: Product) -> None:
     run = product.make_drill("full-flow")
     in_scenario(run)
     lab = f"run-{run.pytest()}"
-    assert "machines" in leftovers(lab)
+    # The detector of all these tests sees every kind of leftover that a running lab has.
+    assert {"machines", "networks", "volumes", "directories", "sockets"} <= set(leftovers(lab))
     run.signal(signal.SIGINT)
     assert run.wait() != 0
     assert leftovers(lab) == {}, run.text()
@@ -80,15 +81,6 @@ def test_nothing_is_left_of_a_machine_that_is_exchanged(product: Product, number
     assert run.wait() != 0
     status = product.swarmdrill("status")
     assert leftovers(run.lab) == {}, f"{run.text()}\n{status.stdout}{status.stderr}"
-
-
-def test_the_detector_sees_a_lab(product: Product) -> None:
-    """The check above would notice: a running lab shows in every kind of leftover that it has."""
-    run = product.drill(QUICK)
-    in_scenario(run)
-    assert {"machines", "networks", "volumes", "directories", "sockets"} <= set(leftovers(run.lab))
-    run.signal(signal.SIGINT)
-    run.wait()
 
 
 def test_a_killed_worker_leaves_nothing(product: Product) -> None:

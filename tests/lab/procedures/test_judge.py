@@ -13,14 +13,13 @@ from swarmdrill.machines.capabilities import OWN_CLOCK, SNAPSHOTS
 
 # Three good ones, and nine mistakes. All are among the quickest: none waits for what never comes. None restores hot
 # copies of several managers: what comes of those is chance, from a swarm that is back to one that nobody leads.
-# pytest-xdist gives each of six workers two neighbours, so a long one stands beside a short one.
+# Each line is the share of one worker, and takes about as long as the others. More workers are slower: their probes
+# take the processors.
 CHOSEN = (
-    *("document-adds-a-variable", "files"),
-    *("document-into-what-is-there", "api-export-secrets-removed"),
-    *("tar-all-managers-lost", "service-waits-for-an-answer"),
-    *("tar-leaves-its-lock", "export-with-an-old-secret"),
-    *("tar-cut-off", "document-leaves-a-network"),
-    *("document-killed-while-it-starts", "tar-copies-again-while-it-runs"),
+    *("document-adds-a-variable", "tar-copies-again-while-it-runs", "api-export-secrets-removed"),
+    *("document-into-what-is-there", "tar-cut-off", "files"),
+    *("tar-all-managers-lost", "document-leaves-a-network", "export-with-an-old-secret"),
+    *("tar-leaves-its-lock", "document-killed-while-it-starts", "service-waits-for-an-answer"),
 )
 ON_MACHINES = [case for case in cases() if {SNAPSHOTS, OWN_CLOCK} & set(case.needs)]
 OTHERS = [case for case in cases() if case not in ON_MACHINES and case.name not in CHOSEN]

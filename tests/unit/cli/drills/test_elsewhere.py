@@ -56,6 +56,7 @@ def test_a_host_whose_disk_is_full_gets_nothing_more(hosts: Hosts) -> None:
     assert hosts.cases() == ["test_filling", "test_well"]
 
 
+@pytest.mark.nightly
 def test_the_other_workers_of_such_a_host_come_to_their_end(hosts: Hosts) -> None:
     """Where no other host is left, too; what the one that ended was at is missing then."""
     status, text = hosts.drill("-k", "lasts or disk-fills and not late", hosts=("alpha",))
@@ -65,6 +66,7 @@ def test_the_other_workers_of_such_a_host_come_to_their_end(hosts: Hosts) -> Non
 
 
 @BY_VERDICT
+@pytest.mark.nightly
 def test_only_a_failing_verdict_stays_with_a_full_disk(
     hosts: Hosts, holds: bool, ends: ExitStatus, outcome: str
 ) -> None:
@@ -73,6 +75,7 @@ def test_only_a_failing_verdict_stays_with_a_full_disk(
     assert ("[True] begins again" in text, "can drill no more" in text) == (holds, True), text
 
 
+@pytest.mark.nightly
 def test_what_had_its_outcome_does_not_begin_again(hosts: Hosts) -> None:
     """A refuted claim would go away with its host."""
     status, text = hosts.drill("-k", "well or later")
@@ -92,6 +95,7 @@ def test_nor_does_what_was_refuted_and_had_not_ended(hosts: Hosts) -> None:
 
 
 @BY_VERDICT
+@pytest.mark.nightly
 def test_a_tear_down_that_goes_with_its_host_counts_by_its_verdict(
     hosts: Hosts, holds: bool, ends: ExitStatus, outcome: str
 ) -> None:
@@ -100,6 +104,7 @@ def test_a_tear_down_that_goes_with_its_host_counts_by_its_verdict(
     assert (hosts.in_allure(), len(hosts.cases())) == ([outcome], 1)
 
 
+@pytest.mark.nightly
 def test_a_host_that_goes_while_others_get_ready_costs_nothing(hosts: Hosts) -> None:
     hosts.at_login("beta", "[ ! -e ready ] || exit 255")
     status, text = hosts.drill("-k", "well")
@@ -111,6 +116,7 @@ def test_a_greeting_is_not_taken_for_another_version(hosts: Hosts) -> None:
     assert "host beta: its shell prints 'Welcome'" in hosts.drill(hosts=("beta",))[1]
 
 
+@pytest.mark.nightly
 def test_a_host_that_goes_when_it_has_nothing_more_to_do_costs_nothing(hosts: Hosts) -> None:
     """Its workers have ended by then; what others found is kept."""
     status, text = hosts.drill("-k", "refuted or host-goes and not later")
@@ -121,6 +127,7 @@ def test_a_host_that_goes_when_it_has_nothing_more_to_do_costs_nothing(hosts: Ho
     }
 
 
+@pytest.mark.nightly
 def test_a_profile_of_this_host_says_what_is_drilled_there(hosts: Hosts) -> None:
     (hosts.project / "weekly.toml").write_text("[scenarios]\nall-well = 2\n", encoding="utf-8")
     status, text = hosts.drill("--profile=weekly.toml")
@@ -135,6 +142,7 @@ def test_without_any_host_the_lab_broke(hosts: Hosts) -> None:
     assert "every host is gone" in text
 
 
+@pytest.mark.nightly
 def test_what_was_found_before_every_host_was_gone_is_kept(hosts: Hosts) -> None:
     status, text = hosts.drill("-k", "refuted or goes-last", hosts=("alpha",))
     assert status == ExitStatus.FAILED, text
