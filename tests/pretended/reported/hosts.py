@@ -12,7 +12,7 @@ from pretended.programs import script
 from pretended.reported.command import drill
 
 SCENARIOS = """
-import os, signal, time
+import gc, os, signal, time
 from pathlib import Path
 import pytest
 from swarmdrill.base.errors import LabBroken
@@ -29,6 +29,7 @@ def end_this_host():
 
 @scenario(id="all-well", title="All is well", claims=("D1",))
 def test_well():
+    assert gc.isenabled()
     expect(("D1",), said("it is back"), holds=True, observed=said("it is"))
 
 @scenario(id="no-lab", title="The lab breaks")

@@ -1,5 +1,6 @@
 """A worker of pytest-xdist on this host, for a controller on another one: its paths, its results, its end."""
 
+import gc
 import os
 import signal
 import sys
@@ -108,6 +109,12 @@ def pytest_configure(config: pytest.Config) -> None:
     if RESULTS in told:
         config.pluginmanager.register(Returning(told[RESULTS], Path(told[COLLECTED]).parent))
         config.pluginmanager.register(Resigning(told[RESULTS], _settings(told)))
+
+
+def pytest_collection_finish() -> None:
+    """Collect garbage again, which `on_host` has put off."""
+    gc.freeze()
+    gc.enable()
 
 
 def unfit(settings: Settings) -> Message:

@@ -4,6 +4,11 @@ execnet sends the source of this module there, so it imports what is installed t
 """
 
 if __name__ == "__channelexec__":
+    import gc
+
+    # Until the scenarios are collected, nearly all objects stay: searching them for garbage only delays the start.
+    gc.disable()
+
     from swarmdrill.cli.drills import host_side
 
     host_side.work(channel)  # type: ignore[name-defined]  # noqa: F821  (execnet defines it)
