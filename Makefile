@@ -3,6 +3,8 @@
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
+# Many CI images set it. Every worker and every command would then compile all modules again, which doubles its start.
+unexport PYTHONDONTWRITEBYTECODE
 
 # The Python that makes .venv. Nothing else runs with it.
 PYTHON ?= python3
