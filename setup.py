@@ -1,4 +1,4 @@
-"""What pyproject.toml cannot say of the wheel: the scenarios, which stand at the top of the repository, go into it."""
+"""Build steps that pyproject.toml cannot express."""
 
 import shutil
 from pathlib import Path
@@ -8,16 +8,19 @@ from setuptools.command.build_py import build_py
 
 
 class BuildWithScenarios(build_py):
-    """Copies `scenarios/` into the package. Not for an editable install, which finds them where they are."""
+    """Copy `scenarios/` into a wheel; put `tools/` on the import path of an editable install."""
 
     def run(self) -> None:
+        if self.editable_mode:
+            super().run()
+            site_packages = Path(self.get_finalized_command("install").install_lib)
+            (site_packages / "swarmdrill-tools.pth").write_text(f"{Path('tools').resolve()}\n", encoding="utf-8")
+            return
         package = Path(self.build_lib) / "swarmdrill"
-        if not self.editable_mode:
-            # A build directory that is used again has modules that are gone since.
-            shutil.rmtree(package, ignore_errors=True)
+        # A reused build directory may hold modules that have since been deleted.
+        shutil.rmtree(package, ignore_errors=True)
         super().run()
-        if not self.editable_mode:
-            shutil.copytree("scenarios", package / "scenarios", ignore=shutil.ignore_patterns("__pycache__"))
+        shutil.copytree("scenarios", package / "scenarios", ignore=shutil.ignore_patterns("__pycache__"))
 
 
 setup(cmdclass={"build_py": BuildWithScenarios})

@@ -80,7 +80,7 @@ def test_the_sdist_builds_the_same_wheel_without_git(clone: Path, wheel: Path, t
     (source,) = (path for path in tmp_path.iterdir() if path.name != "dist")
     tops = {path.name for path in source.iterdir()}
     assert {"LICENSE", "README.md", "harness", "scenarios", "pyproject.toml", "setup.py"} <= tops
-    assert not {"tests", "bench", "docs", "examples", ".git"} & tops
+    assert not {"tests", "tools", "docs", "examples", ".git"} & tops
     again = build("wheel", source, tmp_path / "again")
     assert again.name == wheel.name
     assert content(again) == content(wheel)

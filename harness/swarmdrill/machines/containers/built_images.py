@@ -15,7 +15,7 @@ from swarmdrill.base.programs import ClientFailed
 from swarmdrill.host.host import Host
 from swarmdrill.machines.containers.image import LABEL
 
-# The values of the label, and after them the names: of the node image (`image.tag`), and of a fresh machine's (fresh/).
+# The values of the label, and after them the names: of the node image (`image.tag`), and of a fresh machine's.
 KINDS = ("node", "fresh")
 NAME = re.compile(r"swarmdrill/(node:\d+\.\d+\.\d+|fresh:[a-z]+)-[0-9a-f]{12}")
 # What `docker import` writes of itself (docker/cli, "Imported from -" for what comes from a file or standard input).

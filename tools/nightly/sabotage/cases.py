@@ -14,7 +14,7 @@ from swarmdrill.machines import capabilities, registry
 from swarmdrill.machines.provider import Provider
 from swarmdrill.procedures import loading
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 GOOD = ROOT / "examples" / "procedures"
 # As docs/certify.md has them: each verdict with its exit status, the best first.
 STATUSES = {"restores": 0, "restores-with-losses": 1, "does-not-restore": 1}

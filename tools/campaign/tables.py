@@ -11,7 +11,7 @@ from swarmdrill.results.names import id_of
 from swarmdrill.results.records import StoredRun
 
 TODAY, OLDER = "Trials of today's sources", "Trials of older or unknown sources"
-_PROFILE = "[the campaign's profile](../campaign/profile.toml)"
+_PROFILE = "[the campaign's profile](../tools/campaign/profile.toml)"
 
 
 def by_standing(entries: Sequence[LedgerEntry]) -> dict[str, list[StoredRun]]:

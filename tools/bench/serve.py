@@ -1,6 +1,6 @@
 """Measure one checkout: a process of its own, with its Python and its code, that is asked one thing after another.
 
-    python bench/serve.py LAYOUT
+    python tools/bench/serve.py LAYOUT
 
 LAYOUT is a module beside this one that knows how the checkout is used: `today`, or `flat` for how it was up to decbe5f.
 Each line on stdin is the name of something to do; the answer is one line of JSON on stdout, what was measured by name,

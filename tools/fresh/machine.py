@@ -24,7 +24,7 @@ from swarmdrill.machines.containers.provider import Containers
 
 K = TypeVar("K", bound="Account | str")
 
-REPOSITORY = Path(__file__).resolve().parents[1]
+REPOSITORY = Path(__file__).resolve().parents[2]
 LABEL = f"swarmdrill.fresh={hashlib.sha256(str(REPOSITORY).encode()).hexdigest()[:12]}"
 # Removing unlinks some ten thousand files of the machine's engine.
 REMOVE_SECONDS = 300

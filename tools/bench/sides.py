@@ -13,7 +13,7 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import said
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 HERE = Path(__file__).parent
 SETUP_SECONDS = 1800
 
@@ -97,8 +97,8 @@ def sides(checkouts: Sequence[Checkout]) -> Iterator[list[Side]]:
 
 def _serve(checkout: Checkout, log: IO[str]) -> "subprocess.Popen[str]":
     # A commit that has a bench like this one knows its own code best.
-    own = checkout.root / "bench" / "serve.py"
-    server = own if own.is_file() else HERE / "serve.py"
+    folders = (checkout.root / "tools" / "bench", checkout.root / "bench", HERE)
+    server = next(folder / "serve.py" for folder in folders if (folder / "serve.py").is_file())
     return subprocess.Popen(
         [str(checkout.root / ".venv" / "bin" / "python"), str(server), checkout.layout],
         cwd=checkout.root,

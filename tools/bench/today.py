@@ -29,7 +29,7 @@ from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.logs import LogMark
 from swarmdrill.swarm.reset import reset
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 FLOW = Path(__file__).with_name("flow.sh")
 FULL_FLOW = ROOT / "scenarios" / "restore" / "test_full_flow.py"
 COMMANDS = 100

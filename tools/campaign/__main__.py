@@ -33,7 +33,7 @@ from swarmdrill.results.claims import all_claims
 from swarmdrill.results.ledger import LedgerEntry
 from swarmdrill.results.names import id_of
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = ROOT / ".venv" / "bin"
 # Nobody else's runs are here, and what an interrupted campaign has left is kept by the next one.
 REPORTS = ROOT / "reports" / "campaign"

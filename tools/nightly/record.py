@@ -13,7 +13,7 @@ from pydantic.dataclasses import dataclass
 from swarmdrill.base.stored import OPEN, Text
 from swarmdrill.results.records import HostRecord
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 KEPT = ROOT / "docs" / "nightly"
 SCHEMA = 1
 SCHEMA_FILE = Path(__file__).with_name("nightly.schema.json")

@@ -1,4 +1,4 @@
-"""`python3 fresh/left_behind.py [--engine-stays]`: name what `make clean` left here; exit status 1 if it did.
+"""`python3 tools/fresh/left_behind.py [--engine-stays]`: name what `make clean` left here; exit status 1 if it did.
 
 Runs on the fresh machine as root, on a bare Python.
 """

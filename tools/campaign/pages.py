@@ -7,7 +7,7 @@ from pathlib import Path
 
 from swarmdrill.base.errors import ExitStatus
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 # The picture is drawn from the numbers that the command before it writes.
 COMMANDS = (
     ".venv/bin/swarmdrill claims --docs",

@@ -7,7 +7,7 @@ from fresh.machine import ROOT, USER, Account
 
 COUNT = "python3 .ci/count reports/junit"
 # After `make clean` nobody has anything of the product but .venv and reports/.
-LEFT = "python3 fresh/left_behind.py"
+LEFT = "python3 tools/fresh/left_behind.py"
 
 
 @dataclass(frozen=True)
@@ -77,7 +77,7 @@ INSTALL = (
     f"{ACTIVATE} && pip install --quiet ./swarmdrill-*.whl && swarmdrill --version"
 )
 INSTALLED_DRILL = f'{ACTIVATE} && swarmdrill drill -k full-flow --junitxml=junit/drill.xml && cd "$OLDPWD" && '
-INSTALLED_CLEAN = f'{ACTIVATE} && swarmdrill clean && python3 "$OLDPWD/fresh/left_behind.py"'
+INSTALLED_CLEAN = f'{ACTIVATE} && swarmdrill clean && python3 "$OLDPWD/tools/fresh/left_behind.py"'
 # The fresh machine's engine as a second one of this host. It has the node image from the drill before.
 SECOND_ENGINE = """\
 set -eu
