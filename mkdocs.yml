@@ -67,6 +67,9 @@ markdown_extensions:
 nav:
   - index.md
   - Use it:
+      - install.md
+      - labs.md
+      - limits.md
       - certify.md
       - upgrade.md
       - upgrade-matrix.md

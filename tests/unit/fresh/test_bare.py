@@ -23,10 +23,10 @@ def system(monkeypatch: pytest.MonkeyPatch) -> System:
     return pretend
 
 
-def test_it_has_what_the_readme_asks_for_and_nothing_else() -> None:
-    text = (REPOSITORY / "README.md").read_text(encoding="utf-8")
+def test_it_has_what_the_install_guide_asks_for_and_nothing_else() -> None:
+    text = (REPOSITORY / "docs" / "install.md").read_text(encoding="utf-8")
     asked = re.search(r"apt-get install ([a-z0-9\s-]+)`", text)
-    assert asked is not None, "the README does not say what a user has to bring"
+    assert asked is not None, "docs/install.md lists no prerequisites"
     assert tuple(asked[1].split()) == bare.BRINGS
 
 
