@@ -1,7 +1,22 @@
 """A fire drill for Docker Swarm backups: break a real cluster, restore it, report what really happened."""
 
+import sys
 from functools import cache
+from importlib import import_module
 from typing import Any
+
+
+class _ReleasedModules:
+    """The last import finder: it is asked only for modules that are not on disk."""
+
+    @staticmethod
+    def find_spec(name: str, *_: object) -> Any:
+        if not name.startswith("swarmdrill.") or name.startswith("swarmdrill.compat"):
+            return None
+        return import_module("swarmdrill.compat.loader").find_spec(name)
+
+
+sys.meta_path.append(_ReleasedModules)
 
 
 def __getattr__(name: str) -> Any:

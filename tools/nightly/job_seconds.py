@@ -6,8 +6,8 @@ from statistics import median
 
 from nightly.record import ROOT
 from nightly.upgrades import plans, record
-from swarmdrill.certify.upgrades.outcome import Decision
 from swarmdrill.fleet.job_seconds import KNOWN
+from swarmdrill.upgrade.outcome import Decision
 
 
 def as_json() -> str:

@@ -1,1 +1,1 @@
-"""Does a user's own procedure bring his own swarm back: the drill that he describes, and the judge of it."""
+"""`swarmdrill certify`: test a backup and restore procedure, and issue a certificate."""

@@ -8,12 +8,12 @@ from functools import cached_property
 
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, said
-from swarmdrill.certify.backups import flaws
-from swarmdrill.certify.course import Course
-from swarmdrill.certify.judging.by_docker import EngineLog
-from swarmdrill.certify.judging.judge import node_ids
-from swarmdrill.certify.judging.reasons import Cause, Reason
-from swarmdrill.certify.stage.cast import views
+from swarmdrill.drill.backups import flaws
+from swarmdrill.drill.course import Course
+from swarmdrill.drill.judging.by_docker import EngineLog
+from swarmdrill.drill.judging.judge import node_ids
+from swarmdrill.drill.stage.cast import views
+from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.raft.elections import starts
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.views import describe_members

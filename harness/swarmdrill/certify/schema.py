@@ -8,9 +8,9 @@ from typing import Any
 from pydantic import TypeAdapter
 
 from swarmdrill.certify.certificate.document import Certificate
-from swarmdrill.certify.request.drill_file import Drill
-from swarmdrill.certify.upgrades.outcome import UpgradeOutcome
+from swarmdrill.drill.request.drill_file import Drill
 from swarmdrill.results.schema import write
+from swarmdrill.upgrade.outcome import UpgradeOutcome
 
 DIALECT = "https://json-schema.org/draft/2020-12/schema"
 

@@ -16,10 +16,10 @@ from swarmdrill.base.messages import said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings, Shard
 from swarmdrill.certify.certificate.document import drilled_files
-from swarmdrill.certify.request.coded import coded_in, files_of
-from swarmdrill.certify.request.compose_file import read_compose
-from swarmdrill.certify.request.drill_file import ReadDrill
 from swarmdrill.cli.help_page import argparse_translated
+from swarmdrill.drill.request.coded import coded_in, files_of
+from swarmdrill.drill.request.compose_file import read_compose
+from swarmdrill.drill.request.drill_file import ReadDrill
 from swarmdrill.fleet import batch, merged_batch, merging
 from swarmdrill.host import facts
 from swarmdrill.procedures import loading

@@ -12,9 +12,9 @@ import pytest
 from pretended.drilled.certified import finding, write_drill
 from pretended.stored_runs import a_run, record, run_id
 from swarmdrill.base import programs
-from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.cli.main import main
 from swarmdrill.host import facts
+from swarmdrill.judge.reasons import DrillVerdict
 from swarmdrill.results.records import write
 
 Verdicts = dict[str, DrillVerdict]

@@ -4,9 +4,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
-from swarmdrill.certify.outcome import DrillOutcome, StoredReason
-from swarmdrill.certify.request.drill_file import Disaster
+from swarmdrill.drill.outcome import DrillOutcome, StoredReason
+from swarmdrill.drill.request.drill_file import Disaster
+from swarmdrill.judge.reasons import DrillVerdict, Severity
 
 REASON = "no-leader: nobody leads"
 

@@ -3,12 +3,12 @@
 from typing import Any
 
 from swarmdrill.base.messages import UNSAID, said
-from swarmdrill.certify.upgrades.before.checks import Check, CheckResult
-from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
-from swarmdrill.certify.upgrades.decision import Circumstances, decide, outcome
-from swarmdrill.certify.upgrades.moves import Move, Roster
-from swarmdrill.certify.upgrades.outcome import Requests, TriedWayBack, UpgradeOutcome, UpgradeStep, Way
-from swarmdrill.certify.upgrades.request import UpgradeRequest
+from swarmdrill.upgrade.decision import Circumstances, decide, outcome
+from swarmdrill.upgrade.moves import Move, Roster
+from swarmdrill.upgrade.outcome import Requests, TriedWayBack, UpgradeOutcome, UpgradeStep, Way
+from swarmdrill.upgrade.preflight.checks import Check, CheckResult
+from swarmdrill.upgrade.request import UpgradeRequest
+from swarmdrill.upgrade.run import DrilledUpgrade
 
 VERSIONS, MOVES = ("26.1.5", "28.5.2"), (Move(("leader",)),)
 REQUESTS = Requests(900, 12, {"http://{node}/": 0.4}, 0.002, 0.003, 0.02)

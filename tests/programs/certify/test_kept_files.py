@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from swarmdrill.certify.backups.kept import Copy, listed
+from swarmdrill.drill.backups.kept import Copy, listed
 
 
 @pytest.mark.parametrize(

@@ -13,9 +13,10 @@ import pytest
 
 from pretended import ROOT
 from pretended.drilled.certified import write_drill
-from swarmdrill.certify.certificate import files, signature
+from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import certificate, drilled_files
-from swarmdrill.certify.request.drill_file import read_drill
+from swarmdrill.drill import signature
+from swarmdrill.drill.request.drill_file import read_drill
 
 BLOCKS = re.findall(r"^```console\n(.*?)^```", (ROOT / "docs/certify.md").read_text(encoding="utf-8"), re.M | re.S)
 (RECIPE,) = (re.sub(r"^\$ ", "", block, flags=re.M) for block in BLOCKS if "openssl pkeyutl" in block)

@@ -16,7 +16,8 @@ from ruamel.yaml import YAML
 from pretended import ROOT
 from pretended.drilled.certified import REASON, write_drill
 from pretended.programs import script
-from swarmdrill.certify.certificate import files, signature
+from swarmdrill.certify.certificate import files
+from swarmdrill.drill import signature
 from swarmdrill.report import last_run
 
 # Everything but set-up and the lab is the real command.

@@ -5,12 +5,12 @@ from datetime import UTC, datetime
 import pytest
 
 from swarmdrill.base.messages import UNSAID
-from swarmdrill.certify import measuring
-from swarmdrill.certify.judging.by_docker import CUT_ELECTION, STILL_SECONDS, EngineLog, explained, in_logs, in_steps
-from swarmdrill.certify.judging.reasons import Cause
-from swarmdrill.certify.outcome import Costs, Outage
-from swarmdrill.certify.request.drill_file import Step, Targets
-from swarmdrill.certify.stage.steps import LineEnd, StepRun
+from swarmdrill.drill import measuring
+from swarmdrill.drill.judging.by_docker import CUT_ELECTION, STILL_SECONDS, EngineLog, explained, in_logs, in_steps
+from swarmdrill.drill.outcome import Costs, Outage
+from swarmdrill.drill.request.drill_file import Step, Targets
+from swarmdrill.drill.stage.steps import LineEnd, StepRun
+from swarmdrill.judge.reasons import Cause
 from swarmdrill.observe.vouching import FIRST_WORDS
 from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
 

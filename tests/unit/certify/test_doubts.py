@@ -10,11 +10,12 @@ import pytest
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import UNSAID, said
-from swarmdrill.certify import carry_out, doubts
-from swarmdrill.certify.judging.reasons import Cause, DrillVerdict, Reason
-from swarmdrill.certify.outcome import Costs
-from swarmdrill.certify.request.drill_file import Disaster, Step, Targets
-from swarmdrill.certify.stage.steps import LineEnd, StepRun
+from swarmdrill.certify import run as carry_out
+from swarmdrill.drill import doubts
+from swarmdrill.drill.outcome import Costs
+from swarmdrill.drill.request.drill_file import Disaster, Step, Targets
+from swarmdrill.drill.stage.steps import LineEnd, StepRun
+from swarmdrill.judge.reasons import Cause, DrillVerdict, Reason
 from swarmdrill.workload.stuck_networks import LEFT_OVER
 
 # What time it is on the machine: long before now.

@@ -15,16 +15,16 @@ from pretended.world.lab import lab
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.base.waiting import Clock
-from swarmdrill.certify import taking
-from swarmdrill.certify.doubts import doubts
-from swarmdrill.certify.judging import objects
-from swarmdrill.certify.judging.by_docker import DockerFailure
-from swarmdrill.certify.judging.reasons import Cause, Reason
-from swarmdrill.certify.outcome import Costs
-from swarmdrill.certify.request.drill_file import Probe, Targets
-from swarmdrill.certify.stage import steps
-from swarmdrill.certify.watch import in_containers
-from swarmdrill.certify.watch.pulse import Pulse, Sample
+from swarmdrill.drill import backup as taking
+from swarmdrill.drill.doubts import doubts
+from swarmdrill.drill.judging import objects
+from swarmdrill.drill.judging.by_docker import DockerFailure
+from swarmdrill.drill.outcome import Costs
+from swarmdrill.drill.request.drill_file import Probe, Targets
+from swarmdrill.drill.stage import steps
+from swarmdrill.drill.watch import in_containers
+from swarmdrill.drill.watch.pulse import Pulse, Sample
+from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.observe.state import ClusterState, SwarmObject
 from swarmdrill.swarm.cluster import Cluster
 
@@ -47,7 +47,7 @@ def test_what_a_broken_lab_can_bring_about_is_doubted(
     cause: Cause, doubted: int, death: Death | None, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # These machines have no watchers; test_doubts.py has one that crashed.
-    monkeypatch.setattr("swarmdrill.certify.judging.killed.written", lambda *_: [])
+    monkeypatch.setattr("swarmdrill.drill.judging.killed.written", lambda *_: [])
     world, machines = lab(pretended_time)
     assert [*doubts(course(machines, cause), Costs(), [], ALL)] == []
     if death:
@@ -61,9 +61,9 @@ def test_no_leader_on_machines_that_get_no_processor_is_doubted(
     seconds: list[float], doubted: bool, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     takes = chain(seconds, repeat(seconds[-1]))
-    monkeypatch.setattr("swarmdrill.certify.judging.killed.processes", lambda _: time.sleep(next(takes)) or [1])
-    monkeypatch.setattr("swarmdrill.certify.doubts.crashed", lambda *_: [])
-    monkeypatch.setattr("swarmdrill.certify.doubts.killed", lambda _: [])
+    monkeypatch.setattr("swarmdrill.drill.judging.killed.processes", lambda _: time.sleep(next(takes)) or [1])
+    monkeypatch.setattr("swarmdrill.drill.doubts.crashed", lambda *_: [])
+    monkeypatch.setattr("swarmdrill.drill.doubts.killed", lambda _: [])
     machines = lab(pretended_time)[1]
     found = doubts(course(machines.of_machines(machines.managers[:1]), Cause.NO_LEADER), Costs(), [], ALL)
     assert ["overloaded" in each for each in found] == [True] * doubted
@@ -97,7 +97,7 @@ def test_networks_that_docker_cannot_make_excuse_no_member_after_a_backup(
     drilled.wait_good = None
     monkeypatch.setattr(drilled if late == "wait_good" else Cluster, late, never)
     failure = DockerFailure(said("no leader"), frozenset({Cause.NOT_SERVING}))
-    monkeypatch.setattr("swarmdrill.certify.judging.by_docker.in_logs", lambda _: [failure])
+    monkeypatch.setattr("swarmdrill.drill.judging.by_docker.in_logs", lambda _: [failure])
     taking._settle(drilled, 2)
     assert (bool(drilled.doubts), bool(drilled.found)) == (by_docker, not by_docker)
 

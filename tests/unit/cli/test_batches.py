@@ -10,10 +10,10 @@ import pytest
 from pretended.drilled.batches import DRILLS, PAIRS, Verdicts, shard, three_stacks
 from pretended.drilled.certified import finding
 from swarmdrill.base import programs
-from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.cli.main import main
 from swarmdrill.fleet import batch
 from swarmdrill.host import facts
+from swarmdrill.judge.reasons import DrillVerdict
 from swarmdrill.report import attempts
 
 Printed = pytest.CaptureFixture[str]

@@ -10,9 +10,9 @@ import pytest
 from nightly.sabotage import record
 from nightly.sabotage.cases import Case, cases
 from nightly.sabotage.record import JudgedCase
-from swarmdrill.certify.doubts import DOCKER_FAILED
-from swarmdrill.certify.judging.reasons import Cause
-from swarmdrill.certify.request.drill_file import Disaster, read_drill
+from swarmdrill.drill.doubts import DOCKER_FAILED
+from swarmdrill.drill.request.drill_file import Disaster, read_drill
+from swarmdrill.judge.reasons import Cause
 
 ALL = tuple(cases([]))
 

@@ -17,11 +17,11 @@ from nightly.upgrades.record import DrilledPair
 from nightly.upgrades.troubles import TROUBLES, verdicts
 from pretended.drilled.upgrades import VERSIONS, decided, done, step
 from swarmdrill.base.messages import said
-from swarmdrill.certify.request.drill_file import read_drill
-from swarmdrill.certify.upgrades.comparing import Harm
-from swarmdrill.certify.upgrades.moves import Roster
-from swarmdrill.certify.upgrades.outcome import Call, Decision, TriedWayBack, UpgradeOutcome, Way
-from swarmdrill.certify.upgrades.request import UpgradeRequest
+from swarmdrill.drill.request.drill_file import read_drill
+from swarmdrill.upgrade.comparing import Harm
+from swarmdrill.upgrade.moves import Roster
+from swarmdrill.upgrade.outcome import Call, Decision, TriedWayBack, UpgradeOutcome, Way
+from swarmdrill.upgrade.request import UpgradeRequest
 
 FOUR = ("20.10.5", "20.10.24", "26.1.5", "28.5.2")
 ROSTER = Roster(2, 0)

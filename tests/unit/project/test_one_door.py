@@ -21,7 +21,7 @@ SOURCES = tuple(
 EVERYWHERE = tuple(path for path in sorted(PACKAGE.rglob("*.py")) if path != DOOR and path not in SOURCES)
 ALLOWED = {
     # The machine outside of the swarm has no engine: its client asks a manager over ssh, as the user's own does.
-    "certify/stage/furnishing.py": ["docker stack deploy --resolve-image never --with-registry-auth --compose-file "],
+    "drill/stage/furnishing.py": ["docker stack deploy --resolve-image never --with-registry-auth --compose-file "],
     # A name of something that is examined.
     "setup/requirements.py": ["docker in use"],
 }
@@ -32,7 +32,7 @@ TYPED = re.compile(r"(?<!service )\bdocker (?!(start|stop|restart|status)\b|&|\|
 # The wait, the run, and a limit that is no wait: members.upgrade.longest_leaderless.
 SCALES = {"base/waiting.py", "base/clock.py", "swarm/shell.py", "swarm/engine.py", "machines/vagrant.py"}
 # And the pauses between probes, which no wait makes.
-SCALES |= {"members/upgrade.py", "certify/watch/pulse.py"}
+SCALES |= {"members/upgrade.py", "drill/watch/pulse.py"}
 
 
 def texts_in(node: ast.AST) -> Iterator[str]:

@@ -6,8 +6,8 @@ import pytest
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.certify.certificate import files
-from swarmdrill.certify.upgrades.told import page
 from swarmdrill.report import last_run
+from swarmdrill.upgrade.report import page
 
 THEIRS = [
     (files.remove, "certificate.html", "<title>My diploma</title>"),

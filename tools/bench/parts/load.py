@@ -15,9 +15,9 @@ from bench.today import Seconds
 from swarmdrill.base import places
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import quoted
-from swarmdrill.certify.upgrades.load import PER_SECOND
+from swarmdrill.upgrade.load import PER_SECOND
 
-ASKER = places.PACKAGE / "certify" / "on_machines" / "ask-pages"
+ASKER = places.PACKAGE / "drill" / "on_machines" / "ask-pages"
 # Longer than the time between two requests: who waited for each answer would fall behind.
 DELAY = 0.1
 ANSWERS = 500

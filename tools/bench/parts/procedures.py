@@ -13,8 +13,8 @@ from bench.sides import ROOT
 from bench.today import Seconds, Subject
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import quoted
-from swarmdrill.certify.stage.background import install, start_watcher, written
-from swarmdrill.certify.watch.pulse import PAGES_PER_SECOND
+from swarmdrill.drill.stage.background import install, start_watcher, written
+from swarmdrill.drill.watch.pulse import PAGES_PER_SECOND
 from swarmdrill.swarm.machine import Machine
 
 DOCUMENT = ROOT / "examples" / "procedures" / "document" / "drill.yaml"

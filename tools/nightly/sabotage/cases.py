@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 
 from swarmdrill.base.settings import Settings, ini_file
-from swarmdrill.certify.request.coded import coded_in, needs_of
-from swarmdrill.certify.request.drill_file import read_drill
+from swarmdrill.drill.request.coded import coded_in, needs_of
+from swarmdrill.drill.request.drill_file import read_drill
 from swarmdrill.machines import capabilities, registry
 from swarmdrill.machines.provider import Provider
 from swarmdrill.procedures import loading

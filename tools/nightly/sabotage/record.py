@@ -16,7 +16,7 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.stored import OPEN, Text
 from swarmdrill.base.text import between
-from swarmdrill.certify.doubts import DOCKER_FAILED
+from swarmdrill.drill.doubts import DOCKER_FAILED
 from swarmdrill.host import facts
 
 KEPT = ROOT / "docs" / "measured" / "judge.json"

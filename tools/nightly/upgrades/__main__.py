@@ -22,9 +22,9 @@ from nightly.sabotage.record import commit
 from nightly.upgrades import page, plans, record
 from nightly.upgrades.plans import PlannedPair
 from nightly.upgrades.record import DrilledPair
-from swarmdrill.certify.upgrades.outcome import STORED, Decision, UpgradeOutcome
-from swarmdrill.certify.upgrades.told.page import JSON, SIGNS
 from swarmdrill.machines.build import releases
+from swarmdrill.upgrade.outcome import STORED, Decision, UpgradeOutcome
+from swarmdrill.upgrade.report.page import JSON, SIGNS
 
 WORK = ROOT / "reports" / "upgrades"
 JUNIT = ROOT / "reports" / "junit" / "upgrades.xml"

@@ -8,10 +8,10 @@ from nightly.upgrades.plans import ORDERS
 from nightly.upgrades.record import DrilledPair, kept
 from nightly.upgrades.troubles import TROUBLES
 from swarmdrill.base.text import between
-from swarmdrill.certify.upgrades.outcome import Decision
-from swarmdrill.certify.upgrades.told.page import SIGNS
 from swarmdrill.host.tools import as_numbers
 from swarmdrill.report import templates
+from swarmdrill.upgrade.outcome import Decision
+from swarmdrill.upgrade.report.page import SIGNS
 
 PAGE = ROOT / "docs" / "upgrade-matrix.md"
 PICTURE = ROOT / "docs" / "images" / "upgrades.svg"

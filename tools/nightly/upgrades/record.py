@@ -12,7 +12,7 @@ from nightly.record import ROOT
 from nightly.upgrades import troubles
 from nightly.upgrades.plans import PlannedPair, Variant
 from swarmdrill.base.stored import OPEN, Text
-from swarmdrill.certify.upgrades.outcome import Decision, UpgradeOutcome, Way
+from swarmdrill.upgrade.outcome import Decision, UpgradeOutcome, Way
 
 KEPT = ROOT / "docs" / "measured" / "upgrades.json"
 

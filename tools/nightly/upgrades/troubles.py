@@ -4,8 +4,8 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass
 
 from nightly.upgrades.plans import ORDERS, Variant
-from swarmdrill.certify.upgrades.outcome import Decision, UpgradeOutcome, Way
 from swarmdrill.host.tools import as_numbers
+from swarmdrill.upgrade.outcome import Decision, UpgradeOutcome, Way
 
 _GITHUB = "https://github.com"
 _MANAGER = {"join", "promote", "demote"}

@@ -13,11 +13,11 @@ import swarmdrill
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.statistics import wilson
 from swarmdrill.base.stored import Text
-from swarmdrill.certify.certificate.signature import FORMAT
-from swarmdrill.certify.judging.reasons import DrillVerdict, worst
-from swarmdrill.certify.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep, StoredTimeline
-from swarmdrill.certify.request.compose_file import ComposeFile
-from swarmdrill.certify.request.drill_file import Disaster, ReadDrill
+from swarmdrill.drill.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep, StoredTimeline
+from swarmdrill.drill.request.compose_file import ComposeFile
+from swarmdrill.drill.request.drill_file import Disaster, ReadDrill
+from swarmdrill.drill.signature import FORMAT
+from swarmdrill.judge.reasons import DrillVerdict, worst
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 PROVES = (

@@ -12,10 +12,11 @@ from pydantic import ValidationError
 
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.stored import problem
-from swarmdrill.certify.certificate import chain, page, signature
+from swarmdrill.certify.certificate import chain, page
 from swarmdrill.certify.certificate.document import STORED, Certificate
-from swarmdrill.certify.judging.reasons import DrillVerdict
-from swarmdrill.certify.request.drill_file import Disaster
+from swarmdrill.drill import signature
+from swarmdrill.drill.request.drill_file import Disaster
+from swarmdrill.judge.reasons import DrillVerdict
 from swarmdrill.report import last_run
 
 NAME = "certificate.json"

@@ -6,7 +6,7 @@ from pathlib import Path
 from prometheus_client import CollectorRegistry, Gauge, write_to_textfile
 
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
-from swarmdrill.certify.judging.reasons import DrillVerdict
+from swarmdrill.judge.reasons import DrillVerdict
 
 _PREFIX = "swarmdrill_certificate"
 

@@ -6,11 +6,11 @@ from functools import partial
 from swarmdrill.base.events import Span, Timed
 from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import Message, quoted, recalled, said
-from swarmdrill.certify import figures
 from swarmdrill.certify.certificate import sentences
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
-from swarmdrill.certify.judging.reasons import DrillVerdict
-from swarmdrill.certify.outcome import Costs, StoredPhase
+from swarmdrill.drill import figures
+from swarmdrill.drill.outcome import Costs, StoredPhase
+from swarmdrill.judge.reasons import DrillVerdict
 from swarmdrill.report import templates, timeline
 from swarmdrill.report.chronicle import lanes
 from swarmdrill.report.chronicle.scenes import Chronicle

@@ -5,8 +5,8 @@ from collections.abc import Iterator
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.certificate import spread
 from swarmdrill.certify.certificate.document import DisasterResult
-from swarmdrill.certify.figures import longest, rpo, rto
-from swarmdrill.certify.judging.reasons import DrillVerdict
+from swarmdrill.drill.figures import longest, rpo, rto
+from swarmdrill.judge.reasons import DrillVerdict
 
 VERDICTS = {
     DrillVerdict.RESTORES: said("✓ restores"),

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from swarmdrill.certify.figures import Figure
+from swarmdrill.drill.figures import Figure
 
 
 @dataclass(frozen=True)

@@ -15,17 +15,17 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.request.image_archives import require_loadable
-from swarmdrill.certify.verification.plan import RestorePlan, crowded, unsettled
-from swarmdrill.certify.verification.report import BackupVerdict, Verification
-from swarmdrill.certify.verification.restore import ASKED, Asked, RestoredBackup
 from swarmdrill.cli import batches
 from swarmdrill.cli.backups import unlock
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
 from swarmdrill.cli.plugins import Registered
 from swarmdrill.cli.procedures.shape import require_whole
+from swarmdrill.drill.request.image_archives import require_loadable
 from swarmdrill.machines import registry, subnets
+from swarmdrill.verify.plan import RestorePlan, crowded, unsettled
+from swarmdrill.verify.report import BackupVerdict, Verification
+from swarmdrill.verify.restore import ASKED, Asked, RestoredBackup
 
 SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "restored.py"
 

@@ -14,7 +14,10 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, of_error, said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.verification.plan import (
+from swarmdrill.cli.ages import read_age
+from swarmdrill.cli.backups import unlock, words
+from swarmdrill.cli.backups.reading import read_all
+from swarmdrill.verify.plan import (
     RestorePlan,
     Unrestorable,
     engine_of,
@@ -24,10 +27,7 @@ from swarmdrill.certify.verification.plan import (
     nearest,
     plan,
 )
-from swarmdrill.certify.verification.report import STORED, BackupVerdict, LookedAt, Verification, lines
-from swarmdrill.cli.ages import read_age
-from swarmdrill.cli.backups import unlock, words
-from swarmdrill.cli.backups.reading import read_all
+from swarmdrill.verify.report import STORED, BackupVerdict, LookedAt, Verification, lines
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -74,7 +74,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     finally:
         # Also after a bad request: the verdict of an earlier run must not stay.
         if arguments.metrics:
-            from swarmdrill.certify.verification import metrics  # noqa: PLC0415  (it loads prometheus-client)
+            from swarmdrill.verify import metrics  # noqa: PLC0415  (it loads prometheus-client)
 
             metrics.write(found, arguments.metrics)
     return status

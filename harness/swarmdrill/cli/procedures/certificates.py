@@ -8,8 +8,9 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.certificate import files, metrics, signature
+from swarmdrill.certify.certificate import files, metrics
 from swarmdrill.cli.ages import read_age
+from swarmdrill.drill import signature
 from swarmdrill.fleet import batch
 
 

@@ -16,13 +16,6 @@ from swarmdrill.base.settings import Settings, variables
 from swarmdrill.base.stored import with_sentences
 from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files, private_files
-from swarmdrill.certify.judging.reasons import DrillVerdict
-from swarmdrill.certify.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome
-from swarmdrill.certify.request.coded import coded_in, files_of, needs_of
-from swarmdrill.certify.request.compose_file import ComposeFile
-from swarmdrill.certify.request.drill_file import Disaster, ReadDrill, read_drill
-from swarmdrill.certify.request.fields import MACHINE_NAME, On
-from swarmdrill.certify.stage.logins import require_passwords
 from swarmdrill.cli import batches
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
@@ -30,7 +23,14 @@ from swarmdrill.cli.engine_choice import with_engine
 from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.dropped import report_dropped
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
+from swarmdrill.drill.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome
+from swarmdrill.drill.request.coded import coded_in, files_of, needs_of
+from swarmdrill.drill.request.compose_file import ComposeFile
+from swarmdrill.drill.request.drill_file import Disaster, ReadDrill, read_drill
+from swarmdrill.drill.request.fields import MACHINE_NAME, On
+from swarmdrill.drill.stage.logins import require_passwords
 from swarmdrill.fleet import batch, job_seconds
+from swarmdrill.judge.reasons import DrillVerdict
 from swarmdrill.machines import registry
 from swarmdrill.machines.capabilities import lacking
 from swarmdrill.procedures import loading

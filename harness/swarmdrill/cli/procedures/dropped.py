@@ -11,8 +11,8 @@ from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import STORED
-from swarmdrill.certify.request.drill_file import Disaster
 from swarmdrill.cli.procedures.words import why_dropped
+from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.fleet import batch, merged_files
 from swarmdrill.fleet.merged_batch import MergedBatch
 from swarmdrill.report.allure import page

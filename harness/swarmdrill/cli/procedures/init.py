@@ -15,10 +15,10 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify import schema
-from swarmdrill.certify.live import LiveNode, LiveSwarm, read_live
-from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
-from swarmdrill.certify.verification.plan import nearest
+from swarmdrill.drill.live import LiveNode, LiveSwarm, read_live
+from swarmdrill.drill.request.compose_file import ComposeFile, read_compose
 from swarmdrill.host import client
+from swarmdrill.verify.plan import nearest
 
 FILE, SCHEMA = "drill.yaml", "drill.schema.json"
 # The names that `docker compose` looks for, and the usual names of stack files.

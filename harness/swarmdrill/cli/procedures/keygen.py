@@ -8,7 +8,8 @@ from swarmdrill.base.directories import claim_state
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.certificate import files, signature
+from swarmdrill.certify.certificate import files
+from swarmdrill.drill import signature
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

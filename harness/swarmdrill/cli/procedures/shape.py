@@ -7,9 +7,9 @@ from typing import Any
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import OPTIONS, Settings, ini_file
-from swarmdrill.certify.request.compose_file import ComposeFile, read_compose
-from swarmdrill.certify.request.drill_file import ReadDrill
-from swarmdrill.certify.watch import serving
+from swarmdrill.drill.request.compose_file import ComposeFile, read_compose
+from swarmdrill.drill.request.drill_file import ReadDrill
+from swarmdrill.drill.watch import serving
 from swarmdrill.machines import registry
 from swarmdrill.machines.capabilities import SERVICE_VIPS
 from swarmdrill.swarm.cluster import WORKLOAD

@@ -9,7 +9,8 @@ from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.certificate import files, signature
+from swarmdrill.certify.certificate import files
+from swarmdrill.drill import signature
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:

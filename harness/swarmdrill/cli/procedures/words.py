@@ -5,12 +5,12 @@ from pathlib import Path
 
 from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import Message, quoted, said
-from swarmdrill.certify import figures
 from swarmdrill.certify.certificate import files, sentences
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
-from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
-from swarmdrill.certify.outcome import Costs
-from swarmdrill.certify.request.drill_file import Disaster
+from swarmdrill.drill import figures
+from swarmdrill.drill.outcome import Costs
+from swarmdrill.drill.request.drill_file import Disaster
+from swarmdrill.judge.reasons import DrillVerdict, Severity
 
 _MARKS = {
     DrillVerdict.RESTORES: "✓",

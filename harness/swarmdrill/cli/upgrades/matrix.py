@@ -7,12 +7,12 @@ from dataclasses import replace
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.upgrades.moves import Roster
 from swarmdrill.cli import batches
 from swarmdrill.cli.procedures.shape import settings_of
 from swarmdrill.cli.upgrades import options
 from swarmdrill.fleet import job_seconds
 from swarmdrill.fleet.batch import BatchJob
+from swarmdrill.upgrade.moves import Roster
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

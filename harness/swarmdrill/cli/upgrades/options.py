@@ -19,21 +19,21 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.request.compose_file import read_compose
-from swarmdrill.certify.request.drill_file import ReadDrill, read_drill
-from swarmdrill.certify.upgrades.before import facts, of_engine
-from swarmdrill.certify.upgrades.before.checks import Check, checks, other_versions
-from swarmdrill.certify.upgrades.moves import MemberOrder, Roster
-from swarmdrill.certify.upgrades.request import Depth, UpgradeRequest
 from swarmdrill.cli import engine_choice
 from swarmdrill.cli.ages import read_time
 from swarmdrill.cli.backups import reading, unlock
+from swarmdrill.drill.request.compose_file import read_compose
+from swarmdrill.drill.request.drill_file import ReadDrill, read_drill
 from swarmdrill.host import client
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
 from swarmdrill.machines.containers.provider import Containers
+from swarmdrill.upgrade.moves import MemberOrder, Roster
+from swarmdrill.upgrade.preflight import facts, of_engine
+from swarmdrill.upgrade.preflight.checks import Check, checks, other_versions
+from swarmdrill.upgrade.request import Depth, UpgradeRequest
 
-WORKLOAD = places.PACKAGE / "certify" / "upgrades" / "workload"
+WORKLOAD = places.PACKAGE / "upgrade" / "workload"
 _CLIENT = re.compile(r"(?:.+=)?1\.\d+")
 Choice = TypeVar("Choice", MemberOrder, Depth)
 

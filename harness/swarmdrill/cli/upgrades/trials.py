@@ -12,10 +12,10 @@ from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.upgrades.moves import Moves, Roster, written
-from swarmdrill.certify.upgrades.outcome import STORED, Decision, UpgradeOutcome
-from swarmdrill.certify.upgrades.told import page
 from swarmdrill.cli import batches
+from swarmdrill.upgrade.moves import Moves, Roster, written
+from swarmdrill.upgrade.outcome import STORED, Decision, UpgradeOutcome
+from swarmdrill.upgrade.report import page
 
 STATUSES = {
     Decision.GO: ExitStatus.GOOD,

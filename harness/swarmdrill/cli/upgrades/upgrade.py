@@ -15,14 +15,6 @@ from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import drilled_files
-from swarmdrill.certify.upgrades.asked import ASKED, AskedUpgrade
-from swarmdrill.certify.upgrades.before.checks import CheckResult, no_backup
-from swarmdrill.certify.upgrades.carry_out import DrilledUpgrade
-from swarmdrill.certify.upgrades.decision import Circumstances, decide, outcome
-from swarmdrill.certify.upgrades.moves import Roster
-from swarmdrill.certify.upgrades.outcome import StoredCheck
-from swarmdrill.certify.upgrades.request import Depth
-from swarmdrill.certify.upgrades.told import page, plan
 from swarmdrill.cli import batches, engine_choice
 from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
 from swarmdrill.cli.drills.drill import Ending
@@ -33,6 +25,14 @@ from swarmdrill.cli.upgrades.trials import STATUSES
 from swarmdrill.fleet import batch
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
+from swarmdrill.upgrade.asked import ASKED, AskedUpgrade
+from swarmdrill.upgrade.decision import Circumstances, decide, outcome
+from swarmdrill.upgrade.moves import Roster
+from swarmdrill.upgrade.outcome import StoredCheck
+from swarmdrill.upgrade.preflight.checks import CheckResult, no_backup
+from swarmdrill.upgrade.report import page, plan
+from swarmdrill.upgrade.request import Depth
+from swarmdrill.upgrade.run import DrilledUpgrade
 
 SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "upgraded.py"
 add_arguments = options.add_arguments

@@ -10,13 +10,13 @@ from swarmdrill.base.errors import ClaimRefuted, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import variables
 from swarmdrill.base.stored import sentences_in
-from swarmdrill.certify.carry_out import carry_out
-from swarmdrill.certify.course import Order
-from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
-from swarmdrill.certify.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome, StoredPhase, StoredTimeline
-from swarmdrill.certify.request.coded import coded_in
-from swarmdrill.certify.request.compose_file import read_compose
-from swarmdrill.certify.request.drill_file import Disaster, read_drill
+from swarmdrill.certify.run import carry_out
+from swarmdrill.drill.course import Order
+from swarmdrill.drill.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome, StoredPhase, StoredTimeline
+from swarmdrill.drill.request.coded import coded_in
+from swarmdrill.drill.request.compose_file import read_compose
+from swarmdrill.drill.request.drill_file import Disaster, read_drill
+from swarmdrill.judge.reasons import DrillVerdict, Severity
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.pytestplugin.options import AS_HOST, DRILL_FILE

@@ -4,9 +4,9 @@ import pytest
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
-from swarmdrill.certify.verification.restore import ASKED, Asked, RestoredBackup
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.verify.restore import ASKED, Asked, RestoredBackup
 
 
 @scenario(id="backup", title=said("The backup brings its swarm back"), restarts=1)

@@ -5,14 +5,14 @@ import pytest
 from swarmdrill.base.errors import ClaimRefuted, LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import variables
-from swarmdrill.certify.course import Order
-from swarmdrill.certify.request.coded import coded_in
-from swarmdrill.certify.upgrades.asked import ASKED, AskedUpgrade
-from swarmdrill.certify.upgrades.decision import decide
-from swarmdrill.certify.upgrades.outcome import Decision
+from swarmdrill.drill.course import Order
+from swarmdrill.drill.request.coded import coded_in
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.upgrade.asked import ASKED, AskedUpgrade
+from swarmdrill.upgrade.decision import decide
+from swarmdrill.upgrade.outcome import Decision
 
 
 @scenario(id="upgrade", title=said("The swarm is upgraded, and taken back"), restarts=8)

@@ -12,11 +12,11 @@ from pretended.drilled.certified import write_drill
 from swarmdrill.base.messages import said
 from swarmdrill.certify.certificate import page, spread
 from swarmdrill.certify.certificate.document import STORED, Certificate, certificate
-from swarmdrill.certify.figures import Figure
-from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
-from swarmdrill.certify.outcome import Costs, DrillOutcome, Outage, StoredPhase, StoredReason
-from swarmdrill.certify.request.drill_file import Disaster, read_drill
 from swarmdrill.cli.procedures import words
+from swarmdrill.drill.figures import Figure
+from swarmdrill.drill.outcome import Costs, DrillOutcome, Outage, StoredPhase, StoredReason
+from swarmdrill.drill.request.drill_file import Disaster, read_drill
+from swarmdrill.judge.reasons import DrillVerdict, Severity
 
 DISASTER = Disaster.STACK_REMOVED
 REASON = StoredReason("hot-copy", Severity.WARNING, DISASTER, "manager1", "docker ran", ("tar: <wal> changed", "twice"))

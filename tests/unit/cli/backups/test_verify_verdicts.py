@@ -13,11 +13,11 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from pretended.logs.written_backup import UNLOCK_KEY, WrittenBackup
 from swarmdrill.base.errors import ExitStatus
-from swarmdrill.certify.verification.isolation import Traffic
-from swarmdrill.certify.verification.report import Lack, LackKind, Restored, RestoredAs
-from swarmdrill.certify.verification.restore import Asked
 from swarmdrill.cli.backups import restoring
 from swarmdrill.cli.main import main
+from swarmdrill.verify.isolation import Traffic
+from swarmdrill.verify.report import Lack, LackKind, Restored, RestoredAs
+from swarmdrill.verify.restore import Asked
 
 Lab = Callable[..., list[Asked]]
 FREE = "--subnet=10.213.7.0/24"

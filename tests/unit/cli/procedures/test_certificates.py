@@ -9,13 +9,14 @@ from pathlib import Path
 import pytest
 
 from swarmdrill.base.errors import ExitStatus
-from swarmdrill.certify.certificate import files, page, signature
+from swarmdrill.certify.certificate import files, page
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
-from swarmdrill.certify.judging.reasons import DrillVerdict, Severity
-from swarmdrill.certify.outcome import Costs, Outage, StoredPhase, StoredReason
-from swarmdrill.certify.request.drill_file import Disaster
 from swarmdrill.cli.main import main
 from swarmdrill.cli.procedures import words
+from swarmdrill.drill import signature
+from swarmdrill.drill.outcome import Costs, Outage, StoredPhase, StoredReason
+from swarmdrill.drill.request.drill_file import Disaster
+from swarmdrill.judge.reasons import DrillVerdict, Severity
 
 KEY = "--key=certificate.key.pub"
 BOTH = (Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST)

@@ -13,10 +13,11 @@ import pytest
 from pretended import ROOT
 from pretended.drilled.certified import REASON, finding, write_drill
 from swarmdrill.base.errors import ExitStatus
-from swarmdrill.certify.certificate import files, signature
+from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import STORED, Certificate
-from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.cli.main import main
+from swarmdrill.drill import signature
+from swarmdrill.judge.reasons import DrillVerdict
 
 REPORTS = Path("reports")
 CHECK = ["certificates", "--key=ops.key.pub", "--metrics=drill.prom"]

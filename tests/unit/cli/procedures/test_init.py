@@ -9,8 +9,8 @@ import pytest
 
 from pretended.programs import only_shims
 from swarmdrill.base.errors import ExitStatus
-from swarmdrill.certify.request.drill_file import read_drill
 from swarmdrill.cli.main import main
+from swarmdrill.drill.request.drill_file import read_drill
 
 OF_A_STACK = {"com.docker.stack.namespace": "shop"}
 NODES = [

@@ -13,11 +13,11 @@ from pretended.drilled.batches import DRILLS, PAIRS, Verdicts, shard, three_stac
 from pretended.drilled.certified import finding
 from pretended.stored_runs import a_run, record
 from swarmdrill.base import programs
-from swarmdrill.certify.judging.reasons import DrillVerdict
 from swarmdrill.cli.main import main
 from swarmdrill.cli.procedures import certify
 from swarmdrill.cli.upgrades import upgrade
 from swarmdrill.fleet import batch
+from swarmdrill.judge.reasons import DrillVerdict
 from swarmdrill.report import attempts
 from swarmdrill.results.records import write
 

@@ -1,0 +1,124 @@
+"""One drill: the user's stack, his two backups, a disaster, his restore, and what became of all that."""
+
+import hashlib
+import time
+from collections.abc import Sequence
+from functools import partial
+
+from swarmdrill.base.errors import ConditionNotMet, LabBroken
+from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.certify.evidence import Evidence
+from swarmdrill.drill import measuring
+from swarmdrill.drill.backup import back_up, look_at_backups
+from swarmdrill.drill.course import Course, Order
+from swarmdrill.drill.doubts import doubts
+from swarmdrill.drill.judging import by_docker
+from swarmdrill.drill.origin import begin
+from swarmdrill.drill.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
+from swarmdrill.drill.request.drill_file import Disaster
+from swarmdrill.drill.restore import known, restore
+from swarmdrill.drill.stage.cast import leader_of
+from swarmdrill.drill.stage.disasters import Scene, strike
+from swarmdrill.judge.reasons import Cause, DrillVerdict, Reason, verdict
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+
+MARKED_SECONDS = 30
+# After these the managers still have a state: the wrong one.
+_STATE_GOES_ON = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOVED, Disaster.BAD_UPDATE)
+
+
+def carry_out(order: Order, disaster: Disaster, cluster: Cluster, client: Machine) -> DrillOutcome:
+    """Drill one disaster on these machines, which nobody can use afterwards.
+
+    Raises:
+        UsageProblem: the stack does not run or the preparation fails, before anything is backed up.
+        LabBroken: the lab cannot go on, and the procedure is not why.
+    """
+    began, measured = time.time(), Costs()
+    course = Course.of(order, cluster, client)
+    try:
+        begin(course)
+        if back_up(course, 1, restored=False) and back_up(course, 2, restored=True):
+            look_at_backups(course)
+            measured = _bring_back(course, disaster)
+    except (ConditionNotMet, LabBroken) as problem:
+        _blame(course, problem)
+    finally:
+        course.pulse.end()
+    return _outcome(course, disaster, measured, time.time() - began)
+
+
+def _bring_back(course: Course, disaster: Disaster) -> Costs:
+    """The disaster, the user's restore, and the judge."""
+    since, what = course.backups[-1].began, said("a change is made that the backup can lack")
+    course.cast.cluster.wait(what, partial(course.pulse.marked_since, since), seconds=MARKED_SECONDS)
+    before, struck = known(course), time.time()
+    course.struck = True
+    course.cast = strike(disaster, Scene(course.cast, tuple(course.order.stacks), before.state))
+    course.pulse.cluster = course.cast.cluster
+    judge = restore(course, before, state_goes_on=disaster in _STATE_GOES_ON)
+    way_back = course.way_back
+    assert way_back is not None, "a restore has one"
+    measured = measuring.measured(course.pulse, course.backups, way_back, course.expected, struck, judge.marks)
+    course.found += measuring.missed(measured, course.drill.targets)
+    return measured
+
+
+def _blame(course: Course, problem: ConditionNotMet | LabBroken) -> None:
+    """Say what the procedure did where a drill cannot go on for it. Raises LabBroken where it is not to blame."""
+    runs = [run for run in course.steps.runs if run.phase != "prepare"]
+    if course.struck and course.way_back is None:
+        raise LabBroken(first_line_of(problem)) from problem  # what is wrong now is the disaster's
+    cluster = course.cast.cluster
+    last = {run.machine: run.step.run for run in runs if run.result.cut_off}
+    cut_off = {name: line for name, line in last.items() if not _is_reached(course.cast.everybody, name)}
+    course.found += [
+        Reason(Cause.NODES_LOST, said("nobody reaches it since `{line}`", line=line), name)
+        for name, line in cut_off.items()
+    ]
+    reached = cluster.of_machines([machine for machine in cluster.machines if machine.name not in cut_off])
+    if cut_off:
+        course.doubts.append(said("the drill could not go on: {why}", why=first_line_of(problem)))
+    elif isinstance(problem, ConditionNotMet) and runs and not leader_of(reached):
+        course.found.append(Reason(Cause.NO_LEADER, first_line_of(problem)))
+    else:
+        raise LabBroken(first_line_of(problem)) from problem
+
+
+def _is_reached(everybody: Sequence[Machine], name: str) -> bool:
+    try:
+        return any(each.name == name and each.run("true", check=False) for each in everybody)
+    except LabBroken:
+        return False
+
+
+def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float) -> DrillOutcome:
+    way_back, logs = course.way_back, by_docker.engine_logs(course.cast.cluster)
+    docker = [*by_docker.in_logs(logs), *by_docker.in_steps(course.steps.runs)]
+    reached = {*logs, *([course.client.name] if _is_reached([course.client], course.client.name) else [])}
+    unknown, evidence = [*course.doubts, *doubts(course, measured, docker, reached)], Evidence(course, logs)
+    began, artifacts = way_back.began if way_back else 0.0, {}
+    for name, copy in (course.backups[-1].copies if course.backups else {}).items():
+        if copy.archive:
+            with copy.archive.open("rb") as archive:
+                artifacts[name] = hashlib.file_digest(archive, "sha256").hexdigest()
+    return DrillOutcome(
+        disaster,
+        DrillVerdict.UNKNOWN if unknown else verdict(course.found),
+        tuple(StoredReason.of(each, disaster, evidence.of(each)) for each in course.found),
+        measured,
+        tuple(
+            StoredPhase(span.what, round(span.began - began, 2), round(span.ended - began, 2))
+            for span in (way_back.spans if way_back else ())
+        ),
+        tuple(
+            StoredStep(run.phase, run.machine, run.step.run, run.result.status, round(run.ended - run.began, 2))
+            for run in course.steps.runs
+        ),
+        tuple(str(each.line) for each in docker),
+        tuple(dict.fromkeys((*course.steps.remarks, *unknown))),
+        artifacts or None,
+        round(seconds, 1),
+        images=dict(course.images) or None,
+    )

@@ -1,0 +1,44 @@
+"""Resolves released import paths through the tables in `moves`."""
+
+import sys
+from functools import partial
+from importlib import import_module
+from importlib.abc import Loader
+from importlib.machinery import ModuleSpec
+from pkgutil import resolve_name
+from types import ModuleType
+from typing import Any
+
+from swarmdrill.compat.moves import MODULES, NAMES
+
+_PREFIX = "swarmdrill."
+
+
+def find_spec(module: str) -> ModuleSpec | None:
+    """Return the spec of a released module or package that no longer exists on disk, or None."""
+    path = module.removeprefix(_PREFIX)
+    is_package = any(each.startswith(f"{path}.") for each in MODULES)
+    return ModuleSpec(module, _AliasLoader(), is_package=is_package) if is_package or path in MODULES else None
+
+
+def find_name(module: str, name: str) -> Any:
+    """Return what `module.name` referred to when it was released. Raises AttributeError."""
+    path = module.removeprefix(_PREFIX)
+    if target := NAMES.get(path, {}).get(name):
+        return resolve_name(_PREFIX + target)
+    if path in MODULES:
+        return getattr(import_module(_PREFIX + MODULES[path]), name)
+    raise AttributeError(f"module {module!r} has no attribute {name!r}")
+
+
+class _AliasLoader(Loader):
+    def exec_module(self, module: ModuleType) -> None:
+        path = module.__name__.removeprefix(_PREFIX)
+        if path not in MODULES:
+            return  # a package: its empty search path sends each submodule back to `find_spec`
+        target = import_module(_PREFIX + MODULES[path])
+        if path in NAMES:
+            public = [name for name in (*vars(target), *NAMES[path]) if not name.startswith("_")]
+            vars(module).update(__getattr__=partial(find_name, module.__name__), __all__=public)
+        else:
+            sys.modules[module.__name__] = target

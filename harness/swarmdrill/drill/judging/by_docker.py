@@ -1,0 +1,96 @@
+"""Failures of Docker's own, which no procedure can help: by the engine's own line, with what each can bring about."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import Message, said
+from swarmdrill.drill.stage.steps import StepRun
+from swarmdrill.judge.reasons import Cause
+from swarmdrill.observe.vouching import FIRST_WORDS
+from swarmdrill.swarm import clock
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
+
+# docs/findings.md, "A new leader can lose its office at once".
+CUT_ELECTION = "node lost leader status"
+# An interface that was in the way is removed within seconds: it explains nothing, unless it is back.
+STILL_SECONDS = 30
+# What an engine that cannot make its networks can bring about.
+_WITHOUT_NETWORKS = frozenset({Cause.NOT_SERVING, Cause.DISCOVERY_SPLIT})
+# What a restore leaves that ends at a refused command.
+_HALF_RESTORED = _WITHOUT_NETWORKS | {Cause.STEP_FAILED, Cause.NODES_LOST, Cause.OBJECTS_LOST}
+
+
+@dataclass(frozen=True)
+class DockerFailure:
+    """A line that says so, and the reasons that it `explains`: none where it was over before the judge looked."""
+
+    line: Message
+    explains: frozenset[Cause] = frozenset()
+
+
+@dataclass(frozen=True)
+class EngineLog:
+    """What an engine has logged, and what time it was then by its machine's clock, in seconds since the epoch."""
+
+    text: str
+    read_at: float
+
+
+def engine_logs(cluster: Cluster) -> Mapping[str, EngineLog]:
+    """The log of each machine that can be reached, by its name: a procedure can cut one off."""
+
+    def log(machine: Machine) -> EngineLog | None:
+        try:
+            return EngineLog(machine.engine_log(0), clock.read(machine))
+        except LabBroken:
+            return None
+
+    return {name: found for name, found in cluster.on_each(log, cluster.machines).items() if found}
+
+
+def in_logs(logs: Mapping[str, EngineLog]) -> Iterator[DockerFailure]:
+    """Engines that could not make their networks (libnetwork#1765, moby#34864).
+
+    An interface in the way explains something where the engine has said so in the last `STILL_SECONDS`.
+    Every engine may say for a moment that its swarm is not active. One that says it again after `STILL_SECONDS`
+    stays so until it is restarted, though it says so less and less often: it gets fewer tasks.
+    """
+    for name, log in logs.items():
+        if in_the_way := [line for line in log.text.splitlines() if LEFT_OVER in line]:
+            lasts = 0 <= log.read_at - _time_of(in_the_way[-1]) <= STILL_SECONDS
+            yield DockerFailure(_told(name, in_the_way[-1]), _WITHOUT_NETWORKS if lasts else frozenset())
+        refused = [line for line in log.text.rpartition(FIRST_WORDS)[2].splitlines() if DETACHED in line]
+        if refused and abs(_time_of(refused[-1]) - _time_of(refused[0])) > STILL_SECONDS:
+            yield DockerFailure(_told(name, refused[-1]), _WITHOUT_NETWORKS)
+
+
+def _told(machine: str, line: str) -> Message:
+    return said("{machine}: {line}", machine=machine, line=line.partition(" msg=")[2] or line)
+
+
+def in_steps(runs: Sequence[StepRun]) -> Iterator[DockerFailure]:
+    """A leader that lost its office under the command of a restore, where no other step failed."""
+    failed = [run for run in runs if not run.done and not run.step.allow_failure]
+    last = [(run, (run.result.output.strip().splitlines() or [""])[-1]) for run in failed]
+    if all(run.phase == "restore" and CUT_ELECTION in line for run, line in last):
+        for run, line in last:
+            yield DockerFailure(said("{machine}: {line}", machine=run.machine, line=line), _HALF_RESTORED)
+
+
+def explained(blamed: set[Cause], failures: Sequence[DockerFailure]) -> bool:
+    """Whether Docker can have brought about all that is `blamed`; a missed target may come on top of it."""
+    causes = {cause for each in failures for cause in each.explains}
+    return bool(blamed & causes) and blamed <= {*causes, Cause.TARGET_MISSED}
+
+
+def _time_of(line: str) -> float:
+    """When an engine logged a line, in seconds since the epoch; 0 where it does not say."""
+    written = line.removeprefix('time="').partition('"')[0]
+    try:
+        return datetime.fromisoformat(written).timestamp()
+    except ValueError:
+        return 0.0

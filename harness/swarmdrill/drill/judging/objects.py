@@ -1,0 +1,199 @@
+"""What of the user's is on a swarm, and what became of it: his objects by kind and name, and the swarm's members."""
+
+import hmac
+import secrets
+from collections import Counter
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from swarmdrill.base import trace
+from swarmdrill.base.messages import Message, said
+from swarmdrill.drill.watch.pulse import OWN
+from swarmdrill.judge.reasons import Cause, Reason
+from swarmdrill.observe.comparison.differences import differences
+from swarmdrill.observe.comparison.history import OF_SERVICES
+from swarmdrill.observe.comparison.volatile import Field
+from swarmdrill.observe.state import VXLAN, ClusterState, SwarmObject, state_of
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.views import NodeView
+
+# Beside what `observe.state` leaves out.
+_OF_HISTORY = (
+    *OF_SERVICES,
+    Field("node", "ManagerStatus", "is compared by who is a member"),
+    Field("node", "Status", "is compared by who is a member"),
+    Field("node", "Description", "is the machine's, which may be a new one"),
+)
+_OF_A_NEW_OBJECT = (
+    Field("", "ID", "is drawn anew"),
+    Field("", "Id", "is drawn anew"),
+    Field("", "CreatedAt", "is when that was"),
+    Field("service", "Endpoint", "has addresses that are handed out anew"),
+    Field("network", f"Options.{VXLAN}", "is handed out anew"),
+    Field("network", "IPAM", "has a subnet that is handed out anew"),
+)
+_ID = "ID"
+_SHOWN = 3
+# It ends with this process, so nobody can try out what a digest is of.
+_KEY = secrets.token_bytes()
+
+
+def users_state(manager: Machine) -> ClusterState:
+    """What a manager holds of the user's, and of the swarm itself. Raises ConditionNotMet where it cannot be read.
+
+    It has digests in the place of what configs and variables hold, and no report gets the engine's answers.
+    """
+    with trace.private():
+        state = state_of(manager.engine).without(_OF_HISTORY)
+    own = (each for each in state.objects if not each.name.startswith(OWN))
+    return ClusterState(tuple(replace(each, fields=_veiled(each.fields)) for each in own))
+
+
+def _veiled(value: Any, field: str = "") -> Any:
+    """The same with a digest for each text that can be a password; `field` is the name under which it stands."""
+    if isinstance(value, Mapping):
+        return {name: _veiled(each, name) for name, each in value.items()}
+    if isinstance(value, list):
+        return [_veiled(each, field) for each in value]
+    if isinstance(value, str) and field in ("Env", "Data"):
+        name = value.partition("=")[0] + "=" if field == "Env" else ""
+        return f"{name}<digest {hmac.new(_KEY, value.encode(errors='replace'), 'sha256').hexdigest()[:12]}>"
+    return value
+
+
+def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
+    """A digest of what each secret holds, by its name, where a container uses it: no manager tells it.
+
+    It is read where an engine mounts it, so that nothing runs in a container; what it is never leaves this process.
+    """
+    files = "/var/lib/docker/containers/*/mounts/secrets/*"
+    command = f"for file in {files}; do [ ! -f $file ] || sha256sum $file; done"
+    names = {each.id: each.name for each in state.beginning("secret/")}
+    found = {}
+    for text in cluster.on_each(lambda machine: machine.shell.quietly(command), cluster.machines).values():
+        for line in text.splitlines():
+            digest, _, path = line.partition("  ")
+            found[path.rpartition("/")[2]] = digest
+    return {names[id_]: digest for id_, digest in found.items() if id_ in names}
+
+
+def compare(before: ClusterState, after: ClusterState, *, same_ids: bool) -> Iterator[Reason]:
+    """What became of the user's objects, a reason for each that is lost, changed or new; nodes are another matter."""
+    was, now = (_objects(state, same_ids=same_ids) for state in (before, after))
+    for name, earlier in was.items():
+        if name not in now:
+            yield Reason(Cause.OBJECTS_LOST, said("{object} is lost", object=name), evidence=_listed(name, was, now))
+        elif changed := _changed(name, earlier, now[name]):
+            seen = tuple(each.shortly() for each in differences(name, earlier, now[name]))
+            yield Reason(Cause.OBJECTS_CHANGED, changed, evidence=seen)
+    for name in sorted(now.keys() - was.keys()):
+        text = said("{object} was not there at the backup", object=name)
+        yield Reason(Cause.OBJECTS_EXTRA, text, evidence=_listed(name, was, now))
+
+
+def _listed(name: str, was: Collection[str], now: Collection[str]) -> tuple[str, ...]:
+    """All objects of the same kind as this one, at the backup and now."""
+    kind = name.partition("/")[0] + "/"
+    then, later = (sorted(each for each in names if each.startswith(kind)) or [said("none")] for names in (was, now))
+    return said("at the backup: {objects:,}", objects=then), said("now: {objects:,}", objects=later)
+
+
+def _objects(state: ClusterState, *, same_ids: bool) -> Mapping[str, Mapping[str, Any]]:
+    """What is compared of each object, by kind and name."""
+    names = {each.id: str(each) for each in state.objects}
+    kept = [each for each in state.objects if each.kind != "node"]
+    if same_ids:
+        return {str(each): each.fields for each in kept}
+    made_anew = ClusterState(tuple(kept)).without(_OF_A_NEW_OBJECT)
+    # Of a new swarm only the settings can be the same, such as auto-lock.
+    return {
+        str(each): {"Spec": each.fields["Spec"]} if each.kind == "cluster" else _by_name(each.fields, names)
+        for each in made_anew.objects
+    }
+
+
+def _by_name(value: Any, names: Mapping[str, str]) -> Any:
+    """The same with names in the place of the ids of other objects."""
+    if isinstance(value, Mapping):
+        return {key: _by_name(each, names) for key, each in value.items()}
+    if isinstance(value, list):
+        return [_by_name(each, names) for each in value]
+    return names.get(value, value) if isinstance(value, str) else value
+
+
+def _changed(name: str, was: Mapping[str, Any], now: Mapping[str, Any]) -> Message | None:
+    """What differs in an object, in one line; None where nothing does."""
+    if was.get(_ID) != now.get(_ID) or was.get("Id") != now.get("Id"):
+        return said("{object} was made anew: it has another id", object=name)
+    found = list(differences(name, was, now))
+    if not found:
+        return None
+    shown = [each.shortly() for each in found[:_SHOWN]]
+    if len(found) > _SHOWN:
+        return said("{changes:;}; and {number} more fields", changes=shown, number=len(found) - _SHOWN)
+    return said("{changes:;}", changes=shown)
+
+
+def changed_by_backup(before: ClusterState, after: ClusterState, which: int) -> Iterator[Reason]:
+    """What a backup changed in the swarm, which it should leave as it was; `which` of the two backups."""
+    members = _changed_members(before, after)
+    for reason in (*compare(before, after, same_ids=True), *_changed_nodes(before, after, {}), *members):
+        what = said("backup {number}: {change}", number=which, change=reason.text)
+        yield Reason(Cause.CHANGED_THE_SWARM, what, reason.machine, evidence=reason.evidence)
+
+
+def _changed_members(before: ClusterState, after: ClusterState) -> Iterator[Reason]:
+    """The machines that the swarm lists more or less often than before."""
+    was, now = (Counter(each.name for each in state.beginning("node/")) for state in (before, after))
+    for name in sorted(was.keys() | now.keys()):
+        if was[name] != now[name]:
+            text = said("{machine} was listed {was} times, is {now} times", machine=name, was=was[name], now=now[name])
+            yield Reason(Cause.NODES_LOST, text, name)
+
+
+def lost_nodes(
+    before: ClusterState, nodes: Sequence[NodeView], members: Sequence[Machine], former: Mapping[str, str]
+) -> Iterator[Reason]:
+    """The machines that were members and are none now, or not as they were; `former` has the old name by the new one.
+
+    One that is a member under a new id is no loss where it is listed once.
+    """
+    availability = {each.name: each.fields["Spec"].get("Availability") for each in before.beginning("node/")}
+    for machine in members:
+        listed = [node for node in nodes if node.hostname == machine.name]
+        left = [node for node in nodes if node.hostname == former.get(machine.name)]
+        problem = None
+        if not listed:
+            problem = said("{machine} is no member of the swarm", machine=machine)
+        elif len(listed) > 1:
+            problem = said("{machine} is listed {number} times", machine=machine, number=len(listed))
+        elif left:
+            problem = said("{old} is still listed, which {machine} stands for", old=left[0].hostname, machine=machine)
+        elif listed[0].state != "ready" or listed[0].reachability not in ("reachable", ""):
+            state = ", ".join(filter(None, (listed[0].state, listed[0].reachability)))
+            problem = said("{machine} is {state}", machine=machine, state=state)
+        elif listed[0].availability != availability.get(former.get(machine.name, machine.name), "active"):
+            problem = said("{machine} is set to {what}", machine=machine, what=listed[0].availability)
+        if problem:
+            yield Reason(Cause.NODES_LOST, problem, machine.name)
+
+
+def changed_nodes(before: ClusterState, after: ClusterState, former: Mapping[str, str]) -> Iterator[Reason]:
+    """The members whose role or labels are others than at the backup."""
+    return _changed_nodes(before, after, former, without=("Availability",))
+
+
+def _changed_nodes(
+    before: ClusterState, after: ClusterState, former: Mapping[str, str], without: Sequence[str] = ()
+) -> Iterator[Reason]:
+    def specified(node: SwarmObject) -> Mapping[str, Any]:
+        return {name: value for name, value in node.fields.get("Spec", {}).items() if name not in without}
+
+    was = {each.name: specified(each) for each in before.beginning("node/")}
+    for node in after.beginning("node/"):
+        earlier = was.get(former.get(node.name, node.name))
+        if earlier is not None and (changes := list(differences(str(node), earlier, specified(node)))):
+            text = said("{changes:;}", changes=[each.shortly() for each in changes[:_SHOWN]])
+            yield Reason(Cause.OBJECTS_CHANGED, text, node.name)

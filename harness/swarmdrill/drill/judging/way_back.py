@@ -1,0 +1,168 @@
+"""Waits for what a restore should bring: a leader, all members, users who are served; not for what never can come.
+
+Nothing here repairs: engines are asked at the harness's own socket, and in a container only where its engine runs.
+"""
+
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+from itertools import pairwise
+
+from swarmdrill.base import trace
+from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.events import Span
+from swarmdrill.base.messages import Message, first_line_of, in_turn, said
+from swarmdrill.base.waiting import Answer, Done, Never, NotYet
+from swarmdrill.drill.stage.cast import leading, views
+from swarmdrill.drill.watch.pulse import OWN, Pulse, Sample
+from swarmdrill.drill.watch.serving import good_now, none_idle
+from swarmdrill.observe.engine_state import processes, swarm_state
+from swarmdrill.swarm.cluster import ELECTION_SECONDS, READY_SECONDS, Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.views import NodeView
+from swarmdrill.workload.probes import WHOLE_SECONDS, Probed
+
+# An engine that starts says nothing of a swarm for a moment.
+SETTLED_SECONDS = 10
+SERVED_SECONDS = 180
+# Where a service is lost, its users get no answer however long they wait.
+LOST_SECONDS = 15
+_AGAIN = f"{OWN}probe-again"
+
+
+@dataclass
+class WayBack:
+    """The phases after a restore, from the moment when its first step began: `spans` grow as they are reached."""
+
+    cluster: Cluster
+    pulse: Pulse
+    began: float
+    spans: list[Span] = field(default_factory=list)
+    problems: dict[str, Message] = field(default_factory=dict)
+
+    def reach(self, name: Message, wait: Callable[[], object]) -> bool:
+        """Wait for one phase; whether it was reached. Why not is in `problems`, by the phase's name."""
+        # The time in which another was waited for in vain is not this one's.
+        since = time.time() if self.problems else max((span.ended for span in self.spans), default=self.began)
+        try:
+            wait()
+        except ConditionNotMet as problem:
+            self.problems[str(name)] = first_line_of(problem)
+            return False
+        if all(span.what != name for span in self.spans):  # it may be asked again whether it stays so
+            self.spans.append(Span(name, since, max(time.time(), since)))
+        return True
+
+    def managers(self) -> tuple[Machine, ...]:
+        """The managers whose engines run."""
+        runs = self.cluster.on_each(processes, self.cluster.managers)
+        return tuple(machine for machine in self.cluster.managers if runs[machine.name])
+
+    def led(self) -> bool:
+        """Wait until a manager names a leader; not where no engine is in a swarm any more."""
+        somebody_leads = _SomebodyLeads(self.cluster)
+        what = said("a manager names a leader")
+        return self.reach(said("leader"), lambda: self.cluster.wait(what, somebody_leads, seconds=ELECTION_SECONDS))
+
+    def complete(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> bool:
+        """Wait until nothing is wrong with the members, as `problems` says of what a manager lists."""
+        nodes_ready = partial(self._nodes_ready, problems)
+        what = said("every machine is a member, and ready")
+        return self.reach(said("nodes ready"), lambda: self.cluster.wait(what, nodes_ready, seconds=READY_SECONDS))
+
+    def _nodes_ready(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> Answer[None]:
+        """Nothing is wrong with the members; never, where no engine is on its way into the swarm."""
+        nodes = next((view.nodes for view in views(self.cluster) if view.leader), ())
+        wrong = problems(nodes)
+        if not wrong:
+            return Done(None)
+        return NotYet(in_turn(wrong)) if self._may_heal(nodes) else Never(in_turn(wrong))
+
+    def _may_heal(self, nodes: Sequence[NodeView]) -> bool:
+        """Whether an engine that runs is still on its way into the swarm, or the swarm has not noticed it yet."""
+
+        def on_its_way(machine: Machine) -> bool:
+            if not processes(machine):
+                return False
+            listed = [node for node in nodes if node.hostname == machine.name]
+            is_ready = any(node.state == "ready" and node.reachability in ("reachable", "") for node in listed)
+            return not is_ready and swarm_state(machine.engine).state in ("", "active", "pending")
+
+        return any(self.cluster.on_each(on_its_way, self.cluster.machines).values())
+
+    def served(self, expected: Mapping[str, int], *, lost: bool) -> bool:
+        """Wait until as many probes are good as were before; `lost` is whether a service of the user's is gone."""
+        seconds = LOST_SECONDS if lost else SERVED_SECONDS
+        what = said("users are served")
+        return self.reach(
+            said("users served"), lambda: self.cluster.wait(what, partial(self._good_now, expected), seconds=seconds)
+        )
+
+    def run(self) -> bool:
+        """Wait until every service runs that should: probes ask only for some."""
+        there, what = led_first(self.cluster), said("every service runs")
+        wait = partial(self.cluster.wait, what, partial(none_idle, there), seconds=SERVED_SECONDS)
+        return self.reach(said("services run"), wait)
+
+    def _good_now(self, expected: Mapping[str, int]) -> Answer[None]:
+        return good_now(self.pulse.fresh(), expected)
+
+    def found(self, service: Probed | None) -> bool:
+        """Wait until every machine finds each task of the harness's own service by name; without one, of a new one."""
+        there = active(self.cluster)
+
+        def wait() -> None:
+            probed = service or Probed.create(led_first(self.cluster), _AGAIN, _AGAIN, published=False)
+            probed.wait_running(there, WHOLE_SECONDS)
+            probed.wait_found(there)
+
+        with trace.step("find every task by name"):
+            return self.reach(said("discovery whole"), wait)
+
+
+@dataclass
+class _SomebodyLeads:
+    """A manager names a leader; never, once no engine has been in a swarm for `SETTLED_SECONDS`."""
+
+    cluster: Cluster
+    inactive_since: float | None = None
+
+    def __call__(self) -> Answer[str]:
+        seen = views(self.cluster)
+        if leader := next((view.leader for view in seen if view.leader), None):
+            return Done(leader)
+        why = in_turn(view.describe() for view in seen)
+        states = self.cluster.on_each(lambda machine: swarm_state(machine.engine), self.cluster.managers)
+        # An engine that runs and says nothing may be starting.
+        starts = (processes(each) for each in self.cluster.managers if not states[each.name].state)
+        if any(state.state in ("active", "pending", "error") for state in states.values()) or any(starts):
+            self.inactive_since = None
+            return NotYet(why)
+        if self.inactive_since is None:
+            self.inactive_since = time.time()
+        waited = time.time() - self.inactive_since
+        return Never(why) if waited > SETTLED_SECONDS else NotYet(why)
+
+
+def active(cluster: Cluster) -> Cluster:
+    """The machines that get tasks, as a manager says that names a leader; one that is drained or down gets none."""
+    seen = next((view for view in views(cluster) if view.leader), None)
+    nodes = seen.nodes if seen else ()
+    names = {node.hostname for node in nodes if node.state == "ready" and node.availability == "active"}
+    return cluster.of_machines([machine for machine in cluster.machines if machine.name in names])
+
+
+def led_first(cluster: Cluster) -> Cluster:
+    """The same machines, the leader first: it is managed through that, and others may be no members any more."""
+    leader = leading(cluster)
+    return cluster.of_machines(sorted(cluster.machines, key=lambda machine: machine != leader))
+
+
+def last_change(samples: Sequence[Sample]) -> float:
+    """When the answer came with which a probe was good for good; the first sample's time where it always was."""
+    last = samples[0].at if samples else 0.0
+    for before, after in pairwise(samples):
+        if after.good and not before.good:
+            last = after.at + after.late + after.took
+    return last

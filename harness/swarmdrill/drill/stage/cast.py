@@ -1,0 +1,148 @@
+"""Who plays which part in a drill: the machines that a step names, and what they are told of themselves."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from functools import partial
+
+from swarmdrill.base.messages import said
+from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.drill.request.fields import On
+from swarmdrill.swarm.api.lists import NODES
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import EngineError
+from swarmdrill.swarm.views import NodeView, View, view_of
+
+LED_SECONDS, ANSWER_SECONDS = 30, 2
+
+
+@dataclass(frozen=True)
+class Cast:
+    """The machines' parts at one moment. The managers are asked for the leader; there is none if they name none.
+
+    `rebuilt` are the machines that were made anew. `former` maps a replacement's new name to the name and address of
+    the machine that it replaces.
+    """
+
+    cluster: Cluster
+    client: Machine
+    leader: str = ""
+    any_follower: str = ""
+    former: Mapping[str, tuple[str, str]] = field(default_factory=dict)
+    rebuilt: frozenset[str] = frozenset()
+
+    @classmethod
+    def now(cls, cluster: Cluster, client: Machine, any_follower: str = "") -> "Cast":
+        """The cast with the current leader. `any_follower` stays the same machine, unless that machine now leads."""
+        leader = leading(cluster).name
+        names = [machine.name for machine in cluster.managers if machine.name != leader]
+        kept = any_follower if any_follower in names else next(iter(names), "")
+        return cls(cluster, client, leader, kept)
+
+    def replaced(self, cluster: Cluster, client: Machine, successors: Mapping[str, str]) -> "Cast":
+        """The same parts on other machines: `successors` has the new name of each that was replaced, by the old one."""
+        return Cast(
+            cluster,
+            client,
+            successors.get(self.leader, self.leader),
+            successors.get(self.any_follower, self.any_follower),
+            {new: (old, self.cluster.machine(old).address) for old, new in successors.items() if new != old},
+            frozenset(successors.values()),
+        )
+
+    @property
+    def everybody(self) -> tuple[Machine, ...]:
+        """The members of the swarm, and the client."""
+        return (*self.cluster.machines, self.client)
+
+    def on(self, where: str) -> tuple[Machine, ...]:
+        """The machines that a step names, in the order of their names; none where there is none of that part."""
+        managers, workers = self.cluster.managers, self.cluster.workers
+        match where:
+            case On.MANAGERS:
+                return managers
+            case On.WORKERS:
+                return workers
+            case On.ALL:
+                return self.cluster.machines
+            case On.CLIENT:
+                return (self.client,)
+            case On.LEADER:
+                return tuple(each for each in managers if each.name == self.leader)
+            case On.FOLLOWERS:
+                return tuple(each for each in managers if each.name != self.leader)
+            case On.ANY_FOLLOWER:
+                return tuple(each for each in managers if each.name == self.any_follower)
+        successor = next((new for new, (old, _) in self.former.items() if old == where), where)
+        return tuple(machine for machine in self.cluster.machines if machine.name == successor)
+
+    def environment(self, machine: Machine, leader: str) -> dict[str, str]:
+        """What a step finds in its environment on a machine; `leader` is the leader when the step begins."""
+        told = {
+            "NODE": machine.name,
+            "ADDRESS": machine.address,
+            "ROLE": machine.node.role,
+            "LEADER": "yes" if machine.name == leader else "no",
+            "MANAGERS": _addresses(self.cluster.managers),
+            "WORKERS": _addresses(self.cluster.workers),
+        }
+        if machine.name in self.former:
+            told["OLD_NODE"], told["OLD_ADDRESS"] = self.former[machine.name]
+        return told
+
+
+def leading(cluster: Cluster) -> Machine:
+    """The machine that leads, once a manager names one. Raises ConditionNotMet where none does for 30 s (scaled)."""
+    return cluster.wait(said("somebody leads"), partial(_somebody_leads, cluster), seconds=LED_SECONDS)
+
+
+def _somebody_leads(cluster: Cluster) -> Answer[Machine]:
+    """A manager names a leader; the value is its machine."""
+    name = leader_of(cluster)
+    return Done(cluster.machine(name)) if name else NotYet(said("no manager names a leader"))
+
+
+def leader_of(cluster: Cluster) -> str:
+    """The current leader, according to the first manager that answers at once; empty if there is none.
+
+    The managers are asked at the harness's own socket: a request at Docker's socket would start a stopped engine.
+    """
+
+    def named(machine: Machine) -> str:
+        try:
+            nodes = machine.engine.listed(NODES, why=said("see who leads"), timeout=ANSWER_SECONDS).rows()
+        except EngineError:
+            return ""
+        return next((node["Hostname"] for node in nodes if node["ManagerStatus"] == "Leader"), "")
+
+    return next(filter(None, cluster.on_each(named, cluster.managers).values()), "")
+
+
+def views(cluster: Cluster) -> tuple[View, ...]:
+    """What every manager says of the swarm now, at the harness's own socket."""
+    why = said("see who leads")
+    return tuple(cluster.on_each(lambda machine: view_of(machine.engine, why=why), cluster.managers).values())
+
+
+def members(cluster: Cluster) -> Sequence[NodeView]:
+    """Every node, as a manager lists it that names a leader. Raises ConditionNotMet where none does for 30 s (scaled).
+
+    For a moment nobody may answer: that is no swarm without members.
+    """
+    return cluster.wait(said("a manager lists the nodes"), partial(_nodes_listed, cluster), seconds=LED_SECONDS)
+
+
+def _nodes_listed(cluster: Cluster) -> Answer[Sequence[NodeView]]:
+    """A manager names a leader; the value is the nodes that it lists."""
+    seen = next((view for view in views(cluster) if view.leader), None)
+    return Done(seen.nodes) if seen else NotYet(said("no manager names a leader"))
+
+
+def through(cluster: Cluster) -> Machine:
+    """A manager that names a leader; the first one where none does."""
+    seen = views(cluster)
+    return cluster.machine(next((view.manager for view in seen if view.leader), seen[0].manager))
+
+
+def _addresses(machines: Sequence[Machine]) -> str:
+    return " ".join(machine.address for machine in machines)

@@ -1,0 +1,214 @@
+"""What happens to the swarm between backup and restore; each makes sure that it happened before it returns."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from functools import cached_property, partial
+from pathlib import Path
+
+from swarmdrill.backup.layout import SWARM_DIR
+from swarmdrill.base import trace
+from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
+from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
+from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.drill.request.drill_file import Disaster
+from swarmdrill.drill.stage.cast import Cast
+from swarmdrill.machines import vagrant
+from swarmdrill.machines.plan import Plan
+from swarmdrill.observe.engine_state import processes, swarm_state
+from swarmdrill.observe.state import ClusterState
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.workload.objects import names_of
+from swarmdrill.workload.services import wait_none_unwanted, what_runs
+from swarmdrill.workload.stack import Stack
+
+GONE_SECONDS = 60
+NO_SUCH_IMAGE = "swarmdrill/no-such-image:1"
+# The last part of the addresses of machines that stand for others, from here on.
+NEW_ADDRESSES = 100
+
+
+@dataclass(frozen=True)
+class Scene:
+    """The situation before a disaster: the machines' parts, the user's stacks, and all the user's objects."""
+
+    cast: Cast
+    stacks: Sequence[str]
+    state: ClusterState
+
+    @property
+    def manager(self) -> Machine:
+        """The machine through which the swarm is managed: the leader, while there is one."""
+        return (*self.cast.on("leader"), *self.cast.cluster.managers)[0]
+
+    @cached_property
+    def running(self) -> Cluster:
+        """The machines whose engines run, the leader first: a backup may have left others stopped."""
+        cluster = self.cast.cluster
+        runs = cluster.on_each(processes, cluster.machines)
+        there = [machine for machine in cluster.machines if runs[machine.name]]
+        return cluster.of_machines(sorted(there, key=lambda machine: machine != self.manager))
+
+    def names(self, kind: str) -> tuple[str, ...]:
+        """The user's objects of a kind, but for the networks that every swarm has."""
+        return tuple(each.name for each in self.state.beginning(f"{kind}/") if each.name != "ingress")
+
+
+def strike(disaster: Disaster, scene: Scene) -> Cast:
+    """Let it happen. Returns the parts as they are played now, on other machines where those were rebuilt.
+
+    Raises LabBroken where the machines cannot be had, or it does not come about.
+    """
+    with trace.phase("disaster: {disaster}", disaster=disaster.value):
+        try:
+            return _DISASTERS[disaster](scene)
+        except ConditionNotMet as problem:
+            raise LabBroken(said("the disaster did not come about: {why}", why=first_line_of(problem))) from problem
+
+
+def _stack_removed(scene: Scene) -> Cast:
+    # The last that was deployed may be on a network of the first.
+    for name in reversed(scene.stacks):
+        Stack(name, Path()).take_away(scene.running)
+    return scene.cast
+
+
+def _secrets_removed(scene: Scene) -> Cast:
+    if not scene.names("secret"):
+        raise UsageProblem(said("secrets-removed needs a swarm with secrets"))
+    using = tuple(
+        each.name
+        for each in scene.state.beginning("service/")
+        if each.fields["Spec"]["TaskTemplate"].get("ContainerSpec", {}).get("Secrets")
+    )
+    _remove(scene, "service", using)
+    wait_none_unwanted(scene.running, scene.manager)
+    _remove(scene, "secret", scene.names("secret"))
+    return scene.cast
+
+
+def _remove(scene: Scene, kind: str, names: Sequence[str]) -> None:
+    """Remove objects, and wait until a manager lists none of them: a network that is in use yet is refused."""
+    gone = partial(_objects_removed, scene, kind, names)
+    scene.cast.cluster.wait(said("no {kind} of {names:,} is left", kind=kind, names=names), gone, seconds=GONE_SECONDS)
+
+
+def _objects_removed(scene: Scene, kind: str, names: Sequence[str]) -> Answer[None]:
+    """The manager lists none of these objects; each call tries to remove those that are left."""
+    left = sorted(set(names) & set(names_of(scene.manager.engine, kind)))
+    if not left:
+        return Done(None)
+    reply = scene.manager.engine.docker(kind, "rm", *left, why=said("the disaster"))
+    return NotYet(reply.describe())
+
+
+def _bad_update(scene: Scene) -> Cast:
+    engine, why, names = scene.manager.engine, said("the disaster"), scene.names("service")
+    # All tasks at once, and no way back that Docker takes by itself.
+    at_once = ("--update-parallelism=0", "--update-order=stop-first", "--update-failure-action=pause")
+    modes = {each.name: each.fields["Spec"]["Mode"] for each in scene.state.beginning("service/")}
+    for name in names:
+        is_job = not {"Replicated", "Global"} & modes[name].keys()
+        words = ("--detach", "--no-resolve-image", f"--image={NO_SUCH_IMAGE}", *(() if is_job else at_once), name)
+        engine.docker("service", "update", *words, why=why).or_raise()
+    down = partial(_services_down, scene, names)
+    scene.running.wait(said("no service runs its image any more"), down, seconds=GONE_SECONDS)
+    return scene.cast
+
+
+def _services_down(scene: Scene, names: Sequence[str]) -> Answer[None]:
+    """None of these services runs a task."""
+    found = what_runs(scene.running, scene.manager)
+    if not isinstance(found, Done):
+        return found
+    left = [name for name in names if found.value.placement(name)]
+    return NotYet(said("{names:,} still run", names=left)) if left else Done(None)
+
+
+def _swarm_left(scene: Scene) -> Cast:
+    cluster = scene.running
+
+    def leave(machine: Machine) -> None:
+        reply = machine.engine.docker("swarm", "leave", "--force", why=said("the disaster"), timeout=60)
+        if not reply.done and not reply.refused("not part of a swarm", "context deadline exceeded"):
+            reply.or_raise()
+
+    def state(machine: Machine) -> Message:
+        found = swarm_state(machine.engine)
+        return UNSAID if found.says("inactive") else found.describe()
+
+    for machine in reversed(cluster.machines):
+        leave(machine)
+    cluster.wait_for_each(
+        said("every machine has left the swarm"), state, seconds=GONE_SECONDS, machines=cluster.machines
+    )
+    stopped = [machine for machine in scene.cast.cluster.machines if machine not in cluster.machines]
+    cluster.on_each(lambda machine: machine.run(f"rm -rf {SWARM_DIR}", why=said("the disaster")), stopped)
+    return scene.cast
+
+
+def _lost(victims: Callable[[Cast], Sequence[Machine]], *, renamed: bool = False) -> Callable[[Scene], Cast]:
+    """Machines end for good; others stand in their place, with empty disks and, if `renamed`, other names."""
+
+    def happen(scene: Scene) -> Cast:
+        lost = victims(scene.cast)
+        if not lost:
+            raise UsageProblem(said("there is no manager that can be lost so"))
+        first = len(scene.cast.cluster.managers) + 1
+        successors = {
+            machine.name: f"manager{first + number}" if renamed else machine.name for number, machine in enumerate(lost)
+        }
+        return rebuild(scene.cast, successors)
+
+    return happen
+
+
+def rebuild(cast: Cast, successors: Mapping[str, str]) -> Cast:
+    """Boot machines in the place of others: `successors` has the new name of each one, by the old name."""
+    lab, names = cast.cluster.lab, list(successors)
+    lost = [machine for machine in cast.cluster.machines if machine.name in names]
+    cast.cluster.disconnect(lost)
+    vagrant.rebuild(lab, names, _plan(lab.plan(), successors), cast.cluster.clock)
+    booted = Cluster.of(lab, replace(cast.cluster.clock, scale=cast.cluster.clock.scale / lab.plan().pace))
+    kept = {machine.name: machine for machine in cast.cluster.machines if machine not in lost}
+    cluster = booted.of_machines([kept.get(machine.name, machine) for machine in booted.machines])
+    cluster.outside = cast.client
+    cluster.wait_engines([machine for machine in cluster.machines if machine.name not in kept])
+    return cast.replaced(cluster, cast.client, successors)
+
+
+def _plan(plan: Plan, successors: Mapping[str, str]) -> Plan:
+    """The plan with the machines that stand for others; one with another name has another address."""
+    prefix = plan.subnet.rsplit(".", 1)[0]
+    nodes = []
+    for node in plan.nodes:
+        name = successors.get(node.name, node.name)
+        if name != node.name:
+            number = int(name.removeprefix("manager"))
+            node = replace(node, name=name, address=f"{prefix}.{NEW_ADDRESSES + number}")  # noqa: PLW2901
+        nodes.append(node)
+    return replace(plan, nodes=tuple(nodes))
+
+
+def _last_follower(cast: Cast) -> Sequence[Machine]:
+    return cast.on("followers")[-1:]
+
+
+def _all_but_one(cast: Cast) -> Sequence[Machine]:
+    return [machine for machine in cast.cluster.managers if machine.name != cast.any_follower]
+
+
+def _managers(cast: Cast) -> Sequence[Machine]:
+    return cast.cluster.managers
+
+
+_DISASTERS: Mapping[Disaster, Callable[[Scene], Cast]] = {
+    Disaster.STACK_REMOVED: _stack_removed,
+    Disaster.SECRETS_REMOVED: _secrets_removed,
+    Disaster.ONE_MANAGER_LOST: _lost(_last_follower),
+    Disaster.QUORUM_LOST: _lost(_all_but_one),
+    Disaster.ALL_MANAGERS_LOST: _lost(_managers),
+    Disaster.NEW_MACHINES: _lost(_managers, renamed=True),
+    Disaster.BAD_UPDATE: _bad_update,
+    Disaster.SWARM_LEFT: _swarm_left,
+}

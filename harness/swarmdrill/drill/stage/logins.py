@@ -1,0 +1,37 @@
+"""Logins at the registries of the user's images: the client makes them, and a deployment hands them to the swarm."""
+
+import shlex
+from collections.abc import Mapping
+
+from swarmdrill.base import trace
+from swarmdrill.base.messages import said
+from swarmdrill.drill.request.drill_file import ReadDrill
+from swarmdrill.drill.stage.cast import Cast
+from swarmdrill.drill.stage.steps import run_line
+
+LOGIN_SECONDS = 60
+
+
+def require_passwords(drill: ReadDrill, environment: Mapping[str, str]) -> None:
+    """Raise UsageProblem where the user's environment lacks the password of a login."""
+    for number, login in enumerate(drill.drill.logins):
+        if not environment.get(login.password_env):
+            what = said("the environment has no {name}, which should be the password", name=login.password_env)
+            raise drill.file.problem(("logins", number, "password_env"), what)
+
+
+def log_in(drill: ReadDrill, cast: Cast, environment: Mapping[str, str]) -> None:
+    """`docker login` on the client; the password is in no command and in no report.
+
+    Raises UsageProblem where a registry is not reached or refuses, in the engine's words.
+    """
+    require_passwords(drill, environment)
+    told = {"DOCKER_HOST": f"ssh://{cast.cluster.managers[0].name}"}
+    for number, login in enumerate(drill.drill.logins):
+        with trace.phase("log in at {registry}", registry=login.registry):
+            line = shlex.join(["docker", "login", f"--username={login.username}", "--password-stdin", login.registry])
+            ended = run_line(cast.client, line, told, timeout=LOGIN_SECONDS, stdin=environment[login.password_env])
+            if ended.status != 0:
+                why = ended.problem or ended.output.strip()
+                what = said("the login at {registry} fails: {why}", registry=login.registry, why=why)
+                raise drill.file.problem(("logins", number), what)

@@ -1,0 +1,134 @@
+"""A user's procedure as it is run: the steps of his file, or a Python class that he wrote."""
+
+import errno
+import time
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import partial
+from typing import Protocol
+
+from swarmdrill.backup.backup import Backup
+from swarmdrill.base import trace
+from swarmdrill.base.errors import ConditionNotMet, HarnessError, LabBroken, MachineErrors, Told, UnfaithfulCopy
+from swarmdrill.base.messages import UNSAID, first_line_of, said
+from swarmdrill.drill.request.coded import CodedBackup
+from swarmdrill.drill.request.drill_file import Drill, Step
+from swarmdrill.drill.stage.cast import Cast
+from swarmdrill.drill.stage.steps import LineEnd, StepRun, StepRunner
+from swarmdrill.machines.ssh import CommandTimeout
+from swarmdrill.swarm.shell import CommandFailed
+
+
+class DrilledProcedure(Protocol):
+    """What a drill runs: the backup twice, the restore once. Both say what became of each step."""
+
+    def backup(self, cast: Cast) -> tuple[StepRun, ...]:
+        """Back the swarm up. Raises LabBroken."""
+
+    def restore(self, cast: Cast) -> tuple[StepRun, ...]:
+        """Restore the last backup. Raises LabBroken."""
+
+
+class WrittenProcedure:
+    """The steps of a drill's file."""
+
+    def __init__(self, drill: Drill, runner: StepRunner) -> None:
+        self._drill, self._runner = drill, runner
+
+    def backup(self, cast: Cast) -> tuple[StepRun, ...]:
+        return self._runner.run("backup", self._drill.backup, cast)
+
+    def restore(self, cast: Cast) -> tuple[StepRun, ...]:
+        return self._runner.run("restore", self._drill.restore, cast)
+
+
+class CodedProcedure:
+    """A user's class; each of its two methods counts as a step.
+
+    What it raises is a step that failed, on the machines where it did: its own mistakes too. Only a lab that breaks is
+    raised again.
+    """
+
+    def __init__(self, name: str, procedure: CodedBackup, runner: StepRunner) -> None:
+        self._name, self._procedure, self._runner = name, procedure, runner
+        self._made: list[object] = []
+
+    def backup(self, cast: Cast) -> tuple[StepRun, ...]:
+        def back_up() -> None:
+            self._made.append(_to_its_end(partial(self._procedure.backup, cast.cluster)))
+
+        return self._run("backup", back_up)
+
+    def restore(self, cast: Cast) -> tuple[StepRun, ...]:
+        def bring_back() -> None:
+            if not self._made:
+                raise ConditionNotMet(said("there is no backup: none ended well"))
+            last = self._made[-1]
+            self._procedure.restore(cast.cluster, _for_successors(last, cast) if isinstance(last, Backup) else last)
+
+        return self._run("restore", bring_back)
+
+    def _run(self, phase: str, deed: Callable[[], None]) -> tuple[StepRun, ...]:
+        step, began = Step(run=f"{self._name}.{phase}"), time.time()
+        failed: Mapping[str, LineEnd] = {}
+        with trace.phase("the class {name}: {phase}", name=self._name, phase=phase):
+            try:
+                _to_its_end(deed)
+            except (Exception, SystemExit) as problem:
+                failed = _failures(problem)
+        ended = time.time()
+        runs = [StepRun(phase, machine, step, how, began, ended) for machine, how in failed.items()] or [
+            StepRun(phase, "", step, LineEnd(0, UNSAID, ""), began, ended)
+        ]
+        self._runner.runs += runs
+        return tuple(runs)
+
+
+def _to_its_end(deed: Callable[[], object]) -> object:
+    """What it returns; None where it exits as a program does that went well."""
+    try:
+        return deed()
+    except SystemExit as ended:
+        if ended.code:
+            raise
+        return None
+
+
+def _failures(problem: BaseException) -> Mapping[str, LineEnd]:
+    """How it ended, by machine; by no name where it was on none. Raises the problem where it is the lab's."""
+    causes = problem.causes if isinstance(problem, MachineErrors) else {"": problem}
+    if short := [each for each in causes.values() if isinstance(each, OSError) and each.errno in _OF_THE_HOST]:
+        raise LabBroken(said("this host refused: {problem}", problem=short[0])) from problem
+    if any(isinstance(each, (LabBroken, HarnessError)) and not isinstance(each, _HIS) for each in causes.values()):
+        raise problem
+    return {name: _ended(cause) for name, cause in causes.items()}
+
+
+def _ended(problem: BaseException) -> LineEnd:
+    if isinstance(problem, CommandTimeout):
+        return LineEnd(None, first_line_of(problem), "")
+    if isinstance(problem, Told):
+        return LineEnd(1, UNSAID, str(first_line_of(problem)))
+    return LineEnd(1, UNSAID, f"{type(problem).__name__}: {problem}")
+
+
+# Of what says that the lab is broken, what a procedure can bring about itself.
+_HIS = (CommandFailed, CommandTimeout, UnfaithfulCopy)
+# A class runs on this host, which can be short of these.
+_OF_THE_HOST = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)
+
+
+def _for_successors(backup: Backup, cast: Cast) -> Backup:
+    """The same backup by the names of the machines that stand for those it was made on."""
+    old = {new: former for new, (former, _) in cast.former.items()}
+    names = {machine.name: old.get(machine.name, machine.name) for machine in cast.cluster.managers}
+    known = {new: backup.manifests[former] for new, former in names.items() if former in backup.manifests}
+    return replace(backup, manifests=known)
+
+
+def drilled(drill: Drill, coded: CodedBackup | None, runner: StepRunner) -> DrilledProcedure:
+    """What the drill asks for; `coded` is the class that it names."""
+    if drill.procedure is None:
+        return WrittenProcedure(drill, runner)
+    assert coded is not None, "who reads the drill loads the class"
+    return CodedProcedure(drill.procedure, coded, runner)

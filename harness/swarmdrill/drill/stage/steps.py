@@ -1,0 +1,147 @@
+"""The steps of a user's procedure, run on machines as a person or a cron job would run them."""
+
+import re
+import shlex
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from swarmdrill.base import trace
+from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.drill.request.drill_file import Step
+from swarmdrill.drill.stage.background import lay_script, next_name, run_script
+from swarmdrill.drill.stage.cast import Cast, leader_of
+from swarmdrill.machines.ssh import MachineUnreachable
+from swarmdrill.swarm.machine import Machine
+
+DIRECTORY = "/opt/procedure"
+# Of a rolling step, how long the next machine waits for the swarm.
+READY_SECONDS = 180
+# Variables whose values no report has, also where a script prints them (`set -x`).
+_PRIVATE = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)
+
+
+@dataclass(frozen=True)
+class StepRun:
+    """What became of a step on one machine, which it `began` and `ended` at that many seconds since the epoch."""
+
+    phase: str
+    machine: str
+    step: Step
+    result: "LineEnd"
+    began: float
+    ended: float
+
+    @property
+    def done(self) -> bool:
+        """Whether it ended well."""
+        return self.result.status == 0
+
+
+class StepRunner:
+    """Runs the steps of a phase in turn, and remembers what became of each."""
+
+    def __init__(self, variables: Mapping[str, str]) -> None:
+        self.runs: list[StepRun] = []
+        self.remarks: list[Message] = []
+        self._variables = variables
+
+    def run(self, phase: str, steps: Sequence[Step], cast: Cast) -> tuple[StepRun, ...]:
+        """Run the steps of a `phase`: backup, restore, prepare. A machine on which one fails is left out of the others.
+
+        Raises nothing for what the procedure does wrong: the state that it leaves is judged.
+        """
+        before = len(self.runs)
+        given_up: set[str] = set()
+        for step in steps:
+            machines = [machine for machine in cast.on(step.on) if machine.name not in given_up]
+            if not machines:
+                self.note(
+                    said("nobody runs `{line}`: no machine is left for `on: {part}`", line=step.run, part=step.on)
+                )
+                continue
+            with trace.phase("{machines:,}: {line}", machines=machines, line=_first_line(step.run)):
+                ended = self._on(phase, step, machines, cast)
+            self.runs += ended
+            given_up |= {each.machine for each in ended if not each.done and not step.allow_failure}
+        return tuple(self.runs[before:])
+
+    def note(self, remark: Message) -> None:
+        trace.observe(said("a remark on the procedure"), remark)
+        self.remarks.append(remark)
+
+    def _on(self, phase: str, step: Step, machines: Sequence[Machine], cast: Cast) -> list[StepRun]:
+        if step.order == "together":
+            leader = leader_of(cast.cluster)
+            return list(cast.cluster.on_each(partial(self._one, phase, step, cast, leader), machines).values())
+        ended = []
+        for number, machine in enumerate(machines):
+            if number and step.order == "rolling":
+                self._wait_ready(cast, machine)
+            ended.append(self._one(phase, step, cast, leader_of(cast.cluster), machine))
+        return ended
+
+    def _wait_ready(self, cast: Cast, following: Machine) -> None:
+        try:
+            cast.cluster.wait_ready(READY_SECONDS)
+        except ConditionNotMet as problem:
+            self.note(
+                said("{machine} goes on before all are ready: {why}", machine=following, why=first_line_of(problem))
+            )
+
+    def _one(self, phase: str, step: Step, cast: Cast, leader: str, machine: Machine) -> StepRun:
+        environment = {**self._variables, **cast.environment(machine, leader)}
+        began = time.time()
+        ended = run_line(machine, step.run, environment, timeout=step.timeout, stdin=step.stdin)
+        return StepRun(phase, machine.name, step, ended, began, time.time())
+
+
+@dataclass(frozen=True)
+class LineEnd:
+    """How a shell line ended: its exit status, what cut it short, and the end of what it printed on both streams.
+
+    `cut_off` is whether the machine could not be reached any more.
+    """
+
+    status: int | None
+    problem: Message
+    output: str
+    cut_off: bool = False
+
+
+def run_line(machine: Machine, line: str, told: Mapping[str, str], *, timeout: float, stdin: str = "") -> LineEnd:
+    """Run a shell line as root in bash without a terminal; `told` are its environment variables.
+
+    It ends when its shell does, not its pipes, and what it left running goes on. One that is late is ended with all
+    that it started. `timeout` in seconds before scaling.
+    """
+    own = {"HOME": "/root", "USER": "root", "LOGNAME": "root", "SHELL": "/bin/bash", "LANG": "C.UTF-8"}
+    exports = "\n".join(f"export {name}={shlex.quote(value)}" for name, value in {**own, **told}.items())
+    script = f"{exports}\nmkdir -p {DIRECTORY}\ncd {DIRECTORY}\n/bin/bash -c {shlex.quote(line)}"
+    started = time.monotonic()
+    lay_script(machine, name := next_name(), script, stdin)
+    cut_off = False
+    try:
+        status, problem, output = run_script(machine, name, timeout)
+    except MachineUnreachable as gone:  # nothing is known of the step after its start
+        status, problem, output, cut_off = None, first_line_of(gone), "", True
+    for variable, value in told.items():
+        if value and _PRIVATE.search(variable):
+            output = output.replace(value, f"${variable}")
+    trace.command_finished(
+        machine.name,
+        line,
+        exit_status=status,
+        stdout=output,
+        stderr=str(problem),
+        duration=time.monotonic() - started,
+        why=said("a step of the procedure"),
+    )
+    return LineEnd(status, problem, output, cut_off)
+
+
+def _first_line(line: str) -> str:
+    first, *others = line.strip().splitlines()
+    return f"{first} ..." if others else first

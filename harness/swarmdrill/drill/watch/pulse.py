@@ -1,0 +1,292 @@
+"""What is asked all the while in a drill: can the swarm be managed, are its users served, which change was the last.
+
+Asking repairs nothing: engines are asked at the harness's own socket. A request at Docker's socket would start a
+stopped engine.
+"""
+
+import json
+import threading
+import time
+from bisect import insort
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from contextvars import copy_context
+from dataclasses import dataclass, field
+from functools import cached_property
+from itertools import count
+from operator import attrgetter
+from pathlib import Path
+
+from swarmdrill.base import trace
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import Message, first_line_of, said
+from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.drill.request.drill_file import Probe
+from swarmdrill.drill.stage.background import start_watcher, written
+from swarmdrill.drill.watch import in_containers
+from swarmdrill.swarm.api.lists import NODES
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import EngineError
+
+# Whatever the harness makes on the user's swarm has a name that begins so, and is left out of every comparison.
+OWN = "swarmdrill-"
+MARK, LABEL = f"{OWN}mark-", f"{OWN}drill"
+# Between the name of a page and that of the machine that it was asked of.
+ON = " on "
+# How often each is asked, and how often a config is made whose time is known.
+MANAGEMENT_SECONDS, EXEC_SECONDS, MARK_SECONDS = 0.5, 2.0, 3.0
+LOOK_SECONDS = 0.5
+# A manager that is well answers in some hundredths of a second.
+LATE_SECONDS, ANSWER_SECONDS = 1.0, 2.0
+PAGES_PER_SECOND = 20
+LONGEST_INTERVAL = 0.5
+# An answer may take 2 s, and a busy client longer.
+SILENCE_SECONDS = 20
+# A command is tried on one machine after another, and no machine answers while it is rebuilt.
+COMMAND_SILENCE_SECONDS = 180
+
+
+@dataclass(frozen=True)
+class Sample:
+    """One answer: when it was due, in seconds since the epoch, and why it was no good, empty where it was.
+
+    It was asked for `late` seconds after that, and `took` as many.
+    """
+
+    at: float
+    problem: str
+    late: float = 0.0
+    took: float = 0.0
+
+    @property
+    def good(self) -> bool:
+        """Whether it was."""
+        return not self.problem
+
+
+@dataclass(frozen=True)
+class KnownChange:
+    """A config of the drill's: when it was `asked` for, and when `acknowledged`, in seconds since the epoch."""
+
+    name: str
+    asked: float
+    acknowledged: float
+
+
+Samples = Mapping[str, Sequence[Sample]]
+
+
+def outages(samples: Sequence[Sample], since: float, until: float) -> list[tuple[float, float]]:
+    """When answers were no good: from the first bad one to the next good one, or to the end."""
+    found: list[tuple[float, float]] = []
+    began = None
+    for sample in samples:
+        if not since <= sample.at <= until:
+            continue
+        if sample.good and began is not None:
+            found.append((began, sample.at))
+            began = None
+        elif not sample.good and began is None:
+            began = sample.at
+    return [*found, *([(began, until)] if began is not None else [])]
+
+
+@dataclass
+class Pulse:
+    """The threads that ask, from `begin` to `end`; `cluster` is exchanged with its machines.
+
+    `services` gives the full names of a service that a probe names; `mark_file` is what marks are made of; `rate` is
+    how many pages are asked for in a second. All is asked and done `rarer` by that factor, and may take as much longer.
+    """
+
+    cluster: Cluster
+    client: Machine
+    probes: Sequence[Probe]
+    services: Callable[[str], Sequence[str]]
+    mark_file: Path
+    rate: float = PAGES_PER_SECOND
+    rarer: float = 1.0
+    management: list[Sample] = field(default_factory=list)
+    commands: dict[str, list[Sample]] = field(default_factory=dict)
+    marks: list[KnownChange] = field(default_factory=list)
+    _over: threading.Event = field(default_factory=threading.Event)
+    _marking: threading.Lock = field(default_factory=threading.Lock)
+    _threads: list[threading.Thread] = field(default_factory=list)
+    _pages: list[str] = field(default_factory=list)
+    _answers: dict[str, list[Sample]] = field(default_factory=dict)
+    _asked_since: float = 0.0
+    # The manager that has just named a leader.
+    _through: Machine | None = None
+    _numbers: Iterator[int] = field(default_factory=lambda: count(1))
+    _earlier: Samples = field(default_factory=dict)
+
+    def begin(self) -> None:
+        """Ask from now on."""
+        self.mark_file.write_text("a mark of the drill\n", encoding="utf-8")
+        self.ask_pages()
+        commands = [probe for probe in self.probes if probe.exec]
+        self._meanwhile(said("all the while: ask whether the swarm can be managed"), self._manage)
+        self._meanwhile(said("all the while: make changes whose times are known"), self._make_marks)
+        if commands:
+            self._meanwhile(said("all the while: run the probes in containers"), lambda: self._execute(commands))
+
+    def _meanwhile(self, title: Message, loop: Callable[[], None]) -> None:
+        """As a step of its own: else its hundreds of questions would stand between the steps of the drill."""
+
+        def as_step() -> None:
+            with trace.step_of(title):
+                loop()
+
+        self._threads.append(threading.Thread(target=copy_context().run, args=(as_step,), daemon=True))
+        self._threads[-1].start()
+
+    def end(self) -> None:
+        """Ask no more."""
+        self._over.set()
+        for thread in self._threads:
+            thread.join()
+
+    @contextmanager
+    def without_marks(self) -> Iterator[None]:
+        """Change nothing within; one mark that is being made is waited for."""
+        with self._marking:
+            yield
+
+    def ask_pages(self) -> None:
+        """Have the client ask for the pages, at the addresses that the machines have now."""
+        self._earlier = self.samples()
+        pages = [
+            (f"{self.names[probe]}{ON}{machine.name}", probe, str(probe.http).replace("{node}", machine.address))
+            for probe in self.probes
+            if probe.http
+            for machine in (self.cluster.machines if "{node}" in probe.http else self.cluster.machines[:1])
+        ]
+        self._pages = [name for name, _, _ in pages]
+        self._answers = {name: [] for name in self._pages}
+        if pages:
+            interval = min(len(pages) / self.rate, LONGEST_INTERVAL) * self.rarer
+            asked = [[address, probe.contains, probe.equals] for _, probe, address in pages]
+            self._asked_since = time.time()
+            start_watcher(self.client, "ask-pages", json.dumps({"interval": interval, "pages": asked}))
+
+    @property
+    def is_asking(self) -> bool:
+        """Whether none of its threads has ended."""
+        return all(thread.is_alive() for thread in self._threads)
+
+    @property
+    def asked(self) -> Sequence[str]:
+        """What the pages are called that are asked for: each on each machine."""
+        return self._pages
+
+    @cached_property
+    def names(self) -> Mapping[Probe, str]:
+        """What each probe is called; two that ask for the same are told apart by what they want."""
+        twice = Counter(probe.name for probe in self.probes)
+        return {
+            probe: f"{probe.name} ({probe.equals or probe.contains})" if twice[probe.name] > 1 else probe.name
+            for probe in self.probes
+        }
+
+    def fresh(self) -> Samples:
+        """Every answer. Raises LabBroken where a probe is no longer asked: the last answers say nothing of now."""
+        found = self.samples()
+        asked = [found[name][-1].at for name in self._pages if found[name]]
+        if self._pages and max([self._asked_since, *asked]) < time.time() - SILENCE_SECONDS:
+            raise LabBroken(said("{machine} has stopped asking for pages", machine=self.client))
+        oldest = time.time() - COMMAND_SILENCE_SECONDS
+        if old := [name for name, answers in self.commands.items() if found[name] and answers[-1].at < oldest]:
+            raise LabBroken(said("{probes:,} can no longer be asked", probes=old))
+        return found
+
+    def marked_since(self, moment: float) -> Answer[None]:
+        """A mark was made since that moment, in seconds since the epoch."""
+        is_made = any(each.asked >= moment for each in self.marks)
+        return Done(None) if is_made else NotYet(said("no manager takes a config"))
+
+    def forget(self, marks: Collection[str]) -> None:
+        """These marks went with a restore, as they had to."""
+        with self.without_marks():
+            self.marks = [each for each in self.marks if each.name not in marks]
+
+    def until(self, moment: float) -> Samples:
+        """The answers up to a moment, also of machines that have gone since."""
+        found = {name: [*self._earlier.get(name, ()), *answers] for name, answers in self.samples().items()}
+        return {
+            name: [each for each in answers if each.at < moment] for name, answers in {**self._earlier, **found}.items()
+        }
+
+    def samples(self) -> Samples:
+        """Every answer of the machines that there are, by what was asked for: a page on one, a command in a service."""
+        # Only what is new: a wait asks twice a second, and there are twenty more answers in each.
+        known = sum(map(len, self._answers.values()))
+        for line in written(self.client, "ask-pages", known) if self._pages else ():
+            at, number, late, took, said_ = line.split(" ", 4)
+            answer = Sample(float(at), "" if said_ == "good" else said_, float(late), float(took))
+            insort(self._answers[self._pages[int(number)]], answer, key=attrgetter("at"))  # they come in another order
+        return {name: [*answers] for name, answers in {**self._answers, **self.commands}.items()}
+
+    def _manage(self) -> None:
+        """Ask whether anybody leads."""
+        while not self._over.wait(MANAGEMENT_SECONDS * self.rarer):
+            self._through, problem, asked = self._manager()
+            # An engine that starts takes questions and answers when its swarm is there: the time between is an outage.
+            if not problem and time.time() - asked > LATE_SECONDS * self.rarer:
+                self.management.append(Sample(asked, "no answer yet"))
+                asked = time.time()
+            self.management.append(Sample(asked, problem))
+
+    def _make_marks(self) -> None:
+        """In a thread of their own: a change hangs when the leader goes, and that is when somebody has to ask."""
+        marked = 0.0
+        while not self._over.wait(MANAGEMENT_SECONDS * self.rarer):
+            through = self._through
+            is_due = time.time() - marked > MARK_SECONDS * self.rarer
+            if through and is_due and self._marking.acquire(blocking=False):
+                marked = time.time()
+                try:
+                    with suppress(LabBroken, EngineError):
+                        self._mark(through)
+                finally:
+                    self._marking.release()
+
+    def _manager(self) -> tuple[Machine | None, str, float]:
+        """The first manager that names a leader; without one, why; and when it was asked."""
+        problem, began = "no manager is there", time.time()
+        for machine in self.cluster.managers:
+            asked = time.time()
+            why = said("see whether the swarm can be managed")
+            try:
+                nodes = machine.engine.listed(NODES, why=why, timeout=ANSWER_SECONDS).rows()
+            except (LabBroken, EngineError) as gone:
+                problem = str(first_line_of(gone))
+                continue
+            if any(node["ManagerStatus"] == "Leader" for node in nodes):
+                return machine, "", asked
+            problem = f"{machine.name} knows no leader"
+        return None, problem, began
+
+    def _mark(self, machine: Machine) -> None:
+        # One that was refused may be there all the same: the next has another name.
+        name = f"{MARK}{next(self._numbers)}"
+        began = time.time()
+        words = ("config", "create", f"--label={LABEL}=mark", name, str(self.mark_file))
+        if machine.engine.docker(*words, why=said("a change whose time is known")).done:
+            self.marks.append(KnownChange(name, began, time.time()))
+
+    def _execute(self, probes: Sequence[Probe]) -> None:
+        """Run the commands in containers, wherever those are.
+
+        A service without a container is looked for more often: that runs no command, and tells when it is back. The
+        pauses are scaled: emulated machines have little time left beside these questions.
+        """
+        due, scale = dict.fromkeys(probes, 0.0), max(self.cluster.clock.seconds(1), self.rarer)
+        while not self._over.wait(LOOK_SECONDS * scale):
+            for probe in (each for each in probes if due[each] <= time.monotonic()):
+                asked, has_run = time.time(), True
+                with suppress(LabBroken):
+                    problem, has_run = in_containers.run(self.cluster, probe, self.services(str(probe.service)))
+                    self.commands.setdefault(self.names[probe], []).append(Sample(asked, problem))
+                due[probe] = time.monotonic() + (EXEC_SECONDS * scale if has_run else 0)

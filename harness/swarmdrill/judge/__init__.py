@@ -1,0 +1,1 @@
+"""Checks, reasons and attribution: pure functions of recorded data. Nothing here touches a lab."""

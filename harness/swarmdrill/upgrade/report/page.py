@@ -1,0 +1,243 @@
+"""The decision for people: a page to print, the same as Markdown for a change ticket, and lines for a terminal."""
+
+import hashlib
+import json
+from collections.abc import Iterator
+from pathlib import Path
+
+from swarmdrill.base.languages import localized, spoken
+from swarmdrill.base.messages import said
+from swarmdrill.drill import signature
+from swarmdrill.report import last_run, templates
+from swarmdrill.upgrade.outcome import STORED, Decision, StoredCheck, UpgradeOutcome, UpgradeStep, Way
+from swarmdrill.upgrade.preflight.checks import CheckResult
+
+JSON, HTML, MARKDOWN, ENVELOPE = "upgrade.json", "upgrade.html", "upgrade.md", "upgrade.dsse.json"
+SIGNS = {Decision.GO: said("✓ GO"), Decision.NO_GO: said("✗ NO-GO"), Decision.UNKNOWN: said("? UNKNOWN")}
+MARKS = {CheckResult.PASSING: "✓", CheckResult.WARNING: "!", CheckResult.ERROR: "✗", CheckResult.UNKNOWN: "?"}
+RESULTS = {
+    CheckResult.PASSING: said("PASSING"),
+    CheckResult.WARNING: said("WARNING"),
+    CheckResult.ERROR: said("ERROR"),
+    CheckResult.UNKNOWN: said("UNKNOWN"),
+}
+WAYS = {
+    Way.ENGINES: said("the old engines alone, installed while docker is stopped"),
+    Way.BACKUP: said("the old engines and the backup of before"),
+    Way.LATER_BACKUP: said("the old engines and a backup of that moment"),
+}
+
+
+def remove(directory: Path) -> str:
+    """Remove the last decision before a run: one that comes to nothing must not leave it. Returns its SHA-256, if any.
+
+    Raises UsageProblem where something else has its name.
+    """
+    last = (directory / JSON).read_bytes() if (directory / JSON).is_file() else b""
+    last_run.remove_documents(directory, (JSON, HTML, MARKDOWN, ENVELOPE))
+    return hashlib.sha256(last).hexdigest() if last else ""
+
+
+def write(found: UpgradeOutcome, directory: Path, key: Path) -> None:
+    """Write all three, and the envelope in which the private `key` signs them."""
+    environment = templates.environment("swarmdrill.upgrade.report", "page", spoken())
+    # One look for whatever is printed and filed.
+    style = templates.environment("swarmdrill.certify.certificate", "page").get_template("style.css")
+    words = {
+        "signs": SIGNS,
+        "marks": MARKS,
+        "results": RESULTS,
+        "ways": WAYS,
+        "who": who,
+        "no_return": no_return(found),
+    }
+    parts = {
+        JSON: STORED.dump_json(found, indent=2) + b"\n",
+        HTML: environment.get_template("upgrade.html").render(found=found, style=style, **words).encode(),
+        MARKDOWN: "\n".join([*map(localized, _markdown(found)), ""]).encode(),
+    }
+    signed = signature.sealed(json.loads(parts[JSON]), parts, signature.read_private_key(key), signature.OF_AN_UPGRADE)
+    directory.mkdir(parents=True, exist_ok=True)
+    for name, content in (*parts.items(), (ENVELOPE, signed)):
+        (directory / name).write_bytes(content)
+
+
+def who(step: UpgradeStep) -> str:
+    """Which machines got which version."""
+    if step.back:
+        return said("{machines:,} back to {version}", machines=step.machines, version=step.version)
+    return said("{machines:,} to {version}", machines=step.machines, version=step.version)
+
+
+def no_return(found: UpgradeOutcome) -> str:
+    """Where there is no way back, in one line; empty where nothing is known of that."""
+    if (number := found.no_return) is not None:
+        step = (
+            said("step {number} ({who})", number=number, who=who(found.steps[number - 1]))
+            if number
+            else said("step {number}", number=number)
+        )
+        is_known = all(any(each.after == earlier for each in found.way_back) for earlier in range(1, number))
+        when = step if is_known else said("{step} or earlier, which was not tried", step=step)
+        return said("Point of no return: {when}. After it no way back works that was tried.", when=when)
+    steps = sorted({each.after for each in found.way_back if each.works})
+    if len(steps) < len(found.steps):
+        others = (
+            said("no other was tried")
+            if {each.after for each in found.way_back} == {*steps}
+            else said("no other is known")
+        )
+        return said("There is a way back after step {steps:,}; {others}.", steps=steps, others=others) if steps else ""
+    return said("There is a way back after every step.") if steps else ""
+
+
+def costs(step: UpgradeStep) -> str:
+    """What a step cost, in one line."""
+    parts = [
+        said("{seconds:.0f} s", seconds=step.seconds),
+        said("machine exchanged") if step.exchanged else said("packages replaced"),
+    ]
+    parts.append(
+        said("no election")
+        if step.leaderless is None
+        else said("another leader after {leaderless:.0f} s", leaderless=step.leaderless)
+    )
+    if step.unmanaged:
+        parts.append(said("no management for {unmanaged:.1f} s", unmanaged=step.unmanaged))
+    failed = said("{failed} of {sent} requests failed", failed=step.requests.failed, sent=step.requests.sent)
+    elsewhere = step.requests.elsewhere
+    parts.append(
+        said("{failed}, {elsewhere} of them to other machines", failed=failed, elsewhere=elsewhere)
+        if elsewhere
+        else failed
+    )
+    if step.requests.longest:
+        parts.append(said("no answer from anybody for {longest:.1f} s", longest=step.requests.longest))
+    if step.moved:
+        parts.append(said("tasks moved: {number}", number=sum(step.moved.values())))
+    return said("{each:,}", each=parts)
+
+
+def checked(check: StoredCheck) -> str:
+    """A check in one line."""
+    advice = f" ({localized(check.advice)})" if check.advice and check.result is not CheckResult.PASSING else ""
+    return f"{MARKS[check.result]} {check.id}, {localized(check.of)}: {localized(check.found)}{advice}"
+
+
+def _steps(found: UpgradeOutcome) -> Iterator[str]:
+    for number, step in enumerate(found.steps, 1):
+        mark = "✗" if step.findings else "✓"
+        yield said("{mark} step {number}, {who}: {costs}", mark=mark, number=number, who=who(step), costs=costs(step))
+
+
+def _calls(found: UpgradeOutcome) -> Iterator[str]:
+    if found.tried:
+        by = (
+            said("managers of either version")
+            if found.mixed
+            else said("a manager that had the new version: there was no other")
+        )
+        yield said("{tried} calls by {by}; {refused} refused", tried=found.tried, by=by, refused=len(found.refused))
+    yield from _refused(found)
+
+
+def _refused(found: UpgradeOutcome) -> Iterator[str]:
+    for number, step in enumerate(found.steps, 1):
+        yield from (
+            said(
+                "✗ after step {number}: {name}, by {through}: {problem}",
+                number=number,
+                name=c.name,
+                through=c.through,
+                problem=c.problem,
+            )
+            for c in step.calls
+            if c.problem
+        )
+
+
+def _afterwards(found: UpgradeOutcome) -> Iterator[str]:
+    yield from (f"✗ {localized(each)}" for each in found.changes)
+    if not found.changes:
+        yield (
+            said("✓ every object and member is as before")
+            if found.compared
+            else said("? it was not compared with before")
+        )
+    yield from (
+        said("! {name} runs on fewer machines: `docker service update --force {name}`", name=name)
+        for name in found.crowded
+    )
+    yield from (said("! Docker itself failed: {line}", line=line) for line in found.docker)
+
+
+def _ways(found: UpgradeOutcome) -> Iterator[str]:
+    for each in sorted(found.way_back, key=lambda each: each.after):
+        seen = said("{seconds:.0f} s", seconds=each.seconds) if each.works else each.found
+        yield said(
+            "{mark} back from step {after}, {way}: {seen}",
+            mark="✓" if each.works else "✗",
+            after=each.after,
+            way=WAYS[each.way],
+            seen=seen,
+        )
+
+
+def _interruptions(found: UpgradeOutcome) -> Iterator[str]:
+    for each in found.interruptions:
+        came = (
+            said("not repaired: {problem}", problem=each.problem)
+            if each.problem
+            else said("repaired by: {repair}", repair=each.repair)
+        )
+        yield said(
+            "{mark} {name} on {machine}; left: {left}; {came}",
+            mark="✗" if each.problem else "✓",
+            name=each.name,
+            machine=each.machine,
+            left=each.left,
+            came=came,
+        )
+
+
+def lines(found: UpgradeOutcome, directory: Path) -> Iterator[str]:
+    """What a terminal shows at the end."""
+    yield said("upgrade: {name}, {order}", name=found.name, order=found.order)
+    yield from (f"  {checked(each)}" for each in found.checks if each.result is not CheckResult.PASSING)
+    for part in (_steps, _refused, _afterwards, _ways, _interruptions):
+        yield from (f"  {localized(line)}" for line in part(found))
+    yield said("  not covered:")
+    yield from (f"    {localized(each)}" for each in found.not_covered)
+    yield SIGNS[found.verdict]
+    yield from (
+        f"  {localized(each)}"
+        for each in (*found.reasons, *([no_return(found)] if found.no_return is not None else []))
+    )
+    yield said("  the page: {page}; for a change ticket: {ticket}", page=directory / HTML, ticket=directory / MARKDOWN)
+
+
+def _markdown(found: UpgradeOutcome) -> Iterator[str]:
+    yield "<!-- made by swarmdrill -->"
+    yield f"# {localized(SIGNS[found.verdict])}: {localized(found.name)}\n"
+    yield from (f"- **{localized(each)}**" for each in found.reasons)
+    lab = ", ".join(f"{name} {value}" for name, value in found.lab.items())
+    yield said(
+        "\nDrilled on {issued}, {order}, {lab}.",
+        issued=f"{found.issued:%Y-%m-%d %H:%M UTC}",
+        order=found.order,
+        lab=lab,
+    )
+    parts = {
+        said("Before"): map(checked, found.checks),
+        said("What it costs"): _steps(found),
+        said("While versions are mixed"): _calls(found),
+        said("After it"): _afterwards(found),
+        said("The way back"): [*_ways(found), *filter(None, [no_return(found)])],
+        said("Interrupted"): _interruptions(found),
+        said("Not covered"): found.not_covered,
+        said("Engines"): [f"{name}: {source}" for name, source in found.engines.items()],
+    }
+    for title, texts in parts.items():
+        yield f"\n## {localized(title)}\n"
+        yield from [f"- {localized(each)}" for each in texts] or [said("Nothing was tried.")]
+    yield said("\nRepeat it: `{repeat}`", repeat=found.repeat)

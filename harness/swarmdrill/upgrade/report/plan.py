@@ -1,0 +1,83 @@
+"""The plan of an upgrade as a tree, before any machine is there."""
+
+from collections.abc import Iterator, Sequence
+from functools import reduce
+
+from swarmdrill.base.languages import localized
+from swarmdrill.base.messages import Message, said
+from swarmdrill.upgrade.moves import LEADER, Move, Roster, written
+from swarmdrill.upgrade.request import Depth, UpgradeRequest
+
+# Japanese has them in ASCII: its terminals draw these as wide as they like.
+_TREE = (said("├── "), said("└── "), said("│   "))
+_INTERRUPTIONS = (
+    said("daemon.json is refused"),
+    said("packages are half installed"),
+    said("the power is cut, where machines are virtual ones"),
+    said("the machine dies, with its disk"),
+)
+
+
+def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iterator[str]:
+    """What will be done, the `pages` that will be asked for, and the elections to expect."""
+    first, is_full = request.versions[0], request.depth is Depth.FULL
+    back = [
+        said("the engines back to {version}, with what they hold", version=first),
+        said("the backup of before, restored on {version}", version=first),
+        *([said("a backup of afterwards, restored on {version}", version=first)] if is_full else []),
+    ]
+    parts: list[tuple[Message, Sequence[Message]]] = [
+        (said("the stack has to serve {pages:,}", pages=pages), ()),
+        (said("checks, and a backup"), ()),
+        (
+            said("the moves, under requests from outside; after each: discovery, every probe"),
+            [*_moves(request, roster)],
+        ),
+        (said("every object as before, and every change that was acknowledged"), ()),
+        (said("the ways back, from every step") if is_full else said("the ways back, from the last step"), back),
+    ]
+    if is_full:
+        parts.append((said("an upgrade that is interrupted"), _INTERRUPTIONS))
+    way = reduce(lambda old, new: said("{old} to {new}", old=old, new=new), request.versions)
+    swarm = said("{managers} managers, {workers} workers", managers=roster.managers, workers=roster.workers)
+    yield said(
+        "Docker {way}: {swarm}, {order}, seed {seed}",
+        way=way,
+        swarm=swarm,
+        order=str(request.order),
+        seed=request.seed,
+    )
+    branch, last, trunk = map(localized, _TREE)
+    for number, (text, below) in enumerate(parts, 1):
+        sign, stem = (last, "    ") if number == len(parts) else (branch, trunk)
+        yield f"{sign}{localized(text)}"
+        yield from (f"{stem}{last if n == len(below) else branch}{localized(each)}" for n, each in enumerate(below, 1))
+    yield said("the same moves again: --moves={moves}", moves=written(request.moves))
+
+
+def _moves(request: UpgradeRequest, roster: Roster) -> Iterator[Message]:
+    """Who leads is known until the leader's turn, and again once all have the same version."""
+    at, leader_is_known = dict.fromkeys(roster.parts, 0), True
+    for move, number in roster.walked(request.moves):
+        leader_is_known |= len(set(at.values())) == 1
+        after = [
+            _elections(move, roster, leader_is_known=leader_is_known),
+            *([said("then administrators work")] if move.mixed else []),
+            *([said("a pause of {seconds} s", seconds=move.pause)] if move.pause else []),
+        ]
+        version = request.versions[number]
+        if move.back:
+            yield said("{who:,} back to {version}: {after:;}", who=move.who, version=version, after=after)
+        else:
+            yield said("{who:,} to {version}: {after:;}", who=move.who, version=version, after=after)
+        at |= dict.fromkeys(move.who, number)
+        leader_is_known &= LEADER not in move.who
+
+
+def _elections(move: Move, roster: Roster, *, leader_is_known: bool) -> Message:
+    managers = [each for each in move.who if each not in roster.working]
+    if 2 * len(managers) >= roster.managers and managers:
+        return said("one election, and nobody manages the swarm meanwhile")
+    if managers and not leader_is_known:
+        return said("an election if it leads by then")
+    return said("one election") if LEADER in managers else said("no election")

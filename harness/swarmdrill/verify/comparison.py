@@ -1,0 +1,131 @@
+"""What came back, against what was in the backup: by ids, and as every restored manager lists it."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+
+from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
+from swarmdrill.base.errors import ConditionNotMet, LabBroken
+from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
+from swarmdrill.drill.judging.killed import is_late, require_none, silent
+from swarmdrill.swarm import listing
+from swarmdrill.swarm.api.lists import CONFIGS, NETWORKS, NODES, SECRETS, SERVICES, Document, Listed, Row
+from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import EngineError, EngineRefused
+from swarmdrill.verify.report import Restored, RestoredAs
+
+
+def _version(document: Document) -> str:
+    return str(document["Version"]["Index"])
+
+
+def _image(service: Document) -> str:
+    return str((service["Spec"]["TaskTemplate"].get("ContainerSpec") or {}).get("Image", ""))
+
+
+def _replicas(service: Document) -> str:
+    return str((service["Spec"]["Mode"].get("Replicated") or {}).get("Replicas", ""))
+
+
+# A new leader writes nodes, networks, services and the cluster anew, so only secrets and configs keep their versions.
+# No whole document is listed: it would be recorded, with environments and the contents of configs.
+LISTS: Mapping[ObjectKind, Listed] = {
+    ObjectKind.NODE: replace(NODES, columns={"ID": NODES.columns["ID"], "Name": NODES.columns["Hostname"]}),
+    ObjectKind.SERVICE: replace(SERVICES, columns={**SERVICES.columns, "Image": _image, "Replicas": _replicas}),
+    ObjectKind.SECRET: replace(SECRETS, columns={**SECRETS.columns, "Version": _version}),
+    ObjectKind.CONFIG: replace(CONFIGS, columns={**CONFIGS.columns, "Version": _version}),
+    ObjectKind.NETWORK: NETWORKS,
+}
+
+
+@dataclass(frozen=True)
+class ManagerListing:
+    """What one manager says: which node it is, and the objects of its swarm, by kind and id."""
+
+    node_id: str
+    objects: Mapping[ObjectKind, Mapping[str, Row]]
+
+
+def listings(cluster: Cluster) -> tuple[dict[str, ManagerListing], dict[str, Message]]:
+    """What the managers list, and why others list nothing within 120 s (scaled); both by machine name.
+
+    Raises LabBroken where an engine was killed, or runs and does not answer: neither says anything of the backup.
+    """
+    found, failed = dict[str, ManagerListing](), dict[str, EngineError]()
+
+    def objection(machine: Machine) -> Message:
+        try:
+            if machine.name not in found:
+                found[machine.name] = _listing(machine)
+        except EngineError as problem:
+            failed[machine.name] = problem
+            return first_line_of(problem)
+        failed.pop(machine.name, None)
+        return UNSAID
+
+    try:
+        cluster.wait_for_each(said("every manager lists what it has"), objection, seconds=ELECTION_SECONDS)
+    except ConditionNotMet:
+        require_none(cluster)
+        for problem in filter(is_late, failed.values()):
+            raise problem from None
+    return dict(sorted(found.items())), {name: first_line_of(problem) for name, problem in sorted(failed.items())}
+
+
+def require_answers(cluster: Cluster) -> None:
+    """Raise LabBroken where an engine was killed, or runs and does not answer: it needs no leader to answer this."""
+    require_none(cluster)
+    if names := silent(cluster):
+        raise LabBroken(said("the engines of {machines:,} run and do not answer in time", machines=names))
+
+
+def _listing(machine: Machine) -> ManagerListing:
+    engine, objects = machine.engine, dict[ObjectKind, Mapping[str, Row]]()
+    for kind, listed in LISTS.items():
+        rows = engine.listed(listed, why=said("list every {kind}", kind=kind.value)).rows()
+        objects[kind] = {row["ID"]: row for row in rows}
+    part = listing.swarm(engine, why=said("read its own part in the swarm"))
+    if part.get("Error") or not (own := part.get("Cluster")):
+        raise EngineRefused(engine.name, "info", part.get("Error") or part["LocalNodeState"])
+    # An engine leaves the swarm's networks out where it cannot ask for them (moby network_routes.go, getNetworksList).
+    # The questions before and after that one have shown that it can.
+    objects[ObjectKind.CLUSTER] = {own["ID"]: {"Name": own["Spec"]["Name"]}}
+    return ManagerListing(part["NodeID"], objects)
+
+
+def compared(objects: Sequence[StoredObject], seen: Mapping[str, ManagerListing]) -> Iterator[tuple[Restored, Message]]:
+    """What became of each object, and what is wrong with it or UNSAID; `seen` is by the names of the managers."""
+    for each in objects:
+        if each.kind not in (*LISTS, ObjectKind.CLUSTER) or each.is_of_engines:
+            continue
+        kind, name = each.kind.value, each.name or each.id
+        rows = {manager: listed.objects[each.kind].get(each.id) for manager, listed in seen.items()}
+        changes = dict.fromkeys(change for row in rows.values() if row for change in _changes(each, row))
+        if without := [manager for manager, row in rows.items() if row is None]:
+            state, short = RestoredAs.LOST, said("lost")
+            problem = said(
+                "{kind} {name} did not come back with its id {id} on {managers:,}",
+                kind=kind,
+                name=name,
+                id=each.id,
+                managers=without,
+            )
+        elif changes:
+            state, short = RestoredAs.CHANGED, said("{each:;}", each=changes)
+            problem = said("{kind} {name} came back changed: {changes:;}", kind=kind, name=name, changes=changes)
+        else:
+            state, short, problem = RestoredAs.SAME, UNSAID, UNSAID
+        yield Restored(kind, name, each.id, state, short), problem
+
+
+def _changes(stored: StoredObject, row: Row) -> Iterator[Message]:
+    before: dict[str, str | int] = {
+        # A node that has never reported has no name, and a machine gives it one.
+        "Name": stored.name or row["Name"],
+        "Version": stored.version,
+        "Image": stored.details.get("image", ""),
+        "Replicas": stored.details.get("replicas", ""),
+    }
+    for column, was in before.items():
+        if column in row and row[column] != str(was):
+            yield said("{field} is {now}, and was {was}", field=column.lower(), now=row[column], was=was)

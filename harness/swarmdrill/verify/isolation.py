@@ -1,0 +1,87 @@
+"""Machines that have a backup's names and addresses, and no way out: nothing that they send leaves the lab.
+
+The addresses exist inside the machines alone; the host's routes and networks stay as they are. Whatever is not for
+another machine of the lab goes to a bridge to which nothing is connected, and is written down there.
+"""
+
+import json
+import shlex
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from swarmdrill.base import trace
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import said
+from swarmdrill.drill.stage.background import install, start_watcher, written
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.verify.plan import BackedUpManager
+
+NOWHERE = "nowhere"
+
+
+@dataclass(frozen=True)
+class Traffic:
+    """Addresses outside of the lab: those that were tried, and those that packets went to, by machine."""
+
+    tried: Mapping[str, Sequence[str]]
+    passed: Mapping[str, Sequence[str]]
+
+
+def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> None:
+    """Give each machine its member's name and address, and take every way out from it.
+
+    Raises CommandFailed where a machine does not take them.
+    """
+    lab = [machine.address for machine in cluster.machines]
+    addresses = [member.address for member in members.values()]
+
+    def prepare(machine: Machine) -> None:
+        member = members[machine]
+        gateway = f"{machine.address.rpartition('.')[0]}.1"
+        others = [(other, each.address) for other, each in members.items() if other != machine]
+        lines = [
+            "set -e",
+            f"device=$(ip -oneline -4 address | awk '$4 ~ \"^{machine.address}/\" {{ print $2 }}')",
+            # Only what is for the lab's machines passes, and answers to the harness's own ssh; also from containers.
+            *(f'iptables -t mangle -A POSTROUTING -o "$device" -d {each} -j ACCEPT' for each in (*lab, *addresses)),
+            f'iptables -t mangle -A POSTROUTING -o "$device" -d {gateway} -p tcp --sport 22 -j ACCEPT',
+            'iptables -t mangle -A POSTROUTING -o "$device" -j DROP',
+            f"ip link add {NOWHERE} type bridge",
+            f"ip link set {NOWHERE} up",
+            f"ip route replace default dev {NOWHERE}",
+            "for file in /proc/sys/net/ipv6/conf/*/disable_ipv6; do echo 1 > $file; done 2>/dev/null || true",
+            f"hostname {shlex.quote(member.name)}",
+            f'ip address add {member.address}/32 dev "$device"',
+            *(f"ip route replace {address}/32 via {other.address}" for other, address in others),
+            'echo "$device"',
+        ]
+        device = machine.run("\n".join(lines), why=said("the backup's name and address, and no way out")).stdout.strip()
+        install(machine)
+        told = {"known": [*lab, *addresses], "gateway": gateway, "nowhere": NOWHERE, "device": device}
+        start_watcher(machine, "watch-packets", json.dumps(told))
+
+    with trace.phase("take every way out from {machines:,}", machines=list(members)):
+        cluster.on_each(prepare, list(members))
+
+
+def traffic(cluster: Cluster) -> Traffic:
+    """What the machines sent since they were isolated. Raises LabBroken where nobody has watched one."""
+
+    def seen(machine: Machine) -> list[str]:
+        lines = written(machine, "watch-packets")
+        watches = machine.run("systemctl is-active swarmdrill-watch@watch-packets", check=False).exit_status == 0
+        if not watches or not lines:
+            raise LabBroken(said("{machine}: nobody watched what it sent", machine=machine))
+        return lines[1:]
+
+    found = cluster.on_each(seen, cluster.machines)
+
+    def of(word: str) -> dict[str, list[str]]:
+        return {
+            name: addresses
+            for name, lines in found.items()
+            if (addresses := [line.split()[2] for line in lines if line.split()[1] == word])
+        }
+
+    return Traffic(of("tried"), of("passed"))

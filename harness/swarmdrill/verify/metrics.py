@@ -1,0 +1,30 @@
+"""What a verification found, for Prometheus: the textfile collector of its node exporter reads it."""
+
+from pathlib import Path
+
+from prometheus_client import CollectorRegistry, Gauge, write_to_textfile
+
+from swarmdrill.verify.report import BackupVerdict, Verification
+
+_PREFIX = "swarmdrill_verify"
+
+
+def write(found: Verification, file: Path) -> None:
+    """Write when it ran, its verdict, and the times of each backup. Times are written, since an age would go stale."""
+    registry = CollectorRegistry()
+
+    def gauge(name: str, what: str, *labels: str) -> Gauge:
+        return Gauge(f"{_PREFIX}_{name}", what, labels, registry=registry)
+
+    gauge("last_run_timestamp_seconds", "When backups were verified last").set(found.looked.timestamp())
+    gauge("offline", "Whether the verdict rests on the files alone").set(found.offline)
+    verdict = gauge("verdict", "1 for the verdict of the last run, 0 for the others", "verdict")
+    for each in BackupVerdict:
+        verdict.labels(each.value).set(each is found.verdict)
+    written = gauge("backup_timestamp_seconds", "When the newest file of a backup was written", "backup", "node")
+    ends = gauge("certificate_end_timestamp_seconds", "When the certificate in a backup ends", "backup", "node")
+    for backup in found.backups:
+        written.labels(backup.backup, backup.node).set(backup.written.timestamp())
+        if backup.certificate_until:
+            ends.labels(backup.backup, backup.node).set(backup.certificate_until.timestamp())
+    write_to_textfile(str(file), registry)

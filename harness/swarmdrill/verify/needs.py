@@ -1,0 +1,144 @@
+"""What a service needs and the lab's machines lack. It is known before any task is tried, so nobody waits for one.
+
+Source: SwarmKit manager/scheduler/filter.go, which has a filter for each but bind paths.
+"""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+
+from swarmdrill.backup.inspector.objects import StoredObject
+from swarmdrill.base.messages import Message, said
+from swarmdrill.swarm.api.lists import Document
+from swarmdrill.verify.constraints import EngineTraits, meets
+from swarmdrill.verify.report import Lack, LackKind
+
+# Engines say what uname(1) says, and images what Go says.
+_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+_NANO = 10**9
+
+
+@dataclass(frozen=True)
+class ServiceNeeds:
+    """What the tasks of a service need of a node. Nothing in it is secret.
+
+    Args:
+        platforms: one of them is needed, as `linux/amd64`; a part that is empty fits all.
+        networks: their ids.
+        generic_resources: their kinds, such as `gpu`: a service gets devices in this way alone.
+        cpus, memory: what is reserved, in billionths of a processor and in bytes.
+    """
+
+    constraints: Sequence[str] = ()
+    platforms: Sequence[str] = ()
+    bind_paths: Sequence[str] = ()
+    volume_drivers: Sequence[str] = ()
+    networks: Sequence[str] = ()
+    log_driver: str = ""
+    generic_resources: Sequence[str] = ()
+    cpus: int = 0
+    memory: int = 0
+
+
+def needs_of(service: Document) -> ServiceNeeds:
+    """The needs of a service as the engine's API has it."""
+    task = service["Spec"]["TaskTemplate"]
+    placement, reserved = task.get("Placement") or {}, (task.get("Resources") or {}).get("Reservations") or {}
+    mounts = (task.get("ContainerSpec") or {}).get("Mounts") or ()
+    drivers = (((each.get("VolumeOptions") or {}).get("DriverConfig") or {}).get("Name") for each in mounts)
+    return ServiceNeeds(
+        placement.get("Constraints") or [],
+        [f"{each.get('OS', '')}/{each.get('Architecture', '')}" for each in placement.get("Platforms") or ()],
+        [each["Source"] for each in mounts if each.get("Type") == "bind"],
+        [*filter(None, drivers), *("CSI" for each in mounts if each.get("Type") == "cluster")],
+        [each["Target"] for each in task.get("Networks") or service["Spec"].get("Networks") or ()],
+        (task.get("LogDriver") or {}).get("Name", ""),
+        [spec["Kind"] for each in reserved.get("GenericResources") or () for spec in each.values()],
+        reserved.get("NanoCPUs", 0),
+        reserved.get("MemoryBytes", 0),
+    )
+
+
+@dataclass(frozen=True)
+class Equipment:
+    """What the lab's machines have. They are made from one image, so one speaks for all.
+
+    Args:
+        plugins: their names by kind, as `docker info` has them: Volume, Network, Log.
+        paths: those of the services' bind paths that exist.
+        cpus, memory: processors, and bytes.
+    """
+
+    engine: EngineTraits
+    plugins: Mapping[str, Sequence[str] | None]
+    paths: Collection[str]
+    cpus: int
+    memory: int
+
+
+@dataclass(frozen=True)
+class BackedUpNodes:
+    """The nodes of a backup.
+
+    Args:
+        restored: the ids of those that are machines here.
+        engines: those of the others, by id. A restored node has told the swarm of the lab's engine instead of its own.
+    """
+
+    nodes: Sequence[StoredObject]
+    restored: Collection[str]
+    engines: Mapping[str, EngineTraits]
+
+
+def lacking(needs: ServiceNeeds, here: Equipment, nodes: BackedUpNodes, drivers: Mapping[str, str]) -> list[Lack]:
+    """All that keeps every task of a service from starting here; `drivers` are those of the networks, by id."""
+    found = (*_of_placement(needs, here, nodes), *_of_plugins(needs, here, drivers), *_of_machine(needs, here))
+    return [Lack(kind, what) for kind, what in dict.fromkeys(found)]
+
+
+def _of_placement(needs: ServiceNeeds, here: Equipment, known: BackedUpNodes) -> Iterator[tuple[LackKind, Message]]:
+    wanted = needs.constraints
+    fitting = [node for node in known.nodes if node.id in known.restored and meets(node, here.engine, wanted)]
+    if fitting:
+        if all(node.details["availability"] != "active" for node in fitting):
+            yield LackKind.AVAILABILITY, said("drained or paused: {nodes:,}", nodes=fitting)
+        return
+    answers = [(node, meets(node, known.engines.get(node.id), wanted)) for node in known.nodes]
+    if others := sorted(node.name for node, answer in answers if answer):
+        what = said("no machine here meets {wanted:,}; in the backup: {nodes:,}", wanted=wanted, nodes=others)
+        yield LackKind.CONSTRAINT_HERE, what
+    elif any(answer is None for _, answer in answers):
+        what = said("no machine here meets {wanted:,}; the managers' own engines may", wanted=wanted)
+        yield LackKind.CONSTRAINT_HERE, what
+    else:
+        yield LackKind.CONSTRAINT_IN_BACKUP, said("no node of the backup meets {wanted:,}", wanted=wanted)
+
+
+def _of_plugins(needs: ServiceNeeds, here: Equipment, drivers: Mapping[str, str]) -> Iterator[tuple[LackKind, Message]]:
+    def missing(kind: str, *names: str) -> list[str]:
+        return [name for name in names if name and name not in (here.plugins.get(kind) or ())]
+
+    for name in missing("Volume", *needs.volume_drivers):
+        yield LackKind.VOLUME_PLUGIN, said("the volume plugin {name} is not here", name=name)
+    for name in missing("Network", *(drivers.get(each, "") for each in needs.networks)):
+        yield LackKind.NETWORK_PLUGIN, said("the network plugin {name} is not here", name=name)
+    if needs.log_driver != "none" and missing("Log", needs.log_driver):
+        yield LackKind.LOG_DRIVER, said("the log driver {name} is not here", name=needs.log_driver)
+
+
+def _of_machine(needs: ServiceNeeds, here: Equipment) -> Iterator[tuple[LackKind, Message]]:
+    for path in needs.bind_paths:
+        if path not in here.paths:
+            yield LackKind.BIND_PATH, said("the bind path {path} is not here", path=path)
+    # No engine of a lab offers any.
+    for name in needs.generic_resources:
+        yield LackKind.GENERIC_RESOURCE, said("the generic resource {name} is not here", name=name)
+    if needs.cpus > here.cpus * _NANO or needs.memory > here.memory:
+        yield LackKind.RESOURCES, said("it reserves more processors or memory than a machine here has")
+    if needs.platforms and not any(_is_platform(each, here.engine) for each in needs.platforms):
+        yield LackKind.PLATFORM, said("its image is for {platforms:,} alone", platforms=needs.platforms)
+
+
+def _is_platform(platform: str, engine: EngineTraits) -> bool:
+    system, _, architecture = platform.partition("/")
+    wanted, own = (_ARCHITECTURES.get(each, each) for each in (architecture, engine.architecture))
+    return system in ("", engine.os) and wanted in ("", own)

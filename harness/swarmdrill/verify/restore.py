@@ -1,0 +1,187 @@
+"""Put backups on machines that have nothing else, start them, and compare what is there with what was in them."""
+
+import shlex
+from base64 import b64encode
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+
+from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
+from swarmdrill.backup.layout import SWARM_DIR
+from swarmdrill.base import trace
+from swarmdrill.base.errors import ConditionNotMet, UsageProblem
+from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
+from swarmdrill.base.waiting import Answer, Done, Never, NotYet
+from swarmdrill.drill.stage.cast import through, views
+from swarmdrill.observe.engine_state import swarm_state
+from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.verify.comparison import compared, listings, require_answers
+from swarmdrill.verify.images import ImagesHere, give_images, image_name, unpin
+from swarmdrill.verify.isolation import Traffic, isolate, traffic
+from swarmdrill.verify.packing import repacked
+from swarmdrill.verify.plan import RestorePlan
+from swarmdrill.verify.report import Lack, LackKind, Restored, RestoredAs
+from swarmdrill.verify.running import TriedServices, foreseen
+
+# The name of the pytest plugin that holds the request. The request is never written anywhere.
+ASKED = "swarmdrill-backup"
+COPY_SECONDS = 300
+# A segment of the log is made with 64 MB, of which nearly all is nothing.
+_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
+
+
+@dataclass
+class Asked:
+    """A backup that is to be restored, with its images, and unlock keys by address; `found` is there at the end.
+
+    `unsettled` are the ids of the objects that were being changed when it was made (`plan.unsettled`).
+    """
+
+    plan: RestorePlan
+    images: tuple[Path, ...] = ()
+    unlock_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
+    unsettled: Collection[str] = ()
+    found: "RestoredBackup | None" = None
+    refused: UsageProblem | None = None
+
+
+class RestoredBackup:
+    """A backup that is restored on a lab's machines; `problems` and `notes` are what a reader should know."""
+
+    def __init__(self, asked: Asked, cluster: Cluster) -> None:
+        self._plan, self._cluster, self._images, self._keys = asked.plan, cluster, asked.images, asked.unlock_keys
+        self._members = dict(zip(cluster.managers, asked.plan.members, strict=True))
+        self._unsettled = asked.unsettled
+        self.problems: list[Message] = []
+        self.notes: list[Message] = []
+        self.objects: list[Restored] = []
+        self.traffic = Traffic({}, {})
+
+    def run(self) -> None:
+        """Restore, and look at what is there. Raises LabBroken where the lab cannot."""
+        cluster, managers = self._cluster, self._cluster.managers
+        services = [each for each in self._plan.objects if each.kind is ObjectKind.SERVICE]
+        images = give_images(cluster, services, self._images)
+        if names := sorted(images.stand_ins):
+            self.notes.append(said("not here, so a stand-in has the name: {names:,} (--images DIR)", names=names))
+        with trace.phase("put the backup on {machines:,}", machines=managers):
+            cluster.on_each(lambda machine: machine.run("systemctl stop docker.socket"), managers)
+            cluster.stop_docker(managers)
+            cluster.on_each(self._put, managers)
+        isolate(cluster, self._members)
+        with trace.phase("start the swarm of the backup"):
+            cluster.start_docker(managers)
+            if self._plan.locked:
+                self._unlock()
+            if self._plan.forced:
+                self._force()
+            if not self._is_led():
+                self.traffic = traffic(cluster)
+                return
+        with trace.phase("compare what is there with the backup"):
+            self.compare()
+            # Where something is lost or changed, a service may lack that, and nothing of these machines.
+            if not self.problems:
+                self._try(services, images)
+        self.traffic = traffic(cluster)
+
+    def _put(self, machine: Machine) -> None:
+        """Put the state directory in the place of the lab's own."""
+        packed = b64encode(repacked(self._members[machine].files)).decode()
+        machine.shell.quietly(f"rm -rf {SWARM_DIR} /var/lib/docker/network; mkdir -m 700 {SWARM_DIR}")
+        machine.shell.quietly(f"base64 --decode | {_SPARSE}{SWARM_DIR}", packed, timeout=COPY_SECONDS)
+
+    def _unlock(self) -> None:
+        """All at the same time: one that is unlocked answers when there is a majority."""
+
+        def unlock(machine: Machine) -> Message:
+            key = self._keys[self._members[machine].address]
+            reply = machine.engine.typed("swarm unlock", stdin=f"{key}\n", why=said("the backup is locked"))
+            if reply.done:
+                return UNSAID
+            return said("{machine} cannot be unlocked: {why}", machine=machine, why=reply.text)
+
+        self.problems += filter(None, self._cluster.on_each(unlock, self._cluster.managers).values())
+
+    def _force(self) -> None:
+        (machine, member), *_ = self._members.items()
+        address = shlex.quote(member.address)
+        line = f"swarm init --force-new-cluster --advertise-addr {address}"
+        reply = machine.engine.typed(line, why=said("too few managers to elect a leader"))
+        if not reply.done:
+            self.problems.append(said("no cluster can be forced from it: {why}", why=reply.text))
+
+    def _is_led(self) -> bool:
+        try:
+            self._cluster.wait(said("the swarm has a leader"), self._somebody_leads, seconds=ELECTION_SECONDS)
+        except ConditionNotMet as problem:
+            require_answers(self._cluster)
+            self.problems.append(first_line_of(problem))
+            return False
+        return True
+
+    def _somebody_leads(self) -> Answer[None]:
+        """A manager names a leader; never, where every engine is inactive, locked or in error."""
+        seen = views(self._cluster)
+        if any(view.leader for view in seen):
+            return Done(None)
+        states = [swarm_state(machine.engine) for machine in self._cluster.managers]
+        if all(state.state in ("inactive", "error", "locked") for state in states):
+            return Never(said("{states:;}", states=[state.describe() for state in states]))
+        return NotYet(said("{views:;}", views=[view.describe() for view in seen]))
+
+    def compare(self) -> None:
+        """Compare what every manager lists with the backup. Raises LabBroken where the lab keeps one from answering."""
+        found, silent = listings(self._cluster)
+        for machine, member in self._members.items():
+            if machine.name in silent:
+                self.problems.append(said("{node} manages no swarm: {why}", node=member, why=silent[machine.name]))
+            elif (now := found[machine.name].node_id) != member.node_id:
+                self.problems.append(
+                    said("{node} is node {now}, and was {was}", node=member, now=now, was=member.node_id)
+                )
+        seen = {member.name: found[machine.name] for machine, member in self._members.items() if machine.name in found}
+        for restored, problem in compared(self._plan.objects, seen) if seen else ():
+            self.objects.append(restored)
+            if problem and restored.id in self._unsettled:
+                self.notes.append(said("{what}: that change was on its way when the backup was made", what=problem))
+            elif problem:
+                self.problems.append(problem)
+
+    def _try(self, services: Sequence[StoredObject], images: ImagesHere) -> None:
+        """See which services run here. It changes those that pin a digest, so it comes after the comparison."""
+        cluster, manager = self._cluster, through(self._cluster)
+        lost = {each.id for each in self.objects if each.state is RestoredAs.LOST}  # their removal was on its way
+        services = [each for each in services if each.id not in lost]
+        wanted = {each.id: each for each in services if _has_tasks(each)}
+        nodes = [member.node_id for member in self._plan.members]
+        blocked = foreseen(cluster, manager, self._plan.objects, nodes)
+        tried = {
+            id_: each for id_, each in wanted.items() if not blocked[id_] and image_name(each) not in images.absent
+        }
+        self.notes += filter(None, (unpin(manager, each, images) for each in tried.values()))
+        stand_ins = [id_ for id_, each in tried.items() if image_name(each) in images.stand_ins]
+        names = {id_: each.name for id_, each in tried.items()}
+        idle = TriedServices(names, stand_ins, nodes, self._plan.task_ids).idle(cluster, manager)
+        known = {each.id: [*_image_lacks(each, images), *blocked[each.id]] for each in services}
+        self.objects = [
+            replace(
+                each,
+                runs=(each.id in tried and each.id not in idle) if each.id in wanted else None,
+                lacks=(*known.get(each.id, ()), *([idle[each.id]] if each.id in idle else [])),
+            )
+            for each in self.objects
+        ]
+
+
+def _image_lacks(service: StoredObject, images: ImagesHere) -> list[Lack]:
+    name = image_name(service)
+    missing = service.details["image"] not in images.exact and name in (*images.stand_ins, *images.absent)
+    return [Lack(LackKind.IMAGE, said("the image {name} is not here", name=name))] if missing else []
+
+
+def _has_tasks(service: StoredObject) -> bool:
+    """Whether it should have a task at any time: no job, and not scaled down."""
+    mode = service.details["mode"]
+    return mode == "global" or (mode == "replicated" and service.details["replicas"] != 0)

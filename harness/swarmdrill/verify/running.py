@@ -1,0 +1,162 @@
+"""Which services that came back run here, and why the others do not. None of this is a fault of the backup."""
+
+import json
+import shlex
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
+
+from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
+from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.swarm.api.lists import NODES, SERVICES, TASKS, Document, Listed, Row
+from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import EngineRefused
+from swarmdrill.verify.constraints import EngineTraits
+from swarmdrill.verify.needs import BackedUpNodes, Equipment, ServiceNeeds, lacking, needs_of
+from swarmdrill.verify.report import Lack, LackKind
+from swarmdrill.workload.objects import without_leader
+from swarmdrill.workload.services import containers
+
+RUNNING_SECONDS = 60
+# A task whose program ends at once is running for a moment too.
+STEADY_SECONDS = 2
+# The image does not have the service's command or user (runc libcontainer; moby daemon/oci_linux.go).
+_NOT_IN_IMAGE = ("exec: ", "unable to find user", "unable to find group")
+# The program ended, or its health check failed (moby daemon/cluster/executor/container).
+_ENDED = ("non-zero exit", "unhealthy container")
+# The driver is here, and its server is not (moby daemon/start.go).
+_NO_LOG = "failed to initialize logging driver"
+
+
+def _traits(node: Document) -> str:
+    described = node.get("Description") or {}
+    platform, labels = described.get("Platform") or {}, (described.get("Engine") or {}).get("Labels") or {}
+    return json.dumps([platform.get("OS", ""), platform.get("Architecture", ""), labels])
+
+
+_NEEDS = replace(SERVICES, columns={**SERVICES.columns, "Needs": lambda each: json.dumps(asdict(needs_of(each)))})
+_TRAITS = replace(NODES, columns={"ID": NODES.columns["ID"], "Traits": _traits})
+_TASKS = replace(
+    TASKS,
+    columns={**TASKS.columns, "Made": lambda each: each["CreatedAt"], "Error": lambda t: t["Status"].get("Err", "")},
+)
+
+
+def foreseen(
+    cluster: Cluster, manager: Machine, objects: Sequence[StoredObject], restored: Collection[str]
+) -> dict[str, list[Lack]]:
+    """What keeps each service from starting here, by its id; `restored` are the ids of the nodes that are machines."""
+    needs = {row["ID"]: ServiceNeeds(**json.loads(row["Needs"])) for row in _rows(cluster, manager, _NEEDS)}
+    others = [row for row in _rows(cluster, manager, _TRAITS) if row["ID"] not in restored]
+    nodes = BackedUpNodes(
+        [each for each in objects if each.kind is ObjectKind.NODE],
+        restored,
+        {row["ID"]: EngineTraits(*json.loads(row["Traits"])) for row in others},
+    )
+    drivers = {each.id: str(each.details["driver"]) for each in objects if each.kind is ObjectKind.NETWORK}
+    here = _equipment(manager, sorted({path for each in needs.values() for path in each.bind_paths}))
+    return {service: lacking(each, here, nodes, drivers) for service, each in needs.items()}
+
+
+def _rows(cluster: Cluster, manager: Machine, listed: Listed) -> Sequence[Row]:
+    return cluster.wait(
+        said("{machine} answers", machine=manager), lambda: _listed(manager, listed), seconds=ELECTION_SECONDS
+    )
+
+
+def _listed(manager: Machine, listed: Listed) -> Answer[Sequence[Row]]:
+    try:
+        return Done(manager.engine.listed(listed, why=said("see what can run here")).rows())
+    except EngineRefused as problem:
+        return NotYet(without_leader(manager, problem))
+
+
+def _equipment(machine: Machine, paths: Sequence[str]) -> Equipment:
+    why = said("see what can run here")
+    fields = ",".join(f"{{{{json .{name}}}}}" for name in ("OSType", "Architecture", "Plugins", "NCPU", "MemTotal"))
+    answer = machine.engine.docker("info", "--format", f"[{fields}]", why=why).or_raise()
+    system, architecture, plugins, cpus, memory = json.loads(answer)
+    looks = "\n".join(f"if [ -e {shlex.quote(path)} ]; then echo {number}; fi" for number, path in enumerate(paths))
+    there = [paths[int(number)] for number in machine.run(looks, why=why).stdout.split()] if paths else []
+    # The engines of a lab have no labels.
+    return Equipment(EngineTraits(system, architecture, {}), plugins, there, cpus, memory)
+
+
+@dataclass
+class TriedServices:
+    """Services whose tasks are waited for, by id.
+
+    Args:
+        names: of those services.
+        stand_ins: those whose image is a stand-in.
+        restored: the ids of the nodes that are machines here.
+        earlier: the ids of the backup's tasks. Their states and errors are those of the backup's time.
+    """
+
+    names: Mapping[str, str]
+    stand_ins: Collection[str]
+    restored: Collection[str]
+    earlier: Collection[str]
+    _tasks: Sequence[Row] | None = field(default=None, init=False)
+    # The tasks that have a container, as the machines themselves say: a manager also lists what ran at the backup.
+    _contained: Collection[str] = field(default=(), init=False)
+
+    def idle(self, cluster: Cluster, manager: Machine) -> dict[str, Lack]:
+        """Why services run no task, by id. Waits up to 60 s (scaled), and not for a task that can never start.
+
+        Raises ConditionNotMet where the manager never lists the tasks.
+        """
+        what = said("every service runs a task")
+        try:
+            cluster.wait(what, lambda: self._settled(cluster, manager), seconds=RUNNING_SECONDS)
+            cluster.stays(what, lambda: self._settled(cluster, manager), seconds=STEADY_SECONDS)
+        except ConditionNotMet:
+            if self._tasks is None:
+                raise
+        return {each: self._final(each) or self._so_far(each) for each in self.names if not self._runs(each)}
+
+    def _settled(self, cluster: Cluster, manager: Machine) -> Answer[Message]:
+        found = _listed(manager, _TASKS)
+        if not isinstance(found, Done):
+            return found
+        self._tasks = found.value
+        self._contained = {each.task for own in cluster.on_each(containers, cluster.managers).values() for each in own}
+        left = [name for each, name in self.names.items() if not self._runs(each) and not self._final(each)]
+        return NotYet(said("{names:,} do not run", names=left)) if left else Done(said("each runs, or can never start"))
+
+    def _of(self, service: str) -> list[Row]:
+        """The tasks that were made since the restore for a machine here, or for none yet; the newest first."""
+        own = (task for task in self._tasks or () if task["ServiceID"] == service and task["ID"] not in self.earlier)
+        here = (task for task in own if task["NodeID"] in ("", *self.restored))
+        return sorted(here, key=lambda task: task["Made"], reverse=True)
+
+    def _runs(self, service: str) -> bool:
+        own = (task for task in self._tasks or () if task["ServiceID"] == service and task["ID"] in self._contained)
+        return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in own)
+
+    def _final(self, service: str) -> Lack | None:
+        """Why a task has failed, where the next one would fail alike."""
+        for task in self._of(service):
+            error, complete = task["Error"], task["CurrentState"] == "Complete"
+            if _NO_LOG in error:
+                return Lack(LackKind.LOG_DRIVER, error)
+            if service in self.stand_ins and (complete or any(words in error for words in (*_NOT_IN_IMAGE, *_ENDED))):
+                return _of_stand_in(error or task["CurrentState"].lower())
+            if any(words in error for words in _NOT_IN_IMAGE):
+                return Lack(LackKind.OTHER, error)
+        return None
+
+    def _so_far(self, service: str) -> Lack:
+        tasks = self._of(service)
+        # A task is starting until its health check passes.
+        if service in self.stand_ins and any(task["CurrentState"] == "Starting" for task in tasks):
+            return _of_stand_in("starting")
+        error = next((task["Error"] for task in tasks if task["Error"]), "")
+        return Lack(LackKind.OTHER, error or said("no task started in time, and Docker names no reason"))
+
+
+def _of_stand_in(words: str) -> Lack:
+    what = said("the stand-in does not fit the service's command, user or health check: {words}", words=words)
+    return Lack(LackKind.STAND_IN, what)

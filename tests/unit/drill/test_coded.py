@@ -1,0 +1,54 @@
+"""The class that a drill names: from a file beside it or an entry point, and what is said where it is none."""
+
+from pathlib import Path
+
+import pytest
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.drill.request.coded import coded_in, files_of, needs_of
+from swarmdrill.drill.request.drill_file import ReadDrill, read_drill
+from swarmdrill.procedures.loading import named
+
+OURS = "class Ours:\n    needs = ['snapshots']\n    backup = restore = print\n"
+
+
+def drill(where: Path, procedure: str, code: str = OURS) -> ReadDrill:
+    (where / "compose.yaml").write_text("services: {}\n", encoding="utf-8")
+    (where / "ours.py").write_text(code, encoding="utf-8")
+    (where / "drill.yaml").write_text(f"version: 1\nstack: compose.yaml\nprocedure: {procedure}\n", encoding="utf-8")
+    return read_drill(where / "drill.yaml")
+
+
+@pytest.mark.parametrize(
+    ("procedure", "called", "needs"), [("ours.py:Ours", "Ours", ("snapshots",)), ("document", "DocumentProcedure", ())]
+)
+def test_it_is_made(tmp_path: Path, procedure: str, called: str, needs: tuple[str, ...]) -> None:
+    made = coded_in(drill(tmp_path, procedure), named)
+    assert (type(made).__name__, needs_of(made)) == (called, needs)
+
+
+@pytest.mark.parametrize(
+    ("procedure", "code", "why"),
+    [
+        ("theirs.py:Ours", OURS, "there is no Python file"),
+        ("compose.yaml:Ours", OURS, "there is no Python file"),
+        ("ours.py:Theirs", OURS, "has no attribute 'Theirs'"),
+        ("ours.py:Ours", "class Ours", "SyntaxError"),
+        ("ours.py:Ours", "raise SystemExit(0)", "SystemExit"),
+        ("ours.py:Ours", "class Ours:\n    backup = print", "needs the methods"),
+        ("nobodys", OURS, "there is no nobodys"),
+    ],
+)
+def test_what_is_none_is_refused_with_its_line(tmp_path: Path, procedure: str, code: str, why: str) -> None:
+    with pytest.raises(UsageProblem, match=rf"drill\.yaml.*3.*{why}"):
+        coded_in(drill(tmp_path, procedure, code), named)
+
+
+def test_the_file_that_is_named_is_among_those_drilled_whatever_it_makes(tmp_path: Path) -> None:
+    def files(read: ReadDrill) -> dict[str, Path]:
+        return dict(files_of(read, coded_in(read, named)))
+
+    assert files(drill(tmp_path, "ours.py:Ours")) == {"ours.py:Ours": tmp_path / "ours.py"}
+    borrowed = "from swarmdrill.procedures.document import DocumentProcedure as Ours"
+    found = files(drill(tmp_path, "ours.py:Ours", borrowed))
+    assert [each.name for each in found.values()] == ["ours.py", "document.py"]

@@ -1,0 +1,166 @@
+"""A user's procedure that is a Python class: what it raises is a step that failed, unless the lab broke."""
+
+import errno
+from collections.abc import Callable, Mapping
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from swarmdrill.backup.backup import Backup
+from swarmdrill.base.errors import ConditionNotMet, HarnessError, LabBroken, MachineErrors, UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.drill.request.drill_file import Drill, read_drill
+from swarmdrill.drill.stage.procedure import drilled
+from swarmdrill.drill.stage.steps import StepRunner
+from swarmdrill.machines.ssh import CommandTimeout
+from swarmdrill.swarm.shell import CommandFailed
+
+DRILL = Drill(version=1, stack="compose.yaml", procedure="nightly")
+BACKUP = Backup("/srv/backup", {"manager1": {"state.json": "1"}, "manager2": {"state.json": "2"}})
+
+
+class Nightly:
+    """Somebody's class, which does what a test says."""
+
+    def __init__(self, deed: Callable[[], None]) -> None:
+        self.deed, self.restored = deed, []
+
+    def backup(self, cluster: object) -> Backup:
+        self.deed()
+        return BACKUP
+
+    def restore(self, cluster: object, backup: Backup, *, only: object = None) -> None:
+        self.restored.append(backup)
+
+
+def cast(former: Mapping[str, tuple[str, str]] | None = None, *names: str) -> Any:
+    managers = tuple(SimpleNamespace(name=name) for name in names or BACKUP.manifests)
+    return SimpleNamespace(cluster=SimpleNamespace(managers=managers), former=former or {})
+
+
+@pytest.fixture
+def with_deed() -> Callable[..., Any]:
+    def made(deed: Callable[[], None] = lambda: None) -> Any:
+        somebodys, runner = Nightly(deed), StepRunner({})
+        return drilled(DRILL, somebodys, runner), somebodys, runner
+
+    return made
+
+
+def raising(problem: BaseException) -> Callable[[], None]:
+    def deed() -> None:
+        raise problem
+
+    return deed
+
+
+def test_both_methods_count_as_steps(with_deed: Callable[..., Any]) -> None:
+    found, somebodys, runner = with_deed()
+    runs = [*found.backup(cast()), *found.restore(cast())]
+    assert [(run.phase, run.step.run, run.done) for run in runs] == [
+        ("backup", "nightly.backup", True),
+        ("restore", "nightly.restore", True),
+    ]
+    assert runner.runs == runs
+    assert somebodys.restored == [BACKUP]
+
+
+@pytest.mark.parametrize(
+    ("problem", "where"),
+    [
+        (CommandFailed(said("tar: no space left")), {"": "tar: no space left"}),
+        (ConditionNotMet(said("no leader")), {"": "no leader"}),
+        (KeyError("manager4"), {"": "KeyError: 'manager4'"}),
+        (
+            MachineErrors({"manager2": CommandFailed(said("exit status 2")), "manager3": CommandFailed(said("3"))}),
+            {"manager2": "exit status 2", "manager3": "3"},
+        ),
+        (
+            MachineErrors({"manager2": KeyError("x"), "manager3": ConditionNotMet(said("no leader"))}),
+            {"manager2": "KeyError: 'x'", "manager3": "no leader"},
+        ),
+    ],
+    ids=["a command", "a condition", "its own mistake", "two machines", "two mistakes"],
+)
+def test_what_it_raises_is_a_step_that_failed(
+    with_deed: Callable[..., Any], problem: Exception, where: dict[str, str]
+) -> None:
+    found, _, _ = with_deed(raising(problem))
+    runs = found.backup(cast())
+    assert {run.machine: run.result.output for run in runs} == where
+    assert not any(run.done for run in runs)
+    (restore,) = found.restore(cast())
+    assert restore.result.output == "there is no backup: none ended well"
+
+
+@pytest.mark.parametrize(
+    "problem",
+    [
+        LabBroken(said("ssh: no route")),
+        HarnessError(said("no route")),
+        MachineErrors({"manager1": LabBroken(said("no route")), "manager2": CommandFailed(said("exit status 1"))}),
+    ],
+)
+def test_a_lab_that_breaks_is_no_step(with_deed: Callable[..., Any], problem: Exception) -> None:
+    found, _, _ = with_deed(raising(problem))
+    with pytest.raises(type(problem), match="no route"):
+        found.backup(cast())
+
+
+def test_a_command_that_takes_too_long_is_late_and_no_broken_lab(with_deed: Callable[..., Any]) -> None:
+    found, _, _ = with_deed(raising(CommandTimeout(said("no end after 60 s"))))
+    (run,) = found.backup(cast())
+    assert (run.result.status, str(run.result.problem)) == (None, "no end after 60 s")
+
+
+def test_on_new_machines_it_finds_the_backup_by_their_names(with_deed: Callable[..., Any]) -> None:
+    found, somebodys, _ = with_deed()
+    found.backup(cast())
+    found.restore(cast({"manager4": ("manager2", "10.0.0.3")}, "manager1", "manager4"))
+    assert somebodys.restored[0].manifests == {"manager1": {"state.json": "1"}, "manager4": {"state.json": "2"}}
+
+
+@pytest.mark.parametrize(
+    ("steps", "wrong"),
+    [
+        ("procedure: nightly", ""),
+        ("procedure: nightly\nrestore: [{run: 'true'}]", "say procedure or restore, not both"),
+        ("restore: [{run: 'true'}]", "backup is missing"),
+        ("backup: [{run: 'true'}]", "restore is missing"),
+    ],
+)
+def test_a_drill_has_steps_or_a_class(tmp_path: Any, steps: str, wrong: str) -> None:
+    (tmp_path / "compose.yaml").write_text("services: {}\n", encoding="utf-8")
+    file = tmp_path / "drill.yaml"
+    file.write_text(f"version: 1\nstack: compose.yaml\n{steps}\n", encoding="utf-8")
+    if not wrong:
+        assert read_drill(file).drill.procedure == "nightly"
+        return
+    with pytest.raises(UsageProblem, match=wrong):
+        read_drill(file)
+
+
+@pytest.mark.parametrize("made", [None, "/srv/backup"])
+def test_a_restore_gets_whatever_the_backup_returned(with_deed: Callable[..., Any], made: object) -> None:
+    found, somebodys, _ = with_deed()
+    somebodys.backup = lambda _: made
+    assert [run.done for run in (*found.backup(cast()), *found.restore(cast()))] == [True, True]
+    assert somebodys.restored == [made]
+
+
+def test_a_class_that_exits_has_failed(with_deed: Callable[..., Any]) -> None:
+    found, _, _ = with_deed(raising(SystemExit("tar failed")))
+    (run,) = found.backup(cast())
+    assert (run.result.status, run.result.output) == (1, "SystemExit: tar failed")
+
+
+def test_a_class_that_exits_well_has_not(with_deed: Callable[..., Any]) -> None:
+    found, _, _ = with_deed(raising(SystemExit(0)))
+    assert [run.done for run in found.backup(cast())] == [True]
+
+
+def test_a_full_disk_of_this_host_is_not_the_class_s_doing(with_deed: Callable[..., Any]) -> None:
+    found, _, _ = with_deed(raising(OSError(errno.ENOSPC, "No space left on device")))
+    with pytest.raises(LabBroken, match="this host refused"):
+        found.backup(cast())

@@ -1,0 +1,102 @@
+"""A signed certificate: who signed it, that every change of it is found, and that others can read it."""
+
+import hashlib
+import json
+import random
+from base64 import b64decode
+from pathlib import Path
+
+import pytest
+from securesystemslib.dsse import Envelope
+from securesystemslib.signer import SSlibKey
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.drill import signature
+
+CERTIFICATE = json.dumps({"format": signature.FORMAT, "name": "é", "verdict": "restores"}, indent=2).encode() + b"\n"
+CHANGES = 10_000
+
+
+@pytest.fixture(scope="module")
+def key(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    private = tmp_path_factory.mktemp("keys") / "key"
+    signature.make_key(private)
+    return private
+
+
+@pytest.fixture(scope="module")
+def envelope(key: Path) -> bytes:
+    return signature.sealed(json.loads(CERTIFICATE), {"certificate.json": CERTIFICATE}, signature.read_private_key(key))
+
+
+def public(key: Path) -> signature.Ed25519PublicKey:
+    return signature.read_public_key(Path(f"{key}.pub"))
+
+
+def test_it_says_what_was_signed(key: Path, envelope: bytes) -> None:
+    found = signature.opened(envelope, public(key))
+    assert found.certificate == json.loads(CERTIFICATE)
+    assert found.digests == {"certificate.json": hashlib.sha256(CERTIFICATE).hexdigest()}
+    assert found.key_id == signature.key_id(public(key))
+    assert key.stat().st_mode & 0o777 == 0o600
+
+
+def test_every_changed_byte_is_found(key: Path, envelope: bytes) -> None:
+    """Also one that leaves the same JSON, or the same payload in another spelling of base64."""
+    opens, draw = public(key), random.Random(1)
+    for _ in range(CHANGES):
+        changed = bytearray(envelope)
+        changed[draw.randrange(len(envelope))] ^= draw.randrange(1, 256)
+        with pytest.raises(signature.NotAuthentic):
+            signature.opened(bytes(changed), opens)
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda text: text[:-1],
+        lambda text: text + b"\n",
+        lambda text: text.replace(b":", b": ", 1),
+        lambda text: b" " + text,
+        lambda text: text[: len(text) // 2],
+        lambda _: b"[]\n",
+        lambda _: b'{"payload":"","payloadType":"","signatures":[]}\n',
+        lambda _: b"[" * 100_000,
+    ],
+)
+def test_another_spelling_is_none(key: Path, envelope: bytes, change: object) -> None:
+    assert callable(change)
+    with pytest.raises(signature.NotAuthentic):
+        signature.opened(change(envelope), public(key))
+
+
+def test_another_key_did_not_sign_it(tmp_path: Path, envelope: bytes) -> None:
+    signature.make_key(tmp_path / "other")
+    with pytest.raises(signature.NotAuthentic, match="signed with another key"):
+        signature.opened(envelope, public(tmp_path / "other"))
+
+
+def test_a_key_is_not_replaced(key: Path) -> None:
+    with pytest.raises(UsageProblem, match="is there already"):
+        signature.make_key(key)
+
+
+def test_securesystemslib_takes_it(key: Path, envelope: bytes) -> None:
+    document = json.loads(envelope)
+    found = Envelope.from_dict(document)
+    # Its signatures are in hexadecimal digits where keys are in files, and in base64 in envelopes.
+    others = SSlibKey.from_crypto(public(key), keyid=signature.key_id(public(key)))
+    assert found.verify([others], 1)
+    assert json.loads(found.payload)["_type"] == signature.STATEMENT
+    assert b64decode(document["payload"]) == found.payload
+
+
+def test_a_key_beside_others_leaves_what_git_ignores(tmp_path: Path) -> None:
+    """A new directory is nobody's, and what is in it stays out of a repository."""
+    theirs = tmp_path / "keys"
+    theirs.mkdir()
+    (theirs / ".gitignore").write_text("*.log\n", encoding="utf-8")
+    signature.make_key(theirs / "ops.key")
+    assert (theirs / ".gitignore").read_text(encoding="utf-8") == "*.log\n"
+    signature.make_key(tmp_path / "new" / "ops.key")
+    assert (tmp_path / "new" / ".gitignore").read_text(encoding="utf-8") == "*\n"

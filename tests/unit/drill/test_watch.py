@@ -1,0 +1,145 @@
+"""When something did not answer, and what that adds up to."""
+
+import re
+import threading
+import time
+from pathlib import Path
+
+import pytest
+
+from pretended.cluster import cluster, machine
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.drill.judging.way_back import last_change
+from swarmdrill.drill.measuring import missed
+from swarmdrill.drill.outcome import Costs, Outage
+from swarmdrill.drill.request.drill_file import Probe, Targets
+from swarmdrill.drill.watch import pulse as pulse_module
+from swarmdrill.drill.watch.pulse import Pulse, Sample, outages
+from swarmdrill.drill.watch.serving import together
+from swarmdrill.machines.ssh import Completed
+from swarmdrill.verify.plan import crowded, expected, nearest
+
+
+def samples(text: str) -> list[Sample]:
+    """One a second: `.` is good, `x` is not."""
+    return [Sample(float(at), "" if sign == "." else "refused") for at, sign in enumerate(text)]
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [("....", []), ("..xx..", [(2, 4)]), ("x..x", [(0, 1), (3, 9)]), ("", []), ("xxx", [(0, 9)])],
+)
+def test_an_outage_lasts_until_the_next_good_answer(text: str, expected: list[tuple[int, int]]) -> None:
+    assert outages(samples(text), 0, 9) == expected
+
+
+def test_only_what_lies_in_the_time_counts() -> None:
+    assert outages(samples("xx..xx.."), 3, 9) == [(4, 6)]
+
+
+def test_users_are_served_where_every_probe_has_enough_good_answers() -> None:
+    found = {"page on manager1": samples("..x."), "page on manager2": samples("x..."), "date": samples("....")}
+    served = together(found, {"page": 1, "date": 1})
+    assert [each.at for each in served if not each.good] == [0.0]  # until somebody was asked for each
+    assert [each.at for each in together(found, {"page": 2, "date": 1}) if not each.good] == [0, 0, 0, 1, 1, 2, 2, 3]
+    # Another probe's surplus hides nothing.
+    assert not any(each.good for each in together({**found, "date": samples("xxxx")}, {"page": 1, "date": 1}))
+
+
+def test_recovery_ends_when_answers_are_good_for_good() -> None:
+    assert last_change(samples("xx..x...")) == 5
+    assert last_change(samples("....")) == 0
+    assert last_change(together({"a": [Sample(0, "no"), Sample(1, "", late=0.25, took=1.5)]}, {"a": 1})) == 2.75
+
+
+def test_targets_are_missed_by_what_was_measured() -> None:
+    costs = Costs(more_than=180, management=Outage(30, 20, True), services=Outage(5, 5, True))
+    found = [str(each.text) for each in missed(costs, Targets(rto=60, management_outage=10, service_outage=10))]
+    assert found == ["rto is more than 180.0 s, 60 s are wanted", "management_outage is 20.0 s, 10 s are wanted"]
+
+
+@pytest.mark.parametrize(
+    ("version", "expected"),
+    [("26.1.5", "26.1.5"), ("24.0.7", "26.1.5"), ("19.03.1", "20.10.5"), ("99.1", "28.5.2"), ("", "26.1.5")],
+)
+def test_the_engine_is_the_nearest_that_can_read_the_backup(version: str, expected: str) -> None:
+    assert nearest(version, "26.1.5") == expected
+
+
+def test_the_lab_lies_where_the_backup_has_no_address() -> None:
+    addresses = ["203.0.113.5", "fe80::1", "10.213.200.1"]
+    assert crowded("10.213.200.0/24", addresses)
+    assert not crowded("10.213.201.0/24", addresses)
+
+
+def test_what_is_expected_of_a_backup_has_a_form() -> None:
+    with pytest.raises(UsageProblem, match="say stack=web"):
+        expected(["web"], ())
+    assert expected(["secret=tls"], ()) == {"secret=tls": False}
+
+
+def test_where_no_change_came_back_any_rpo_is_missed() -> None:
+    (reason,) = missed(Costs(changes=8, changes_lost=8), Targets(rpo=86400))
+    assert "no change came back" in str(reason.text)
+    assert not list(missed(Costs(), Targets(rpo=1)))
+
+
+def test_an_outage_without_an_end_is_no_plain_number() -> None:
+    (reason,) = missed(Costs(management=Outage(9.7, 9.7, ended=False)), Targets(management_outage=5))
+    assert "more than 9.7 s" in str(reason.text)
+
+
+def test_each_answer_is_read_once_and_only_when_its_line_is_whole() -> None:
+    text = "2.0 0 0 0 good\n1.0 0 0 0 refused\n3.0 0 0 0 go"
+
+    def run(command: str) -> Completed:
+        first = re.search(r"tail --lines=\+(\d+)", command)
+        return Completed(0, "".join(text.splitlines(keepends=True)[int(first[1]) - 1 :]) if first else "", "", 0.0)
+
+    probes = [Probe(http="http://{node}/")]
+    pulse = Pulse(cluster(machine("manager1")), machine("client", run=run), probes, lambda _: (), Path())
+    pulse.ask_pages()
+    assert [*pulse.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, "")]]
+    text += "od\n"
+    assert [*pulse.samples().values()] == [[Sample(1.0, "refused"), Sample(2.0, ""), Sample(3.0, "")]]
+
+
+def test_nothing_is_changed_while_somebody_wants_it_so(monkeypatch: pytest.MonkeyPatch) -> None:
+    pulse, made = Pulse(cluster(), machine("client"), [], lambda _: (), Path()), list[object]()
+    monkeypatch.setattr(pulse, "_manager", lambda: ("manager1", "", time.time()))
+    monkeypatch.setattr(pulse, "_mark", made.append)
+
+    def ask_once() -> None:
+        is_over = iter((False, True) * 2)
+        monkeypatch.setattr(pulse._over, "wait", lambda _: next(is_over))
+        pulse._manage()
+        pulse._make_marks()
+
+    with pulse.without_marks():
+        ask_once()
+    assert (made, len(pulse.management)) == ([], 1)
+    ask_once()
+    assert made == ["manager1"]
+
+
+def test_a_change_that_hangs_hides_no_outage(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    pulse = Pulse(cluster(), machine("client"), [], lambda _: (), tmp_path / "mark")
+    hangs, noticed = threading.Event(), threading.Event()
+
+    def manager() -> tuple[object, str, float]:
+        if not hangs.is_set():
+            return "manager1", "", time.time()
+        noticed.set()
+        return None, "no leader", time.time()
+
+    def mark(_: object) -> None:
+        hangs.set()
+        noticed.wait(60)
+
+    monkeypatch.setattr(pulse_module, "MANAGEMENT_SECONDS", 0.01)
+    monkeypatch.setattr(pulse, "_manager", manager)
+    monkeypatch.setattr(pulse, "_mark", mark)
+    pulse.begin()
+    assert (noticed.wait(30), pulse.is_asking) == (True, True)
+    pulse.end()
+    assert (pulse.management[-1].problem, pulse.is_asking) == ("no leader", False)

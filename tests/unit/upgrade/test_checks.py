@@ -1,0 +1,214 @@
+"""What is looked at before an upgrade: each check sees what it is for."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from pretended.drilled.upgrades import decided, done
+from pretended.logs.written_backup import WrittenBackup
+from swarmdrill.base.places import STATE_VARIABLE
+from swarmdrill.cli import main
+from swarmdrill.machines.build import releases
+from swarmdrill.machines.containers import engine_trial
+from swarmdrill.upgrade.preflight import of_engine
+from swarmdrill.upgrade.preflight.checks import CheckResult, checks, other_versions
+from swarmdrill.upgrade.preflight.facts import SwarmFacts
+
+MANAGERS = ["manager1", "manager2", "manager3"]
+
+
+def node(name: str, *, version: str = "26.1.5", reachable: bool = True, availability: str = "active") -> dict[str, Any]:
+    return {
+        "Spec": {"Role": "manager", "Availability": availability},
+        "Description": {"Hostname": name, "Engine": {"EngineVersion": version}},
+        "ManagerStatus": {"Reachability": "reachable" if reachable else "unreachable"},
+    }
+
+
+def service(mode: Mapping[str, Any], *constraints: str, state: str = "") -> dict[str, Any]:
+    spec = {"Name": "web", "Mode": mode, "TaskTemplate": {"Placement": {"Constraints": list(constraints)}}}
+    return {"Spec": spec, **({"UpdateStatus": {"State": state}} if state else {})}
+
+
+def network(subnet: str) -> dict[str, Any]:
+    return {"Name": "front", "IPAM": {"Config": [{"Subnet": subnet}]}}
+
+
+GOOD: dict[str, Any] = {
+    "nodes": [node(name) for name in MANAGERS],
+    "services": [service({"Global": {}}), service({"Replicated": {"Replicas": 2}}, "node.role == manager")],
+    "networks": [network("10.0.1.0/24"), network("fd00::/64"), {"Name": "host", "IPAM": {"Config": None}}],
+}
+
+
+class TestChecks:
+    def test_a_good_swarm_passes_all(self) -> None:
+        assert {each.result for each in checks(SwarmFacts(**GOOD))} == {CheckResult.PASSING}
+
+    def test_of_a_swarm_that_runs_its_engine_tells_more(self) -> None:
+        found = {each.id: each.result.value for each in checks(SwarmFacts(**GOOD, asked={"LiveRestoreEnabled": True}))}
+        assert (found["live-restore"], found["certificates"]) == ("error", "unknown")
+        assert {each.result for each in checks(SwarmFacts(**GOOD, asked={"Name": "a"}))} == {
+            CheckResult.PASSING,
+            CheckResult.UNKNOWN,
+        }
+
+    @pytest.mark.parametrize(
+        ("planted", "check", "result", "found"),
+        [
+            ({"nodes": [node("a"), node("b"), node("c", reachable=False)]}, "quorum", "error", "c"),
+            ({"nodes": [node("a")]}, "quorum", "warning", "1 managers"),
+            (
+                {"nodes": [*GOOD["nodes"], node("d", version="20.10.24")]},
+                "engines-alike",
+                "warning",
+                "20.10.24, 26.1.5",
+            ),
+            ({"nodes": [*GOOD["nodes"], node("d", availability="drain")]}, "availability", "warning", "d"),
+            (
+                {"nodes": [*GOOD["nodes"], {**node("d"), "Description": {}}]},
+                "engines-alike",
+                "warning",
+                "Docker , 26.1.5",
+            ),
+            ({"nodes": [*GOOD["nodes"], {**node("d"), "Status": {"State": "down"}}]}, "availability", "warning", "d"),
+            ({"networks": [network("10.11.0.1/16")]}, "subnets", "warning", "front (10.11.0.1/16)"),
+            ({"services": [service({"Replicated": {"Replicas": 1}})]}, "replicas", "warning", "web"),
+            ({"services": [service({"Global": {}}, "node.hostname==a")]}, "constraints", "warning", "web"),
+            ({"services": [service({"Global": {}}, state="updating")]}, "updates", "warning", "web"),
+        ],
+    )
+    def test_each_sees_what_it_is_for(self, planted: dict[str, Any], check: str, result: str, found: str) -> None:
+        wrong = [each for each in checks(SwarmFacts(**{**GOOD, **planted})) if each.result is not CheckResult.PASSING]
+        assert [(each.id, each.result.value) for each in wrong] == [(check, result)]
+        assert found in str(wrong[0].found)
+
+
+def results(facts: SwarmFacts, *wanted: str) -> dict[str, str]:
+    return {each.id: each.result.value for each in checks(facts, *wanted)}
+
+
+@pytest.mark.parametrize(
+    ("container", "last_without", "first_with"),
+    [
+        ({"OomScoreAdj": -100}, "26.1.5", "27.0.1"),
+        ({"Mounts": [{"VolumeOptions": {"Subpath": "a"}}]}, "25.0.3", "26.1.5+3fa9c1d2e4b7"),
+        ({"Healthcheck": {"StartInterval": 5}}, "24.0.7", "25.0.0"),
+    ],
+)
+def test_what_the_version_to_come_does_not_know(container: object, last_without: str, first_with: str) -> None:
+    spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
+    facts = SwarmFacts(**{**GOOD, "services": [{"Spec": spec}]})
+    assert [results(facts, each)["known"] for each in (last_without, first_with)] == ["error", "passing"]
+
+
+def test_every_version_on_the_way_has_to_know_it() -> None:
+    facts = SwarmFacts(**GOOD, volumes=["data"])
+    assert [results(facts, *way)["known"] for way in (["26.1.5"], ["20.10.24", "26.1.5"])] == ["passing", "error"]
+
+
+def test_host_bits_matter_in_a_network_of_the_swarm_and_to_a_strict_engine() -> None:
+    odd = SwarmFacts(**{**GOOD, "networks": [network("10.11.0.1/16")]})
+    assert [results(odd, each)["subnets"] for each in ("20.10.24", "25.0.3+a1", "25.0.4")] == [
+        "warning",
+        "error",
+        "warning",
+    ]
+    assert results(replace(odd, networks=[{**odd.networks[0], "Scope": "local"}]), "25.0.0")["subnets"] == "passing"
+
+
+@pytest.mark.parametrize(("labelled", "result"), [(1, "warning"), (2, "passing")])
+def test_a_label_that_one_machine_has_binds_to_it(labelled: int, result: str) -> None:
+    nodes = [node(name) for name in MANAGERS]
+    for each in nodes[:labelled]:
+        each["Spec"]["Labels"] = {"db": "true"}
+    facts = SwarmFacts(nodes, [service({"Global": {}}, "node.labels.db == true")], [])
+    assert results(facts)["constraints"] == result
+
+
+def test_what_is_not_set_is_known_to_every_version() -> None:
+    container = {"OomScoreAdj": 0, "Privileges": {"NoNewPrivileges": False, "Seccomp": None}}
+    spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
+    assert results(SwarmFacts(**{**GOOD, "services": [{"Spec": spec}]}), "20.10.5")["known"] == "passing"
+    assert results(SwarmFacts(**GOOD, volumes=["data"]), "20.10.24")["known"] == "error"
+
+
+def backed_up(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...] = ()) -> SwarmFacts:
+    now = datetime.now(UTC)
+    identity = SimpleNamespace(valid_until=now + timedelta(days=days_left))
+    backup: Any = SimpleNamespace(
+        name="m1.tar", node="m1", fatal=fatal, state="read", written=now - timedelta(hours=hours)
+    )
+    backup.identity = identity
+    return replace(SwarmFacts(**GOOD), backups=[backup])
+
+
+@pytest.mark.parametrize(
+    ("planted", "check", "result"),
+    [
+        ({}, "backup", "passing"),
+        ({}, "certificates", "passing"),
+        ({}, "constraints", "unknown"),
+        ({"hours": 30}, "backup", "warning"),
+        ({"fatal": ("it has no log",)}, "backup", "error"),
+        ({"days_left": 3}, "certificates", "warning"),
+        ({"days_left": -1}, "certificates", "error"),
+    ],
+)
+def test_of_a_backup(planted: dict[str, Any], check: str, result: str) -> None:
+    assert results(backed_up(**planted))[check] == result
+
+
+def test_a_backup_does_not_say_that_an_older_engine_knows_all() -> None:
+    assert [results(backed_up(), each)["known"] for each in ("26.1.5", "28.5.2")] == ["unknown", "passing"]
+
+
+@pytest.mark.parametrize(
+    ("answers", "daemon_json", "clients", "expected"),
+    [
+        (True, "", [], {}),
+        (True, '{"debug": true}', ["cli=1.44"], {"daemon-json": "passing", "clients": "passing"}),
+        (True, '{"gone": 1}', ["traefik=1.9", "cli=1.44"], {"daemon-json": "error", "clients": "error"}),
+        (True, "", ["1.60"], {"clients": "warning"}),
+        (False, '{"live-restore": true}', [], {"live-restore": "error", "daemon-json": "unknown"}),
+    ],
+)
+def test_of_the_engine_to_come(
+    answers: bool, daemon_json: str, clients: list[str], expected: object, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(engine_trial, "parts", lambda *_: engine_trial.EngineParts("1", "1", "1.24", "1.51"))
+    monkeypatch.setattr(engine_trial, "refusal", lambda _, __, text: "no such key" if "gone" in text else "")
+    containers: Any = SimpleNamespace(answers=lambda: answers, prepare=lambda _: "image", host=None)
+    found = of_engine.checks(releases.release("28.5.2"), containers, daemon_json, clients)
+    assert {each.id: each.result.value for each in found} == expected
+
+
+def test_another_version_than_the_users_is_not_covered() -> None:
+    own = SwarmFacts([node("a", version="26.1.5+dfsg1")], (), ())
+    assert not [*other_versions(own, "26.1.5+mine")]
+    found = decided(done(checks=[*other_versions(own, "20.10.5")]))
+    assert "your machines have Docker 26.1.5, and 20.10.5 is drilled" in found.not_covered
+
+
+@pytest.mark.parametrize(("copies", "lost", "mark"), [("a", ".none", "✓"), ("a", ".wal", "✗"), ("ab", ".none", "!")])
+def test_backups_are_judged_alone_and_together(
+    copies: str,
+    lost: str,
+    mark: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
+    for copy in copies:
+        for path, content in WrittenBackup().all().items():
+            (file := tmp_path / copy / "swarm" / path).parent.mkdir(parents=True, exist_ok=True)
+            if file.suffix != lost:
+                file.write_bytes(content)
+    main.main(["upgrade", *(f"--backup={tmp_path / each}" for each in copies)])
+    assert f"{mark} backup, " in capsys.readouterr().out

@@ -1,0 +1,129 @@
+"""`swarmdrill upgrade` where nothing boots: bad requests, and what becomes of many trials."""
+
+import json
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.messages import said
+from swarmdrill.base.places import STATE_VARIABLE
+from swarmdrill.cli import main
+from swarmdrill.cli.upgrades import options, trials
+from swarmdrill.upgrade.moves import MemberOrder, Roster, written
+from swarmdrill.upgrade.outcome import Decision
+from swarmdrill.upgrade.preflight.checks import Check, CheckResult
+
+UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
+
+
+@pytest.mark.parametrize(
+    ("words", "problem"),
+    [
+        ("--to=28.5.2", "say --from=VERSION and --to=VERSION"),
+        ("--from=26.1.5 --to=99.1", "'99.1' is in no catalogue"),
+        ("--from=26.1.5 --to=26.1.5", "an upgrade leads to another version"),
+        ("--from=26.1.5 --to=28.5.2 --order=backwards", "--order backwards: choose followers-first"),
+        ("--from=26.1.5 --to=28.5.2 --stack=a.yaml --drill=b.yaml", "say --drill or --stack, not both"),
+        ("--from=26.1.5 --to=28.5.2 --stack=none.yaml", "none.yaml"),
+        ("--from=26.1.5 --to=28.5.2 --max-outage=soon", "--max-outage 'soon': a time is written as 5s or 1m"),
+        ("--from=26.1.5 --to=28.5.2 --max-outage=", "--max-outage ''"),
+        ("--from=26.1.5 --to=28.5.2 --engine=20.10.24", "say --from=VERSION and --to=VERSION"),
+        ("--from=26.1.5 --to={here}/docker.tgz", "is neither a directory nor a whole tar archive"),
+        ("--from=26.1.5 --to=28.5.2 --moves=follower3", "--moves 'follower3': a move is"),
+        ("--from=26.1.5 --to=28.5.2 --moves=leader --order=random", "say --order or --moves, not both"),
+        ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: 1 or more, with --order=random"),
+        ("--from=26.1.5 --to=28.5.2 --daemon-json={here}/none.json", "none.json: [Errno 2]"),
+        ("--to=28.5.2 --api-client=traefik", "say its name and its API"),
+        ("--to=28.5.2 --api-client=1.24 --max-failed=0", "without it nothing is drilled"),
+        ("--api-client=traefik=1.24", "say --to=VERSION"),
+        ("--from={here} --to={here}", "an upgrade leads to another version"),
+        ("--from=26.1.5 --to=28.5.2 --plan --api-client=traefik", "say its name and its API"),
+        ("--from=26.1.5 --to=28.5.2 --plan --backup={here}/none", "none: there is no such file"),
+        ("--from=26.1.5 --to=28.5.2 --plan --http-port=80", "--http-port is a port of --stack"),
+        ("--from=26.1.5 --to=28.5.2 --max-failed=-1", "--max-failed -1: 0 or more"),
+    ],
+)
+def test_a_bad_request_is_one_line(
+    capsys: pytest.CaptureFixture[str], tmp_path: Path, words: str, problem: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
+    assert (
+        main.main(["upgrade", f"--reports-dir={tmp_path}", *words.format(here=tmp_path).split()])
+        == ExitStatus.BAD_REQUEST
+    )
+    assert problem in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("words", "asked"), [((), ["8080", "5432"]), (("--http-port=8080",), ["8080"])])
+def test_the_ports_of_a_stack_that_are_asked_for_pages(
+    words: Sequence[str], asked: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    ports = [{"target": 1, "published": port, "mode": "host"} for port in (8080, 5432, 53)]
+    ports[-1]["protocol"] = "udp"
+    (tmp_path / "stack.yaml").write_text(json.dumps({"services": {"all": {"image": "nginx", "ports": ports}}}))
+    assert main.main([*UPGRADE, "--plan", f"--stack={tmp_path / 'stack.yaml'}", *words]) == ExitStatus.GOOD
+    assert re.findall(r"\{node\}:(\d+)", capsys.readouterr().out) == asked
+
+
+def test_files_of_a_catalogue_for_another_architecture(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    (tmp_path / "docker-ce_28.1.1_s390x.deb").write_bytes(b"!<arch>\n")
+    (tmp_path / "engines.toml").write_text('[engine."28.1.1"]\nsuite = "trixie"\nfiles = "."\n')
+    (tmp_path / "pytest.ini").write_text("[pytest]\n")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("platform.machine", lambda: "x86_64")
+    assert main.main([*UPGRADE, "--plan", "--to=28.1.1"]) == ExitStatus.BAD_REQUEST
+    assert "is for s390x" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(("result", "status"), [(CheckResult.ERROR, 1), (CheckResult.WARNING, 2)])
+def test_a_check_that_is_an_error_decides_where_nothing_could_be_upgraded(
+    result: CheckResult,
+    status: int,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    def refuse(_: object, plugins: Sequence[Any]) -> int:
+        plugins[-1]._asked.done.refused = said("docker does not start")
+        return pytest.ExitCode.USAGE_ERROR
+
+    monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
+    monkeypatch.setattr(options, "own_checks", lambda *_: [Check("live-restore", result, said("it is on"))])
+    monkeypatch.setattr(pytest, "main", refuse)
+    assert main.main([*UPGRADE, f"--reports-dir={tmp_path}"]) == status
+    printed = "".join(capsys.readouterr())
+    assert ("docker does not start" in printed, "live-restore: it is on" in printed) == (True, status == 1)
+
+
+@pytest.mark.parametrize(
+    ("verdicts", "status"),
+    [(["go", "go"], ExitStatus.GOOD), (["go", "unknown"], ExitStatus.LAB_BROKE), (["unknown", "no-go"], 1)],
+)
+def test_trials_end_as_the_worst_and_a_no_go_is_shrunk_for_its_own_cause(
+    verdicts: list[str], status: int, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    roster, places = Roster(3, 0), []
+
+    def drilled(words: Sequence[str], reports: Path) -> Any:
+        places.append(reports)
+        assert words[:2] == ["upgrade", "--from=a"]
+        assert "--trials" not in " ".join(words)
+        option, _, value = words[-1].partition("=")
+        if option == "--seed":
+            moves = written(roster.moves(MemberOrder.RANDOM, int(value)))
+            return SimpleNamespace(verdict=Decision(verdicts[int(value)]), moves=moves, causes=["changed"])
+        return SimpleNamespace(steps=value.split(","), causes=["changed" if "leader" in value else "check"])
+
+    monkeypatch.setattr(trials, "_drilled", drilled)
+    settings: Any = SimpleNamespace(reports_dir=Path("r"))
+    typed = ["upgrade", "--from=a", "--order", "random", "--trials=2", "--docker-host=ssh://anna:word@vault"]
+    assert trials.run(typed, roster, range(2), settings) == status
+    assert ("--from=a --moves=leader\n" in capsys.readouterr().out) == ("no-go" in verdicts)
+    assert len(set(places)) == len(places), "no drill writes over another"

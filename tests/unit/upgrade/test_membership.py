@@ -1,0 +1,50 @@
+"""Members and the ingress network after a step, in a world in which all is well and in one in which it is not."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from pretended.clock import PretendedTime
+from pretended.two_worlds.stage import set_up
+from pretended.world.lab import lab
+from pretended.world.lies import Lie
+from swarmdrill.members import upgrade
+from swarmdrill.upgrade.membership import Membership
+
+
+@pytest.fixture(autouse=True)
+def _stage(pretended_time: PretendedTime) -> Iterator[None]:
+    with set_up(pretended_time):
+        yield
+
+
+def after_two_steps(time: PretendedTime, *lies: Lie) -> tuple[str, str | None]:
+    world, cluster = lab(time, managers=3, workers=0)
+    world.lies.update(lies)
+    membership, (*upgraded, _) = Membership.now(cluster), cluster.managers
+    for machine in upgraded:
+        upgrade.upgrade(cluster, machine, "28.5.2")
+    return membership.misnamed(), membership.without_ingress(upgraded)
+
+
+def test_all_is_as_before(pretended_time: PretendedTime) -> None:
+    assert after_two_steps(pretended_time) == ("", "")
+
+
+def test_a_machine_without_ingress(pretended_time: PretendedTime) -> None:
+    members, ingress = after_two_steps(pretended_time, Lie.INGRESS_IS_LOST)
+    assert members == ""
+    assert "manager2 has network" in str(ingress)
+    assert "not joined" in str(ingress)
+
+
+def test_a_member_with_the_name_of_another(pretended_time: PretendedTime) -> None:
+    members, ingress = after_two_steps(pretended_time, Lie.NAMES_ARE_MIXED)
+    assert ("the id of manager2 is listed for manager1" in members, ingress) == (True, "")
+
+
+def test_a_member_that_is_gone_and_one_that_never_had_ingress(pretended_time: PretendedTime) -> None:
+    _, cluster = lab(pretended_time, managers=3, workers=0)
+    membership = Membership(cluster, {"another id": "worker1"}, "", ())
+    assert membership.misnamed() == "worker1 is no member of the swarm"
+    assert membership.without_ingress(cluster.managers) is None

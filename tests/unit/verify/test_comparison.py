@@ -1,0 +1,133 @@
+"""What came back is compared by ids on every manager, and a lab that does not answer refutes nothing."""
+
+import json
+from collections.abc import Callable
+from datetime import UTC, datetime
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any, cast
+
+import pytest
+
+from pretended.cluster import managers
+from pretended.engine import PretendedEngine
+from pretended.logs.written_backup import SECRET, SERVICE, WrittenBackup, an_object
+from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
+from swarmdrill.backup.inspector.source import read_backup
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.verify import comparison
+from swarmdrill.verify.plan import BackedUpManager, looked_into, plan, unsettled
+from swarmdrill.verify.restore import Asked, RestoredBackup
+
+OBJECTS = (
+    StoredObject(ObjectKind.CLUSTER, "c1", "default", 1),
+    StoredObject(ObjectKind.NODE, "n1", "alpha", 2),
+    StoredObject(ObjectKind.NODE, "n2", "beta", 3),
+    StoredObject(ObjectKind.SECRET, "x1", "tls", 4),
+    StoredObject(ObjectKind.SERVICE, "s1", "web", 5, details={"image": "shop", "replicas": 2}),
+)
+WEB = {"ID": "s1", "Name": "web", "Image": "shop", "Replicas": "2"}
+
+
+def is_node(engine: PretendedEngine, node: str, swarm: str = "c1") -> None:
+    engine.knows("info", json.dumps({"NodeID": node, "Cluster": {"ID": swarm, "Spec": {"Name": "default"}}}))
+
+
+def compared(change: Callable[[PretendedEngine], object], *unsettled: str) -> RestoredBackup:
+    """Two managers that have all of the backup, until the second one is changed."""
+    engines = {name: PretendedEngine(name) for name in ("manager1", "manager2")}
+    members = []
+    for engine, node in zip(engines.values(), OBJECTS[1:3], strict=True):
+        is_node(engine, node.id)
+        engine.lists("node ls", {"ID": "n1", "Name": "alpha"}, {"ID": "n2", "Name": "beta"})
+        engine.lists("secret ls", {"ID": "x1", "Name": "tls", "Version": "4"})
+        engine.lists("service ls", WEB)
+        look = SimpleNamespace(identity=SimpleNamespace(node_id=node.id))
+        members.append(BackedUpManager(node.name, "", cast(Any, Path()), cast(Any, look)))
+    change(engines["manager2"])
+    plan = cast(Any, SimpleNamespace(members=members, objects=OBJECTS))
+    restored = RestoredBackup(Asked(plan, unsettled=unsettled), managers(engines))
+    restored.compare()
+    return restored
+
+
+@pytest.fixture(autouse=True)
+def nobody_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(comparison, "require_none", lambda _: None)
+
+
+def test_the_same_is_the_same() -> None:
+    found = compared(lambda _: None)
+    assert (found.problems, [(each.id, each.state) for each in found.objects]) == (
+        [],
+        [(o.id, "same") for o in OBJECTS],
+    )
+
+
+@pytest.mark.parametrize(
+    ("listed", "row", "state", "problem"),
+    [
+        ("secret", {"ID": "x2", "Name": "tls"}, "lost", "secret tls did not come back with its id x1 on beta"),
+        ("node", {"ID": "n2", "Name": "beta"}, "lost", "node alpha did not come back with its id n1 on beta"),
+        ("secret", {"ID": "x1", "Name": "tls", "Version": "3"}, "changed", "changed: version is 3, and was 4"),
+        ("service", WEB | {"Image": "old"}, "changed", "service web came back changed: image is old, and was shop"),
+        ("service", WEB | {"Replicas": "1"}, "changed", "changed: replicas is 1, and was 2"),
+    ],
+)
+def test_what_differs_on_one_manager_is_found(listed: str, row: dict[str, str], state: str, problem: str) -> None:
+    found = compared(lambda engine: engine.lists(f"{listed} ls", row))
+    (line,) = found.problems
+    assert line.endswith(problem)
+    assert [(each.kind, each.state) for each in found.objects if each.problem] == [(listed, state)]
+
+
+@pytest.mark.parametrize(("unsettled", "problems", "notes"), [("s1", 0, 1), ("x1", 1, 0)])
+def test_a_change_that_was_on_its_way_is_no_fault(unsettled: str, problems: int, notes: int) -> None:
+    found = compared(lambda engine: engine.lists("service ls", WEB | {"Replicas": "1"}), unsettled)
+    assert (len(found.problems), len(found.notes)) == (problems, notes)
+
+
+@pytest.mark.parametrize(("behind", "ids"), [(0, set()), (1, {"x1"})])
+def test_what_a_log_changes_after_its_last_commit_is_unsettled(behind: int, ids: set[str], tmp_path: Path) -> None:
+    written = WrittenBackup(days=36500)
+    written.change(SERVICE, an_object("s1", "web", 3))
+    written.change(SECRET, an_object("x1", "tls", 4))
+    files = read_backup(written.put(tmp_path / "backup", committed=written.last - behind))
+    assert unsettled(plan(files, looked_into(files, datetime.now(UTC), ()), ()), ()) == ids
+
+
+def test_another_swarm_or_node_is_found() -> None:
+    assert compared(lambda engine: is_node(engine, "n9", "c9")).problems == [
+        "beta is node n9, and was n2",
+        "cluster default did not come back with its id c1 on beta",
+    ]
+
+
+def test_a_manager_that_refuses_is_a_problem() -> None:
+    (line,) = compared(
+        lambda each: each.fails("Error response from daemon: This node is not a swarm manager.")
+    ).problems
+    assert line.startswith("beta manages no swarm: ")
+
+
+def test_a_manager_that_is_late_is_the_lab_s_fault() -> None:
+    with pytest.raises(LabBroken, match="manager2"):
+        compared(lambda engine: engine.fails("context deadline exceeded"))
+
+
+def test_without_a_leader_only_a_late_engine_is_the_lab_s_fault() -> None:
+    engine = PretendedEngine("manager1")
+    engine.fails("Cannot connect to the Docker daemon")
+    comparison.require_answers(managers({"manager1": engine}))
+    engine.fails("context deadline exceeded")
+    with pytest.raises(LabBroken, match="manager1"):
+        comparison.require_answers(managers({"manager1": engine}))
+
+
+def test_a_manager_that_was_killed_is_the_lab_s_fault(monkeypatch: pytest.MonkeyPatch) -> None:
+    def killed(_: object) -> None:
+        raise LabBroken
+
+    monkeypatch.setattr(comparison, "require_none", killed)
+    with pytest.raises(LabBroken):
+        compared(lambda engine: engine.fails("Cannot connect to the Docker daemon"))
