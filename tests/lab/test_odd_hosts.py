@@ -4,6 +4,7 @@ All of it is real: namespaces of this host with a dockerd, a network and a /run 
 """
 
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -34,7 +35,7 @@ until [ "$(cat /proc/$dockerd/comm)" = dockerd ]; do :; done
 kill -STOP $dockerd
 {{ sleep {LATE}; kill -CONT $dockerd; }} &
 trap 'kill $dockerd; wait $dockerd || :; find /sys/fs/cgroup -maxdepth 2 -name swarmdrill-odd -delete' EXIT
-PYTHONPATH=harness {sys.executable} -m swarmdrill.setup
+PYTHONPATH=harness {shlex.quote(sys.executable)} -m swarmdrill.setup
 [ ! -e /proc/net/if_inet6 ] || [ ! -s /proc/net/if_inet6 ]
 docker load --quiet --input "$image"
 export TMPDIR="$odd/tmp" SWARMDRILL_STATE_DIR="$odd/state"

@@ -37,3 +37,8 @@ def script(path: Path, body: str) -> Path:
     path.write_text(f"#!/bin/sh\n{body}\n", encoding="utf-8")
     path.chmod(0o755)
     return path
+
+
+def python_script(path: Path, source: str) -> Path:
+    """Write an executable that runs `source` with this Python. A shebang cannot name a path that has a space."""
+    return script(path, f'exec {shlex.join([sys.executable, "-P", "-c", source])} "$@"')

@@ -4,7 +4,6 @@ import os
 import re
 import shutil
 import subprocess
-import sys
 import tarfile
 from collections.abc import Callable
 from pathlib import Path
@@ -15,13 +14,13 @@ from ruamel.yaml import YAML
 
 from pretended import ROOT
 from pretended.drilled.certified import REASON, write_drill
-from pretended.programs import script
+from pretended.programs import python_script, script
 from swarmdrill.certify.certificate import files
 from swarmdrill.drill import signature
 from swarmdrill.report import last_run
 
 # Everything but set-up and the lab is the real command.
-SWARMDRILL = f"""#!{sys.executable}
+SWARMDRILL = f"""
 import os, sys
 sys.path[:0] = {[str(ROOT / "harness"), str(ROOT / "tests")]!r}
 if sys.argv[1] == "setup":
@@ -62,7 +61,7 @@ def runner(tmp_path: Path) -> Path:
     programs = {"docker": DOCKER, "pip": PIP} | dict.fromkeys(("apt-get", "python3", "chown"), "")
     for name, body in programs.items():
         script(tmp_path / "bin" / name, body)
-    script(tmp_path / "bin" / "swarmdrill", "").write_text(SWARMDRILL, encoding="utf-8")
+    python_script(tmp_path / "bin" / "swarmdrill", SWARMDRILL)
     (tmp_path / "place" / "bin").symlink_to(tmp_path / "bin")
     signature.make_key(tmp_path / "ops.key")
     return tmp_path

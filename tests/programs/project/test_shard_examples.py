@@ -3,7 +3,6 @@
 import os
 import re
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -12,12 +11,12 @@ import pytest
 from ruamel.yaml import YAML
 
 from pretended import ROOT
-from pretended.programs import script
+from pretended.programs import python_script, script
 
 CI = ROOT / "examples" / "ci"
 PARTS = 4
 # In the place of a drill: it leaves the results of the part that it was asked for. Everything else is the real command.
-SWARMDRILL = f"""#!{sys.executable}
+SWARMDRILL = f"""
 import sys, time
 sys.path[:0] = {[str(ROOT / "harness"), str(ROOT / "tests")]!r}
 from pretended.stored_runs import a_run, record, run_id
@@ -58,9 +57,7 @@ def repository(tmp_path: Path) -> Path:
         place.parent.mkdir(parents=True, exist_ok=True)
         script(place, 'exec "$@"')
     (tmp_path / "bin").mkdir()
-    program = tmp_path / "bin" / "swarmdrill"
-    program.write_text(SWARMDRILL, encoding="utf-8")
-    program.chmod(0o755)
+    python_script(tmp_path / "bin" / "swarmdrill", SWARMDRILL)
     return tmp_path / "repository"
 
 
