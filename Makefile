@@ -35,6 +35,10 @@ help:  ## list the targets
 setup:  ## get what is missing on this machine; changes nothing when all is there
 	@PYTHONPATH=harness $(PYTHON) -m swarmdrill.setup
 
+.PHONY: quickstart
+quickstart: setup  ## set up, run the full flow and the restore of one manager, and write the report
+	@.venv/bin/swarmdrill drill --quick $(ARGS)
+
 # As many clusters side by side as this host carries, unless N= says how many; 0 drills in one process.
 .PHONY: drill
 drill scenarios: export SWARMDRILL_N := $(or $(strip $(N)),auto)
@@ -46,6 +50,10 @@ drill-vm: export SWARMDRILL_PROVIDER := libvirt
 drill-vm: export SWARMDRILL_N := 0
 drill-vm: setup  ## the document's flow and the restore of one manager, on virtual machines
 	@$(TOX) -e machines $(PASS)
+
+.PHONY: check
+check: setup  ## lint, types and unit tests: the quick check between commits
+	@$(TOX) -e lint,types,unit
 
 # One tox for all of them: it goes on after a failure, so that one run shows everything that is wrong.
 .PHONY: test

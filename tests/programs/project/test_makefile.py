@@ -24,7 +24,7 @@ echo "python $*" >> calls
 case ",$FAIL, $*" in *,setup,*setup | *,remove,*--remove) exit 2;; esac
 """
 PACE = "#!/bin/sh\necho 1.00\n"
-CLEAN = '#!/bin/sh\necho "swarmdrill $*" >> calls\ncase ,$FAIL, in *,clean,*) exit 9;; esac\n'
+SWARMDRILL = '#!/bin/sh\necho "swarmdrill $*" >> calls\ncase ,$FAIL, in *,$1,*) exit 9;; esac\n'
 
 
 @pytest.fixture
@@ -34,7 +34,7 @@ def checkout(tmp_path: Path) -> Path:
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
     (tmp_path / ".ci" / "pace").write_text(PACE)  # the real one takes seconds
     (tmp_path / ".venv" / "bin").mkdir(parents=True)
-    for name, text in (("tox", TOX), ("swarmdrill", CLEAN), ("python", PYTHON)):
+    for name, text in (("tox", TOX), ("swarmdrill", SWARMDRILL), ("python", PYTHON)):
         program = tmp_path / ".venv" / "bin" / name
         program.write_text(text)
         program.chmod(0o755)
@@ -69,6 +69,16 @@ def test_make_alone_lists_every_target(checkout: Path) -> None:
 def test_a_drill_sets_up_and_runs_the_scenarios(checkout: Path) -> None:
     """As many clusters side by side as this host carries."""
     assert run(checkout, "make", "drill")[:2] == (0, ["python -m swarmdrill.setup", "tox scenarios  SWARMDRILL_N=auto"])
+
+
+def test_quickstart_sets_up_and_runs_the_quick_drill(checkout: Path) -> None:
+    calls = ["python -m swarmdrill.setup", "swarmdrill drill --quick -v"]
+    assert run(checkout, "make", "quickstart", "ARGS=-v")[:2] == (0, calls)
+    assert run(checkout, "make", "quickstart", FAIL="drill")[0] != 0
+
+
+def test_check_runs_lint_types_and_unit_tests(checkout: Path) -> None:
+    assert run(checkout, "make", "check")[:2] == (0, ["python -m swarmdrill.setup", "tox lint,types,unit"])
 
 
 def test_the_claims_are_written_by_tox(checkout: Path) -> None:
