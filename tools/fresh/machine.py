@@ -29,16 +29,20 @@ LABEL = f"swarmdrill.fresh={hashlib.sha256(str(REPOSITORY).encode()).hexdigest()
 # Removing unlinks some ten thousand files of the machine's engine.
 REMOVE_SECONDS = 300
 PREPARE_SECONDS = 120
-# An engine needs this, on whichever version of control groups (nodes' node-init does the same).
+# Prepares cgroups for a nested engine. examples/ci/prepare-debian explains the cgroup v2 block.
 BOOT = """\
 mount -o remount,rw /sys 2>/dev/null || true
 awk '$3 == "cgroup" { print $2 }' /proc/mounts | while read -r place; do mount -o remount,bind,rw "$place"; done
-if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
-    mkdir -p /sys/fs/cgroup/init
-    while read -r pid; do
-        echo "$pid" > /sys/fs/cgroup/init/cgroup.procs 2>/dev/null || true
-    done < /sys/fs/cgroup/cgroup.procs
-    sed -e 's/ / +/g' -e 's/^/+/' /sys/fs/cgroup/cgroup.controllers > /sys/fs/cgroup/cgroup.subtree_control
+cgroups=${CGROUPS:-/sys/fs/cgroup}
+if [ -e "$cgroups/cgroup.controllers" ]; then
+    mkdir -p "$cgroups/init"
+    for attempts_left in 4 3 2 1 0; do
+        for pid in $(cat "$cgroups/cgroup.procs"); do
+            echo "$pid" 2>/dev/null > "$cgroups/init/cgroup.procs" || true
+        done
+        sed -E 's/[^ ]+/+&/g' "$cgroups/cgroup.controllers" > "$cgroups/cgroup.subtree_control" && break
+        [ "$attempts_left" -gt 0 ] || exit 1
+    done
 fi
 exec sleep infinity
 """

@@ -27,11 +27,15 @@ swarmdrill certify:
       cgroups=${CGROUPS:-/sys/fs/cgroup}
       if [[ -e $cgroups/cgroup.type ]]; then
         mkdir -p "$cgroups/init"
-        while read -r pid; do
-          echo "$pid" 2>/dev/null > "$cgroups/init/cgroup.procs" || true
-        done < "$cgroups/cgroup.procs"
-        read -ra controllers < "$cgroups/cgroup.controllers"
-        echo "${controllers[@]/#/+}" > "$cgroups/cgroup.subtree_control"
+        read -ra controllers <<< "$(< "$cgroups/cgroup.controllers")"
+        for attempts_left in 4 3 2 1 0; do
+          mapfile -t pids < "$cgroups/cgroup.procs"
+          for pid in "${pids[@]}"; do
+            echo "$pid" 2>/dev/null > "$cgroups/init/cgroup.procs" || true
+          done
+          echo "${controllers[@]/#/+}" > "$cgroups/cgroup.subtree_control" && break
+          ((attempts_left)) || exit 1
+        done
       fi
     - apt-get update --quiet
     - DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends ca-certificates git python3 python3-venv
