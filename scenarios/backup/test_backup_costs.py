@@ -12,6 +12,7 @@ from swarmdrill.swarm.machine import Machine
 
 @scenario(
     id="back-up-leader-or-follower",
+    revision=1,
     title=said("Back up a follower, and the leader"),
     claims=("E2",),
     shape=Shape(managers=3),

@@ -27,6 +27,7 @@ LEFT_MB = 32
 
 @scenario(
     id="disk-full-during-the-backup",
+    revision=1,
     title=said("Disk full during the backup"),
     claims=("D1", "swarmkit#2959", "libnetwork#1765"),
     needs=(OWN_DISK,),

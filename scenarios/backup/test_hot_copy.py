@@ -51,6 +51,7 @@ class Restored:
 
 @scenario(
     id="hot-copies",
+    revision=1,
     title=said("Hot copies under write load"),
     claims=("D4", "A11", "libnetwork#1765"),
     severity="critical",

@@ -31,6 +31,7 @@ def damaged(damage: str, claims: tuple[str, ...], state: str, word: str = "") ->
 
 @scenario(
     id="damaged-backup-of-one-manager",
+    revision=1,
     title=said("Damaged backup of one manager"),
     claims=("A6", "A13", "R9", "swarmkit#2959"),
     severity="critical",

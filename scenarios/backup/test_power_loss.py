@@ -21,6 +21,7 @@ from swarmdrill.workload.stack import Stack
 
 @scenario(
     id="power-loss-after-the-backup",
+    revision=1,
     title=said("Power loss right after the backup"),
     claims=("libnetwork#1765",),
     needs=(SNAPSHOTS,),
@@ -56,6 +57,7 @@ def test_power_loss_after_the_backup(cluster: Cluster, procedure: Procedure, sta
 
 @scenario(
     id="power-loss-during-the-restore",
+    revision=1,
     title=said("Power loss during the restore"),
     claims=("D1", "libnetwork#1765"),
     needs=(SNAPSHOTS,),

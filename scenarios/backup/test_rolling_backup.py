@@ -48,6 +48,7 @@ def change_while_stopped(cluster: Cluster, machine: Machine) -> None:
 
 @scenario(
     id="rolling-backup",
+    revision=1,
     title=said("Managers backed up one after another"),
     claims=("A12", "R3"),
     severity="critical",

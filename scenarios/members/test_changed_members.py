@@ -21,6 +21,7 @@ REACHABLE, READY = "ready reachable", "ready"
 
 @scenario(
     id="manager-added-after-the-backup",
+    revision=1,
     title=said("A manager was added after the backup"),
     claims=("R4", "R6"),
     shape=Shape(managers=3, workers=2),
@@ -83,6 +84,7 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
 
 @scenario(
     id="manager-gone-after-the-backup",
+    revision=1,
     title=said("A manager went after the backup"),
     claims=("R5", "R6", "libnetwork#1765"),
     shape=Shape(managers=3, workers=1),

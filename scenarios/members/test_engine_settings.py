@@ -14,6 +14,7 @@ REFUSAL = "incompatible with swarm mode"
 
 @scenario(
     id="live-restore-in-a-swarm",
+    revision=1,
     title=said("Live-restore is switched on in a swarm"),
     claims=("docs#16059",),
     restarts=2,

@@ -27,6 +27,7 @@ MEGABITS = 500
 
 @scenario(
     id="manager-joins-a-large-swarm",
+    revision=1,
     title=said("A manager joins a swarm that holds 270 MB"),
     claims=("swarmkit#3113",),
     shape=Shape(managers=1, workers=1),

@@ -36,6 +36,7 @@ STRANGER = "to an unrecognized member ID"
 
 @scenario(
     id="manager-loses-its-log",
+    revision=1,
     title=said("A manager loses its log"),
     claims=("swarmkit#1815", "moby#29180", "R8", "A7"),
     shape=Shape(managers=3),
@@ -105,7 +106,12 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
         seen.append(wait_alike(cluster))
 
 
-@scenario(id="manager-loses-its-certificate", title=said("A manager loses its certificate"), claims=("swarmkit#2933",))
+@scenario(
+    id="manager-loses-its-certificate",
+    revision=1,
+    title=said("A manager loses its certificate"),
+    claims=("swarmkit#2933",),
+)
 def test_manager_loses_its_certificate(cluster: Cluster) -> None:
     """Its engine starts in no swarm, without a word, and has deleted the log and all."""
     victim = cluster.followers()[0]
@@ -131,6 +137,7 @@ def test_manager_loses_its_certificate(cluster: Cluster) -> None:
 
 @scenario(
     id="damaged-list-of-tasks",
+    revision=1,
     title=said("A node's own list of its tasks is damaged"),
     claims=("for-linux#984",),
     severity="critical",
@@ -180,7 +187,9 @@ def test_damaged_list_of_tasks(cluster: Cluster, damage: str, failing: int) -> N
         seen.append(services.wait_everywhere(cluster, cluster.leader(), "everywhere"))
 
 
-@scenario(id="empty-list-of-tasks", title=said("A node's own list of its tasks is an empty file"), restarts=1)
+@scenario(
+    id="empty-list-of-tasks", revision=1, title=said("A node's own list of its tasks is an empty file"), restarts=1
+)
 def test_empty_list_of_tasks(cluster: Cluster) -> None:
     """The engine takes an empty file for a new database, so this damage needs no cure (unlike for-linux#984).
 
@@ -203,6 +212,7 @@ def test_empty_list_of_tasks(cluster: Cluster) -> None:
 
 @scenario(
     id="manager-loses-all-but-its-state",
+    revision=1,
     title=said("A manager loses all of its data root but the swarm's state, images and volumes"),
     claims=("R15",),
     restarts=1,

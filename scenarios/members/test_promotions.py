@@ -17,6 +17,7 @@ from swarmdrill.swarm.views import describe_members
 
 @scenario(
     id="two-workers-promoted-at-once",
+    revision=1,
     title=said("Two workers are promoted at once"),
     claims=("swarmkit#2196",),
     shape=Shape(managers=1, workers=2),
@@ -44,6 +45,7 @@ def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
 
 @scenario(
     id="promoted-after-its-manager-went",
+    revision=1,
     title=said("A worker is promoted after the manager went that it joined through"),
     claims=("moby#37175",),
     shape=Shape(managers=3, workers=1),

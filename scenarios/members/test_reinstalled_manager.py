@@ -13,6 +13,7 @@ from swarmdrill.swarm.replies import LEADERLESS, NOT_JOINED
 
 @scenario(
     id="reinstalled-managers-join-again",
+    revision=1,
     title=said("Reinstalled managers join again"),
     claims=("moby#34722", "moby#30059"),
     severity="critical",

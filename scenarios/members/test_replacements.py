@@ -15,6 +15,7 @@ from swarmdrill.swarm.machine import Machine
 
 @scenario(
     id="replaced-without-demotion",
+    revision=1,
     title=said("Lost managers are replaced, and not demoted"),
     claims=("moby#30847",),
     shape=Shape(managers=3, workers=2),

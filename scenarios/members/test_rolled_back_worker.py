@@ -16,6 +16,7 @@ from swarmdrill.workload.objects import create_config, wait_everywhere
 
 @scenario(
     id="worker-is-rolled-back-and-promoted",
+    revision=1,
     title=said("A worker is rolled back and promoted"),
     claims=("moby#34160",),
 )

@@ -20,6 +20,7 @@ OTHER_PORT = 2378
 
 @scenario(
     id="all-managers-change-their-addresses",
+    revision=1,
     title=said("All managers change their addresses"),
     claims=("A3", "libnetwork#1765"),
     severity="critical",
@@ -52,7 +53,10 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
 
 
 @scenario(
-    id="force-with-another-port", title=said("A new cluster is forced with another port"), claims=("swarmkit#642",)
+    id="force-with-another-port",
+    revision=1,
+    title=said("A new cluster is forced with another port"),
+    claims=("swarmkit#642",),
 )
 def test_force_with_another_port(cluster: Cluster) -> None:
     """The manager listens at the new port, is listed at the old one, and who joins is sent there."""
@@ -87,6 +91,7 @@ def test_force_with_another_port(cluster: Cluster) -> None:
 
 @scenario(
     id="force-at-another-address",
+    revision=1,
     title=said("A new cluster is forced at another address"),
     claims=("for-linux#523",),
 )
@@ -111,6 +116,7 @@ def test_force_at_another_address(cluster: Cluster) -> None:
 
 @scenario(
     id="force-with-two-addresses",
+    revision=1,
     title=said("A new cluster is forced on a manager with two addresses"),
     claims=("R14",),
     severity="critical",

@@ -21,6 +21,7 @@ from swarmdrill.workload.stuck_networks import runs_once_freed
 
 @scenario(
     id="force-new-cluster",
+    revision=1,
     title=said("Force a new cluster from one backup"),
     claims=("A9", "A14", "A17", "P3", "E5", "portainer#2113", "libnetwork#1765"),
     severity="critical",

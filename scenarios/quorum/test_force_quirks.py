@@ -24,6 +24,7 @@ NO_MANAGER = "not a swarm manager"
 
 @scenario(
     id="data-path-port-is-ignored",
+    revision=1,
     title=said("Another data path port with a forced new cluster"),
     claims=("swarmkit#2932",),
     severity="minor",
@@ -47,6 +48,7 @@ def test_data_path_port_is_ignored(cluster: Cluster) -> None:
 
 @scenario(
     id="force-with-autolock",
+    revision=1,
     title=said("A new cluster cannot be forced with auto-lock"),
     claims=("moby#36852",),
     severity="critical",
@@ -73,7 +75,7 @@ def test_force_with_autolock(cluster: Cluster) -> None:
     )
 
 
-@scenario(id="leader-is-demoted", title=said("The leader is demoted"), claims=("moby#34384",))
+@scenario(id="leader-is-demoted", revision=1, title=said("The leader is demoted"), claims=("moby#34384",))
 def test_leader_is_demoted(cluster: Cluster) -> None:
     """Another manager asks for it; the thread saw no leader afterwards, and no way to force one."""
     former, other = cluster.led()[:2]
@@ -111,6 +113,7 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
 
 @scenario(
     id="managers-return-after-a-forced-new-cluster",
+    revision=1,
     title=said("Managers return after a new cluster was forced"),
     claims=("R12",),
     severity="critical",

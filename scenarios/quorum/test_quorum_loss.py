@@ -50,6 +50,7 @@ def divided(cluster: Cluster, lost: int) -> tuple[tuple[Machine, ...], tuple[Mac
 
 @scenario(
     id="loss-of-a-minority",
+    revision=1,
     title=said("A swarm bears the loss of a minority"),
     claims=("A1", "A16", "libnetwork#1765"),
     severity="critical",
@@ -74,7 +75,7 @@ def test_loss_of_a_minority(cluster: Cluster, size: int) -> None:
         seen.append(wait_alike(cluster))
 
 
-@scenario(id="even-number-bears-no-more", title=said("An even number bears no more loss"), claims=("A1",))
+@scenario(id="even-number-bears-no-more", revision=1, title=said("An even number bears no more loss"), claims=("A1",))
 @pytest.mark.parametrize("size", [even(4), even(6)])
 def test_even_number_bears_no_more(cluster: Cluster, size: int) -> None:
     """Four managers bear the loss of one, as three do, and six of two, as five do; half of them is too much."""
@@ -96,6 +97,7 @@ def test_even_number_bears_no_more(cluster: Cluster, size: int) -> None:
 
 @scenario(
     id="quorum-lost-for-a-while",
+    revision=1,
     title=said("The quorum is lost for a while"),
     claims=("A16", "libnetwork#1765"),
     severity="critical",
@@ -124,6 +126,7 @@ def test_quorum_lost_for_a_while(cluster: Cluster) -> None:
 
 @scenario(
     id="loss-of-the-quorum",
+    revision=1,
     title=said("Loss of the quorum"),
     claims=("A1", "A2", "A16", "A17", "P3", "P5", "libnetwork#1765"),
     severity="critical",
@@ -200,6 +203,7 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
 
 @scenario(
     id="loss-of-the-quorum-with-a-backup",
+    revision=1,
     title=said("Loss of the quorum, and a backup"),
     claims=("D1", "libnetwork#1765"),
     severity="critical",

@@ -24,6 +24,7 @@ ALL, NOTHING = frozenset({"id", "config"}), frozenset[str]()
 
 @scenario(
     id="archive-by-other-paths",
+    revision=1,
     title=said("An archive is unpacked where its paths do not lead"),
     claims=("R13",),
     shape=Shape(managers=1),
@@ -55,6 +56,7 @@ def test_archive_by_other_paths(cluster: Cluster, packed: str, unpacked: str) ->
 
 @scenario(
     id="archive-by-the-same-paths",
+    revision=1,
     title=said("An archive is unpacked where it was packed"),
     claims=("libnetwork#1765",),
     shape=Shape(managers=1),

@@ -18,6 +18,7 @@ from swarmdrill.workload import services
 
 @scenario(
     id="backup-tried-in-reach-of-its-swarm",
+    revision=1,
     title=said("A backup is tried on another machine, in reach of its swarm"),
     claims=("R19",),
     shape=Shape(managers=3, workers=1),

@@ -46,6 +46,7 @@ def swapped(cluster: Cluster, backup: Backup) -> DocumentProcedure:
 
 @scenario(
     id="damaged-restore-is-recognised",
+    revision=1,
     title=said("A damaged restore is recognised"),
     severity="critical",
     restarts=1,

@@ -22,6 +22,7 @@ VOLUME = "drill"
 
 @scenario(
     id="full-flow",
+    revision=1,
     title=said("Full flow: back up, delete, restore"),
     claims=("D1", "D3", "libnetwork#1765"),
     severity="blocker",

@@ -18,6 +18,7 @@ from swarmdrill.workload.objects import wait_listed
 
 @scenario(
     id="restore-on-another-machine",
+    revision=1,
     title=said("Restore on another machine"),
     claims=("E1", "E3", "moby#48066", "moby#34306"),
     severity="critical",

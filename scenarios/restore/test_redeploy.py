@@ -17,6 +17,7 @@ LABELS_ONLY = "only updates to Labels are allowed"
 
 @scenario(
     id="deployed-again-after-a-restore",
+    revision=1,
     title=said("A stack whose page has changed since the backup is deployed after the restore"),
     claims=("D1", "moby#35048", "libnetwork#1765"),
     restarts=2,

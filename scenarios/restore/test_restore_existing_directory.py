@@ -15,6 +15,7 @@ from swarmdrill.workload.stack import Stack
 
 @scenario(
     id="restore-onto-existing-directory",
+    revision=1,
     title=said("Restore onto an existing directory"),
     claims=("D5", "libnetwork#1765"),
     severity="critical",

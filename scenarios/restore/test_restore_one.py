@@ -19,6 +19,7 @@ from swarmdrill.workload.stack import Stack
 
 @scenario(
     id="restore-one",
+    revision=1,
     title=said("Restore only one manager"),
     claims=("D6", "R2", "libnetwork#1765"),
     severity="critical",
@@ -71,6 +72,7 @@ def test_restore_only_one(cluster: Cluster, procedure: Procedure, stack: Stack, 
 
 @scenario(
     id="restore-one-with-another-behind",
+    revision=1,
     title=said("Restore one manager, and another was stopped before it"),
     claims=("R22",),
     severity="critical",

@@ -51,7 +51,14 @@ def record_failed_restore(
         trace.trial(outcome, factors, begun.timeline(states.newest, led, now.name))
 
 
-@scenario(id="restore-some", title=said("Restore some managers"), claims=("R1", "R2"), severity="critical", restarts=2)
+@scenario(
+    id="restore-some",
+    revision=1,
+    title=said("Restore some managers"),
+    claims=("R1", "R2"),
+    severity="critical",
+    restarts=2,
+)
 @pytest.mark.parametrize(
     "restored",
     [

@@ -20,6 +20,7 @@ PANIC = "is out of range"
 
 @scenario(
     id="restore-a-follower-while-the-others-run",
+    revision=1,
     title=said("Restore a follower while the others run"),
     claims=("moby#29180", "D6", "R2"),
     severity="critical",
@@ -72,6 +73,7 @@ def test_restore_a_follower_while_the_others_run(cluster: Cluster, procedure: Do
 
 @scenario(
     id="restore-the-leader-while-the-others-run",
+    revision=1,
     title=said("Restore the leader while the others run"),
     claims=("D6", "R2"),
     severity="critical",

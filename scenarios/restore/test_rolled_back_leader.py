@@ -23,6 +23,7 @@ CHANGES = 10
 
 @scenario(
     id="rolled-back-leader",
+    revision=1,
     title=said("The leader alone is rolled back"),
     claims=("R21",),
     needs=(SNAPSHOTS,),

@@ -25,6 +25,7 @@ BACKUP = "backup"
 
 @scenario(
     id="snapshots-of-every-manager",
+    revision=1,
     title=said("Snapshots instead of copies"),
     claims=("D7", "libnetwork#1765"),
     needs=(SNAPSHOTS,),
@@ -57,6 +58,7 @@ def test_snapshots_of_every_manager(cluster: Cluster, stack: Stack) -> None:
 
 @scenario(
     id="snapshot-of-one-manager",
+    revision=1,
     title=said("Snapshot of one follower"),
     claims=("D6",),
     needs=(SNAPSHOTS,),
@@ -100,6 +102,7 @@ def test_snapshot_of_one_follower(cluster: Cluster, stack: Stack) -> None:
 
 @scenario(
     id="snapshots-at-different-times",
+    revision=1,
     title=said("Snapshots taken at different times"),
     claims=("R3",),
     needs=(SNAPSHOTS,),

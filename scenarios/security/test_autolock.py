@@ -21,6 +21,7 @@ from swarmdrill.workload.objects import wait_everywhere, wait_nowhere
 
 @scenario(
     id="locked-manager-restarts",
+    revision=1,
     title=said("A manager of a locked swarm restarts"),
     claims=("L1", "L2", "L3"),
     severity="critical",
@@ -70,7 +71,9 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
         seen.append(autolock.wait_untold(cluster, leader))
 
 
-@scenario(id="key-rotated-while-down", title=said("The key is rotated while a manager is down"), claims=("L4",))
+@scenario(
+    id="key-rotated-while-down", revision=1, title=said("The key is rotated while a manager is down"), claims=("L4",)
+)
 def test_key_rotated_while_down(cluster: Cluster) -> None:
     """The manager that was away wants the key that was valid when it went, and not the new one."""
     leader, away = cluster.led()[:2]
@@ -92,6 +95,7 @@ def test_key_rotated_while_down(cluster: Cluster) -> None:
 
 @scenario(
     id="restore-locked",
+    revision=1,
     title=said("Restore a locked swarm"),
     claims=("A10", "E5", "libnetwork#1765", "moby#34864"),
     severity="critical",
@@ -160,6 +164,7 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
 
 @scenario(
     id="autolock-switched-after-the-backup",
+    revision=1,
     title=said("Auto-lock is switched after the backup"),
     claims=("A10", "A15"),
     restarts=2,

@@ -21,7 +21,9 @@ from swarmdrill.workload.objects import wait_everywhere
 MINUTE = timedelta(minutes=1)
 
 
-@scenario(id="certificate-lifetime", title=said("How long certificates last"), claims=("P1",), severity="minor")
+@scenario(
+    id="certificate-lifetime", revision=1, title=said("How long certificates last"), claims=("P1",), severity="minor"
+)
 def test_certificate_lifetime(cluster: Cluster) -> None:
     """90 days by default, one hour at least."""
     manager = cluster.managers[0]
@@ -47,6 +49,7 @@ def test_certificate_lifetime(cluster: Cluster) -> None:
 
 @scenario(
     id="root-rotation-invalidates-tokens",
+    revision=1,
     title=said("A new root CA makes old join tokens invalid"),
     claims=("P2",),
 )
@@ -72,7 +75,13 @@ def test_root_rotation_invalidates_tokens(cluster: Cluster) -> None:
         cluster.wait_ready()
 
 
-@scenario(id="snapshots-kept", title=said("How many snapshots of the log are kept"), claims=("P4",), severity="minor")
+@scenario(
+    id="snapshots-kept",
+    revision=1,
+    title=said("How many snapshots of the log are kept"),
+    claims=("P4",),
+    severity="minor",
+)
 @pytest.mark.parametrize("kept", [0, 3])
 def test_snapshots_kept(cluster: Cluster, kept: int) -> None:
     """`--max-snapshots` is the number of older snapshots that stay beside the newest."""
@@ -86,6 +95,7 @@ def test_snapshots_kept(cluster: Cluster, kept: int) -> None:
 
 @scenario(
     id="rotated-after-the-backup",
+    revision=1,
     title=said("Tokens or root CA rotated after the backup"),
     claims=("E5", "libnetwork#1765"),
     restarts=2,

@@ -21,6 +21,7 @@ TOO_LATE = 100
 
 @scenario(
     id="restore-after-the-certificates-expired",
+    revision=1,
     title=said("Restore after the certificates expired"),
     claims=("P3", "moby#24132", "moby#42660", "swarmkit#1919", "libnetwork#1765"),
     needs=(OWN_CLOCK,),

@@ -15,6 +15,7 @@ from swarmdrill.workload.objects import create_network, remove
 
 @scenario(
     id="allocation-after-a-restore",
+    revision=1,
     title=said("Addresses and networks after a restore"),
     claims=("D1", "swarmkit#2472", "swarmkit#2656"),
     restarts=2,

@@ -23,6 +23,7 @@ READ = ("/run/secrets/password", "/settings")
 
 @scenario(
     id="services-changed-after-the-backup",
+    revision=1,
     title=said("Rotated, scaled, updated, rolled back after the backup"),
     claims=("D1", "libnetwork#1765"),
     restarts=2,
@@ -87,6 +88,7 @@ def test_services_changed_after_the_backup(cluster: Cluster, procedure: Procedur
 
 @scenario(
     id="tasks-running-during-the-restore",
+    revision=1,
     title=said("Tasks that run during the restore"),
     claims=("R6", "R7"),
     shape=Shape(managers=3, workers=1),

@@ -21,6 +21,7 @@ BY_LABEL, BY_ID, BY_NAME = "by-label", "by-id", "by-name"
 
 @scenario(
     id="bound-to-a-machine-that-joins-again",
+    revision=1,
     title=said("Services are bound to a machine that is lost and joins again"),
     claims=("R16", "moby#31014"),
     restarts=1,

@@ -21,6 +21,7 @@ from swarmdrill.swarm.cluster import Cluster
 
 @scenario(
     id="served-after-the-restore",
+    revision=1,
     title=said("Served after the backup and after the restore"),
     claims=("R10", "D1", "libnetwork#1765"),
     shape=Shape(managers=3, workers=2),
@@ -43,6 +44,7 @@ def size(managers: int, workers: int) -> object:
 
 @scenario(
     id="served-after-the-restore-by-size",
+    revision=1,
     title=said("Served after the restore, by managers and workers"),
     claims=("R10", "D1", "libnetwork#1765"),
     restarts=2,
@@ -60,6 +62,7 @@ def test_served_after_the_restore_by_size(cluster: Cluster, procedure: DocumentP
 
 @scenario(
     id="served-after-a-restart-of-all-machines",
+    revision=1,
     title=said("Served after managers and workers were restarted"),
     claims=("R11", "libnetwork#1765"),
     shape=Shape(managers=3, workers=2),
@@ -107,6 +110,7 @@ def restore_and_start_in_turn(cluster: Cluster, procedure: DocumentProcedure, ba
 
 @scenario(
     id="served-after-the-restore-by-order",
+    revision=1,
     title=said("Served after the restore, by the order of restarts"),
     claims=("libnetwork#1765",),
     shape=Shape(managers=3, workers=2),

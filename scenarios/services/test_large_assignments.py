@@ -20,6 +20,7 @@ TOO_LARGE = "received message larger than max"
 
 @scenario(
     id="more-than-4-mb-for-each-machine",
+    revision=1,
     title=said("Each machine's tasks use more than 4 MB of configs"),
     claims=("swarmkit#2733",),
     restarts=1,

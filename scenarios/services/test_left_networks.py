@@ -16,6 +16,7 @@ NETWORK, OWN = "shared", "own"
 
 @scenario(
     id="network-of-a-swarm-that-was-left",
+    revision=1,
     title=said("A swarm is left while a container that is no service's is on one of its networks"),
     claims=("moby#30084",),
     shape=Shape(managers=1),

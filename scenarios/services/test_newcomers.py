@@ -18,6 +18,7 @@ TOO_EARLY = "cannot create a swarm scoped network when swarm is not active"
 
 @scenario(
     id="newcomer-without-a-second-try",
+    revision=1,
     title=said("A manager joins anew, and a service's tasks are not restarted"),
     claims=("moby#35288",),
 )

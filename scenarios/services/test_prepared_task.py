@@ -19,6 +19,7 @@ FOUND_SECONDS = 30
 
 @scenario(
     id="engine-crashes-before-a-task-starts",
+    revision=1,
     title=said("An engine crashes while a task waits for its start"),
     claims=("R23",),
     shape=Shape(managers=1),

@@ -20,6 +20,7 @@ SHOP = Published("shop", "store", 8081)
 
 @scenario(
     id="service-network",
+    revision=1,
     title=said("Service network before and after"),
     claims=("D1", "libnetwork#1765"),
     needs=(SERVICE_VIPS, SNAPSHOTS),

@@ -19,6 +19,7 @@ BY_COMMAND = {"secret/canary", "config/canary", "service/canary", "network/backb
 
 @scenario(
     id="state-beyond-compose",
+    revision=1,
     title=said("State beyond compose files"),
     claims=("D1", "D2", "libnetwork#1765"),
     shape=Shape(workers=0),

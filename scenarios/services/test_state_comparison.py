@@ -21,6 +21,7 @@ from swarmdrill.workload.objects import label_node
 
 @scenario(
     id="state-comparison-sees-every-loss",
+    revision=1,
     title=said("The comparison of states sees every loss"),
     shape=Shape(managers=3),
     severity="critical",

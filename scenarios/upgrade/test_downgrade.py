@@ -15,6 +15,7 @@ CHANGED, UNTOUCHED, SCORE = "changed", "untouched", 500
 
 @scenario(
     id="option-that-an-older-engine-does-not-know",
+    revision=1,
     title=said("A service with a new option is changed by an older engine"),
     claims=("R20",),
     needs=(ENGINE_CHANGE,),

@@ -12,6 +12,7 @@ from swarmdrill.swarm.views import describe_members
 
 @scenario(
     id="leader-upgraded-first",
+    revision=1,
     title=said("Rolling upgrade, the leader first"),
     claims=("moby#46167",),
     needs=(ENGINE_CHANGE,),

@@ -23,6 +23,7 @@ STRICT_SINCE = 25
 
 @scenario(
     id="subnet-with-host-bits",
+    revision=1,
     title=said("A network whose subnet is written as an address is upgraded"),
     claims=("moby#47331",),
     needs=(ENGINE_CHANGE,),

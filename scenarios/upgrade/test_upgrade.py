@@ -34,6 +34,7 @@ def path(id_: str, choose: Choose) -> object:
 
 @scenario(
     id="backup-of-another-version",
+    revision=1,
     title=said("Backup of another engine version"),
     claims=("E4", "libnetwork#1765"),
     needs=(ENGINE_CHANGE,),
@@ -114,6 +115,7 @@ REPLICATED, GLOBAL, PUBLISHED = "three", "everywhere", "port"
 
 @scenario(
     id="rolling-upgrade",
+    revision=1,
     title=said("Rolling upgrade"),
     claims=("moby#35941", "moby#36712"),
     needs=(ENGINE_CHANGE,),

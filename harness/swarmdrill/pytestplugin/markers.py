@@ -92,6 +92,7 @@ class About:
     severity: str
     restarts: int
     place: str
+    revision: int | None = None
 
 
 @dataclass(frozen=True)
@@ -112,6 +113,7 @@ def scenario(
     shape: Shape | None = None,
     severity: Severity = "normal",
     restarts: int = 0,
+    revision: int | None = None,
 ) -> Callable[[F], F]:
     """Mark a test function as a scenario: a drill on a lab, whose results are kept under its id.
 
@@ -123,6 +125,8 @@ def scenario(
         shape: the lab that it needs, whatever the run was asked for.
         severity: how bad it is when it fails, as Allure shows it.
         restarts: how often it restarts all managers: an estimate of its time.
+        revision: start at 1 and raise it when what the scenario does or checks changes; that outdates all its stored
+            trials. Without a revision, any change to its source code outdates them.
 
     Raises:
         pytest.Collector.CollectError: in one line, with file and line, where any of them is no good.
@@ -147,6 +151,7 @@ def scenario(
         severity=severity,
         restarts=restarts,
         place=_place(),
+        revision=revision,
     )
     if problem := _problem(about):
         raise refusal(about.place, problem)
@@ -206,6 +211,8 @@ def _problem(about: About) -> Message:
         return said("severity {severity!r}: choose one of {known:,}", severity=about.severity, known=get_args(Severity))
     if _wrong_type(int, restarts=about.restarts) or about.restarts < 0:
         return said("restarts={restarts!r}: how often, 0 or more", restarts=about.restarts)
+    if about.revision is not None and (_wrong_type(int, revision=about.revision) or about.revision < 1):
+        return said("revision={revision}: expected an integer, 1 or higher", revision=repr(about.revision))
     return _unknown_claims(about.claims) or _unknown_needs(about.needs) or about.shape.problem()
 
 

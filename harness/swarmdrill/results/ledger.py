@@ -1,10 +1,8 @@
-"""Which stored verdicts are today's, by a rule that does not look at them: were they given by today's sources?
+"""Decide which stored trials are current, by a rule that cannot see their outcome.
 
-A record has the digest of its scenario's sources (`swarmdrill.results.sources`), and the texts of the claims judged.
-Where one of these is another one today, the record is outdated: it stays, is counted apart, and is never today's
-evidence. Its verdicts would count again if they could be derived from what the run kept; runs keep no events, so none
-can. The first records have no digest. Those of a known commit get the digest of that commit
-(`docs/site/sources_of_commits.py`), the others are of unknown sources.
+A trial is current while its scenario has the same revision and its claims have the same text. Other trials are
+outdated: they are kept and counted separately. A trial without a revision is matched by its source digest. The
+earliest runs have no digest either; theirs is looked up by commit.
 """
 
 import json
@@ -16,6 +14,7 @@ from functools import cached_property
 from pathlib import Path
 
 from swarmdrill.base.messages import said
+from swarmdrill.results import first_revision
 from swarmdrill.results.names import id_of
 from swarmdrill.results.records import RunRecord, ScenarioRecord, StoredRun
 
@@ -35,23 +34,29 @@ class Standing(StrEnum):
 class Digests:
     """Digests of scenarios' sources by the scenario's id: today's, and those of the commits that first runs were of.
 
-    `claims` is what each claim says today, by its id.
+    `claims` is what each claim says today, by its id. `revisions` has the current revision of each scenario with one.
     """
 
     today: Mapping[str, str]
     commits: Mapping[str, Mapping[str, str]]
     claims: Mapping[str, str] = field(default_factory=dict)
+    revisions: Mapping[str, int] = field(default_factory=dict)
 
     def standing(self, run: RunRecord, record: ScenarioRecord) -> Standing:
         """What the record is evidence of. Nothing that the scenario found is looked at."""
         scenario = id_of(record.name)
         source = record.source or self.commits.get(run.commit, {}).get(scenario, "")
-        if not source:
+        revision = record.revision or (1 if source == first_revision.DIGESTS.get(scenario) else None)
+        if revision and scenario in self.revisions:
+            current = revision == self.revisions[scenario]
+        elif source:
+            current = source == self.today.get(scenario)
+        else:
             return Standing.UNKNOWN
-        if source != self.today.get(scenario) or self._reworded(record):
+        if not current or self._reworded(record):
             return Standing.OUTDATED
         # A checkout that differed from its commit may have had any sources.
-        return Standing.TODAY if record.source or run.clean else Standing.UNKNOWN
+        return Standing.TODAY if record.revision or record.source or run.clean else Standing.UNKNOWN
 
     def _reworded(self, record: ScenarioRecord) -> bool:
         """Whether a claim that it judged says something else today."""
@@ -103,6 +108,13 @@ def newest_sources(stored: Iterable[StoredRun]) -> dict[str, str]:
     """Of each scenario the digest that its newest run has: today's, of one that is in another's repository."""
     in_time = sorted(stored, key=lambda found: found.run.started)
     return {id_of(record.name): record.source for found in in_time for record in found.scenarios if record.source}
+
+
+def newest_revisions(stored: Iterable[StoredRun]) -> dict[str, int]:
+    """Return each scenario's revision in its newest run, omitting scenarios that had none in that run."""
+    in_time = sorted(stored, key=lambda found: found.run.started)
+    newest = {id_of(record.name): record.revision for found in in_time for record in found.scenarios if record.source}
+    return {scenario: revision for scenario, revision in newest.items() if revision}
 
 
 def sources_of_commits(directory: Path) -> dict[str, dict[str, str]]:

@@ -213,6 +213,7 @@ class ScenarioRecord:
         tuple[Timing, ...], Field(description="what it timed, such as a recovery; of a phase not reached nothing")
     ] = ()
     host: Annotated[Text, Field(description="which of the run's `hosts` drilled it; empty: it has none")] = ""
+    revision: Annotated[int | None, Field(ge=1, description="the scenario's revision; null if it declared none")] = None
 
     @property
     def came_to_its_end(self) -> bool:

@@ -1,9 +1,7 @@
-"""The digest of a scenario's sources, by which a stored verdict is known to be of today's code or of code that changed.
+"""Read scenario ids, titles, revisions and source digests without importing the scenarios.
 
-In it are the scenario's module and every module of the package that it imports, directly or through others, from
-`observe/` upwards in the house (docs/architecture.md): what says the verdicts. What stands below is not in it, although
-probes and the reader of logs stand there: after a change of what those find, stored verdicts still count as today's.
-Comments, docstrings and the layout of the text are not in it: they change no verdict.
+A digest records which code produced a trial. It covers the scenario's module and the swarmdrill modules that it
+imports, directly or indirectly, except those in `BELOW`. Comments, docstrings and formatting do not affect it.
 """
 
 import ast
@@ -14,10 +12,8 @@ from pathlib import Path
 
 from swarmdrill.base import places
 
-# The folders of the house below `observe/`; a test compares them with the contract of imports.
-BELOW = frozenset(
-    ("workload", "faults", "swarm", "machines", "report", "setup", "backup", "results", "host", "raft", "base")
-)
+# Infrastructure that neither acts on a swarm nor checks it.
+BELOW = frozenset(("machines", "report", "setup", "results", "host", "base"))
 # A scenario does not import the modules behind its fixtures: the lab's doubts and the procedure that is drilled.
 GIVEN = {"cluster": "swarmdrill.observe.vouching", "procedure": "swarmdrill.procedures.loading"}
 _PACKAGE = "swarmdrill"
@@ -58,7 +54,7 @@ class Sources:
         return sha256("\n".join(parts).encode()).hexdigest()[:_DIGITS]
 
     def _module(self, name: str) -> tuple[str, frozenset[str]] | None:
-        """What a module says and imports; None where it stands below `observe/`, or is none of the package."""
+        """What a module says and imports; None if it is in `BELOW` or outside the package."""
         if name not in self._modules:
             self._modules[name] = self._look(name)
         return self._modules[name]
@@ -106,6 +102,24 @@ def titles() -> dict[str, str]:
 
 
 @cache
+def revisions() -> Mapping[str, int]:
+    """Return the revision of every built-in scenario, by id."""
+    return {
+        id_: ast.literal_eval(arguments["revision"])
+        for file in places.scenarios().rglob("test_*.py")
+        for id_, arguments in _declarations(ast.parse(file.read_bytes()))
+        if "revision" in arguments
+    }
+
+
+def is_edited_copy(id_: str, file: Path) -> bool:
+    """Return whether `file` reuses the id of a built-in scenario for different code."""
+    if file.resolve().is_relative_to(places.scenarios().resolve()):
+        return False
+    return id_ in revisions() and digest_of(file) != todays()[id_]
+
+
+@cache
 def _running() -> Sources:
     return Sources(of_package)
 
@@ -128,13 +142,19 @@ def _arguments(tree: ast.AST) -> set[str]:
 def _ids(tree: ast.AST) -> dict[str, str]:
     """The ids of the scenarios in a module, each with its title: `@scenario(id="restore-one", title=said("..."))`."""
     found = {}
+    for id_, arguments in _declarations(tree):
+        title = ast.walk(arguments.get("title", arguments["id"]))
+        found[id_] = str(next((each.value for each in title if isinstance(each, ast.Constant)), ""))
+    return found
+
+
+def _declarations(tree: ast.AST) -> Iterator[tuple[str, dict[str | None, ast.expr]]]:
+    """Yield the id and the keyword arguments of each `@scenario` in a module."""
     for node in ast.walk(tree):
         if isinstance(node, ast.Call) and isinstance(node.func, ast.Name) and node.func.id == "scenario":
-            given = {each.arg: each.value for each in node.keywords}
-            if isinstance(id_ := given.get("id"), ast.Constant):
-                texts = (each.value for each in ast.walk(given.get("title", id_)) if isinstance(each, ast.Constant))
-                found[str(id_.value)] = str(next(texts, ""))
-    return found
+            arguments = {each.arg: each.value for each in node.keywords}
+            if isinstance(id_ := arguments.get("id"), ast.Constant):
+                yield str(id_.value), arguments
 
 
 def _essence(node: object) -> str:

@@ -7,7 +7,7 @@ from swarmdrill.base import places
 from swarmdrill.base.settings import PROCEDURES
 from swarmdrill.results import sources
 from swarmdrill.results.claims import all_claims
-from swarmdrill.results.ledger import Digests, LedgerEntry, ledger, newest_sources, sources_of_commits
+from swarmdrill.results.ledger import Digests, LedgerEntry, ledger, newest_revisions, newest_sources, sources_of_commits
 from swarmdrill.results.matrix import Matrix, build
 from swarmdrill.results.records import read
 
@@ -33,7 +33,9 @@ def entries(directories: Iterable[Path]) -> tuple[LedgerEntry, ...]:
     kept_in = list(directories)
     stored = {path: read(path) for directory in kept_in for path in sorted(directory.glob("*.json"))}
     # What is committed here was drilled with scenarios of this project; another repository's are not to be found.
-    own = newest_sources(found for path, found in stored.items() if path.parent != KEPT)
+    own = [found for path, found in stored.items() if path.parent != KEPT]
+    digests = {**newest_sources(own), **sources.todays()}
+    revisions = {**newest_revisions(own), **sources.revisions()}
     commits = {commit: found for directory in kept_in for commit, found in sources_of_commits(directory).items()}
     texts = {id_: claim.text for id_, claim in all_claims().items()}
-    return ledger(stored.values(), Digests({**own, **sources.todays()}, commits, texts))
+    return ledger(stored.values(), Digests(digests, commits, texts, revisions))

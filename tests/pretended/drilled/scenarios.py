@@ -26,7 +26,7 @@ def slow_set_up():
     work(0.05)
 
 
-@scenario(id="some", title="Restore some", claims=("D5", "D6"), restarts=1)
+@scenario(id="some", title="Restore some", claims=("D5", "D6"), restarts=1, revision=3)
 @pytest.mark.parametrize("restored", ["leader", case("follower", claims=("D6",))])
 def test_some(restored, trial):
     with trace.phase("look"):

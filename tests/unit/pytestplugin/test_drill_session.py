@@ -104,6 +104,7 @@ def test_what_a_serial_session_stores(once: Session) -> None:
     assert leader["name"] == "some[leader]"
     assert leader["claims"] == ["D5", "D6"]
     assert re.fullmatch("[0-9a-f]{16}", leader["source"])
+    assert leader["revision"] == 3
     assert leader["engine"] == ""
     assert scenarios["some[follower]", None]["claims"] == ["D6"]
     assert leader["verdicts"] == [

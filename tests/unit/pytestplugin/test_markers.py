@@ -50,6 +50,8 @@ def pytest_of_its_own(directory: Path, *arguments: str) -> subprocess.CompletedP
         ),
         ('@scenario(id="a", title="A", shape=Shape(even_managers=0))', "even_managers=0: its type has to be bool"),
         ('@pytest.mark.parametrize("x", [case(1, shape=5)])', "shape=5: its type has to be Shape"),
+        ('@scenario(id="a", title="A", revision=0)', "revision=0: expected an integer, 1 or higher"),
+        ('@scenario(id="a", title="A", revision="2")', "revision='2': expected an integer, 1 or higher"),
         ('@scenario(id="a", title="A", restarts="no")', "restarts='no': how often, 0 or more"),
         ('@scenario(id="a", title="A", shape=Shape(workers=9))', "9 workers: a swarm here has 0 to 8"),
         ('@pytest.mark.parametrize("x", [case(1, claims=("D99",))])', "claim D99 is not in results/claims.toml"),

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from pretended.stored_runs import HELD, REFUTED, a_run, record, run_id, says
-from swarmdrill.results import store
+from swarmdrill.results import first_revision, store
 from swarmdrill.results.ledger import Digests, Standing, ledger, newest_sources, sources_of_commits
 from swarmdrill.results.records import ScenarioRecord, write
 from swarmdrill.results.sources import todays
@@ -96,3 +96,38 @@ def test_each_commit_that_a_kept_run_needs_is_there() -> None:
     runs = [entry.found for entry in store.collect([store.KEPT]).ledger]
     needed = {found.run.commit for found in runs if not all(each.source for each in found.scenarios)} - {""}
     assert needed <= sources_of_commits(store.KEPT).keys()
+
+
+@pytest.mark.parametrize("status", ["passed", "failed", "broken", "skipped"])
+@pytest.mark.parametrize(
+    ("revision", "source", "current", "standing"),
+    [
+        (1, "refactored", 1, Standing.TODAY),
+        (1, "new", 2, Standing.OUTDATED),
+        (3, "new", 2, Standing.OUTDATED),
+        (None, first_revision.DIGESTS["full-flow"], 1, Standing.TODAY),
+        (None, first_revision.DIGESTS["full-flow"], 2, Standing.OUTDATED),
+        (None, "older", 1, Standing.OUTDATED),
+    ],
+)
+def test_the_revision_decides_whatever_the_outcome(status, revision, source, current, standing):
+    run = a_run(record(name="full-flow", status=status, revision=revision, source=source))
+    (entry,) = ledger([run], Digests({"full-flow": "new"}, {}, revisions={"full-flow": current}))
+    assert entry.standings == (standing,)
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "standing"),
+    [
+        (1, 1, Standing.TODAY),
+        (1, 2, Standing.OUTDATED),
+        (None, None, Standing.OUTDATED),
+        (None, 1, Standing.OUTDATED),
+        (1, None, Standing.OUTDATED),
+    ],
+)
+def test_an_edited_third_party_scenario_follows_its_newest_run(tmp_path, first, second, standing):
+    for day, revision in enumerate((first, second), 1):
+        trial = record(name="ours", revision=revision, source=f"edit {day}")
+        write(a_run(trial, id=run_id(day), started=f"2025-11-0{day}T09:00:00Z"), tmp_path)
+    assert [entry.standings for entry in store.entries([tmp_path])] == [(standing,), (Standing.TODAY,)]

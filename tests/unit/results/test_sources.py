@@ -1,13 +1,12 @@
 """What changes the digest of a scenario's sources, and what does not."""
 
-import tomllib
 from pathlib import Path
 
 import pytest
 
 from swarmdrill.base import places
 from swarmdrill.results import sources
-from swarmdrill.results.sources import BELOW, Sources, todays
+from swarmdrill.results.sources import Sources, todays
 
 SCENARIO = """
 from swarmdrill.members import quorum
@@ -44,7 +43,7 @@ def test_a_change_in_what_it_imports_or_is_given_changes_it(module: str) -> None
     assert digest(**{module.replace("/", "__"): changed}) != digest()
 
 
-@pytest.mark.parametrize("module", ["base/waiting", "swarm/cluster", "observe/ports"])
+@pytest.mark.parametrize("module", ["base/waiting", "observe/ports"])
 def test_a_change_below_or_in_what_it_does_not_import_leaves_it(module: str) -> None:
     assert digest(**{module.replace("/", "__"): "SOMETHING = 1\n"}) == digest()
 
@@ -60,16 +59,27 @@ def test_comments_docstrings_and_layout_are_not() -> None:
     assert digest(members__quorum=f'"""What it is for."""\n{quorum}') == digest()
 
 
-def test_the_floors_below_are_those_of_the_contract_of_imports() -> None:
-    project = Path(__file__).resolve().parents[3] / "pyproject.toml"
-    (contract,) = (
-        each
-        for each in tomllib.loads(project.read_text(encoding="utf-8"))["tool"]["importlinter"]["contracts"]
-        if each["type"] == "layers"
-    )
-    floors = contract["layers"]
-    below = floors[floors.index("observe") + 1 :]
-    assert {name for floor in below for name in floor.split(" | ")} == BELOW
+@pytest.mark.parametrize("module", ["workload/probes.py", "swarm/replies.py"])
+def test_the_digest_covers_the_probes(module):
+    def edited(name):
+        return sources.of_package(name) + "\nEDITED = 1\n" if name == module else sources.of_package(name)
+
+    file = places.scenarios() / "restore" / "test_restore_one.py"
+    assert Sources(edited).digest(file.read_text(encoding="utf-8")) != sources.digest_of(file)
+
+
+def test_every_built_in_scenario_declares_a_revision():
+    assert sources.revisions().keys() == todays().keys()
+
+
+def test_an_edited_copy_is_not_the_built_in_scenario(tmp_path):
+    original = places.scenarios() / "restore" / "test_restore_one.py"
+    (tmp_path / "same.py").write_bytes(original.read_bytes())
+    (tmp_path / "edited.py").write_bytes(original.read_bytes() + b"EDITED = 1\n")
+    assert sources.is_edited_copy("restore-one", tmp_path / "edited.py")
+    assert not sources.is_edited_copy("our-own", tmp_path / "edited.py")
+    assert not sources.is_edited_copy("restore-one", tmp_path / "same.py")
+    assert not sources.is_edited_copy("restore-one", original)
 
 
 def test_every_scenario_has_one() -> None:

@@ -1,7 +1,6 @@
 """A failure names its verdicts as every report does: a known trouble is "reproduced" or "not reproduced".
 
-`observe.verdicts` knows only held and refuted. The words are chosen here, outside of the scenarios' digests
-(`results.sources`), so a change of wording outdates no stored trial.
+`observe.verdicts` knows only held and refuted.
 """
 
 from collections.abc import Iterator

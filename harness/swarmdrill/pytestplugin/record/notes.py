@@ -103,7 +103,9 @@ class Notes:
 def _about(item: pytest.Item) -> dict[str, Any]:
     """What is known of a scenario before it runs."""
     notes: dict[str, Any] = {"name": name_of(item), "title": title_of(item), "trial": trial_of(item)}
-    if about_of(item):
+    if about := about_of(item):
+        if about.revision and not sources.is_edited_copy(about.id, item.path):
+            notes["revision"] = about.revision
         notes["claims"] = list(claims_of(item))
         notes["source"] = sources.digest_of(item.path)
         settings = settings_of(item.config)

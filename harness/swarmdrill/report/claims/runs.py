@@ -10,11 +10,10 @@ from swarmdrill.results.ledger import LedgerEntry, Standing
 from swarmdrill.results.matrix import Matrix
 
 RULE = (
-    "Every run that was ever kept is here. Its scenarios are evidence of today while the digest of their sources is "
-    "today's: of the scenario's module and of every module that it imports from `observe/` upwards in "
-    "[the house](architecture.md#the-house). Where these changed, what it found is **outdated**: it is shown with its "
-    "claim, apart, and no evidence of today. The first runs did not keep a digest; where their commit is not known "
-    "either, they are **of unknown sources**, and count as outdated. How a scenario ended has no part in the rule."
+    "Every stored run is listed here. A trial is current while its scenario has the same revision and its claims have "
+    "the same text. Otherwise it is **outdated** and counted separately. A trial without a revision is matched by its "
+    "source digest. Trials with neither a digest nor a known commit are **of unknown sources** and count as outdated. "
+    "The outcome of a trial has no part in this rule."
 )
 FAILURES = said(
     "A trial can fail without refuting a claim: what its scenario relies on was not so. Its claims are "
