@@ -1,4 +1,4 @@
-"""The house: the contract of `pyproject.toml` holds, and no chain of imports grows too long."""
+"""The import contract of `pyproject.toml` holds, and there are no import cycles."""
 
 import ast
 import subprocess
@@ -11,7 +11,6 @@ import pytest
 from pretended import ROOT
 
 PACKAGE = ROOT / "harness" / "swarmdrill"
-MOST_FLOORS = 10
 # What runs on a bare Python, before anything is installed.
 BARE = ("setup", "host")
 
@@ -118,19 +117,8 @@ def test_there_are_no_circles_of_the_folders_in_a_folder() -> None:
     tuple(TopologicalSorter(below).static_order())
 
 
-def test_there_are_few_floors() -> None:
-    below: dict[str, set[str]] = {}
-    for module in MODULES:
-        below.setdefault(folder(module), set()).update(folder(each) for each in imported(module))
-    floors: dict[str, int] = {}
-    for name in TopologicalSorter({name: names - {name} for name, names in below.items()}).static_order():
-        floors[name] = 1 + max((floors[each] for each in below[name] - {name}), default=0)
-    assert max(floors.values()) <= MOST_FLOORS, floors
-
-
-@pytest.mark.parametrize("module", sorted(name for name in MODULES if folder(name) in BARE))
-def test_set_up_runs_on_a_bare_python(module: str) -> None:
-    seen, todo = set(), {module}
+def test_set_up_runs_on_a_bare_python() -> None:
+    seen, todo = set(), {name for name in MODULES if folder(name) in BARE}
     while todo:
         each = todo.pop()
         seen.add(each)

@@ -51,9 +51,9 @@ def _used(tree: ast.Module) -> Iterator[str]:
                     yield whole
 
 
-@pytest.mark.parametrize("module", sorted(MODULES))
-def test_nobody_means_this_computer_silently(module: str) -> None:
-    assert offences(module, MODULES[module].read_text(encoding="utf-8")) == []
+def test_nobody_means_this_computer_silently() -> None:
+    found = {module: offences(module, path.read_text(encoding="utf-8")) for module, path in MODULES.items()}
+    assert {module: names for module, names in found.items() if names} == {}
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from pretended import ROOT
+from pretended.lint import violations
 from pretended.reported.sentences import MAKERS, keys_of
 from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken
@@ -165,22 +166,28 @@ def key_problems(node: ast.Call) -> Iterator[str]:
 CATALOGUE = keys_of([*SOURCES])
 
 
-class TestSources:
-    @pytest.mark.parametrize("path", SOURCES, ids=lambda path: str(path.relative_to(ROOT)))
-    def test_every_sentence_has_a_literal_key(self, path: Path) -> None:
-        assert problems(path.read_text(encoding="utf-8"), str(path.relative_to(ROOT))) == []
+def example_problems(blocks):
+    typed = (re.sub(r"(?m)^( *)(?:>>>|\.\.\.) ?", r"\1", block) if ">>>" in block else block for block in blocks)
+    found = (each for block in typed for each in problems(textwrap.dedent(block), "example"))
+    # A title may be plain text, which is then not translated.
+    return [each for each in found if ": scenario takes" not in each]
 
-    @pytest.mark.parametrize("path", [*PAGES, *SOURCES, *HANDS_ON], ids=lambda path: str(path.relative_to(ROOT)))
-    def test_every_example_has_keys_too(self, path: Path) -> None:
-        """Who copies one gets a TypeError otherwise, at worst after the command has run."""
-        pattern = BLOCK if path.suffix == ".md" else EXAMPLE
-        for block in pattern.findall(path.read_text(encoding="utf-8")):
-            typed = block if path.suffix == ".md" else block.partition('"""')[0]
-            if ">>>" in typed:
-                typed = re.sub(r"^( *)(?:>>>|\.\.\.) ?", r"\1", typed, flags=re.MULTILINE)
-            found = problems(textwrap.dedent(typed), str(path.relative_to(ROOT)))
-            # A title may be a plain text: it is said in one language then.
-            assert [each for each in found if ": scenario takes" not in each] == []
+
+class TestSources:
+    def test_every_sentence_has_a_literal_key(self) -> None:
+        found = [problems(path.read_text(encoding="utf-8"), str(path.relative_to(ROOT))) for path in SOURCES]
+        assert found
+        assert [each for each in found if each] == []
+
+    def test_examples_in_pages_have_keys(self) -> None:
+        """Copying an example without one raises TypeError."""
+        assert violations(PAGES, lambda page: example_problems(BLOCK.findall(page))) == {}
+
+    def test_examples_in_docstrings_have_keys(self) -> None:
+        def rule(source):
+            return example_problems(block.partition('"""')[0] for block in EXAMPLE.findall(source))
+
+        assert violations([*SOURCES, *HANDS_ON], rule) == {}
 
     def test_the_type_checker_reads_all_of_them(self) -> None:
         """It alone knows of a variable whether it is a Message, and every taker says that it wants one."""

@@ -7,6 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from pretended.lint import violations
+
 ROOT = Path(__file__).parents[3]
 PACKAGE = ROOT / "harness" / "swarmdrill"
 DOOR = PACKAGE / "swarm" / "engine.py"
@@ -158,20 +160,15 @@ def is_a_name(node: ast.expr) -> bool:
     return bool(last) and last[0].islower() | (last[0] == "_")
 
 
-@pytest.mark.parametrize("path", SOURCES, ids=lambda path: str(path.relative_to(ROOT)))
-def test_nobody_goes_past_the_door(path: Path) -> None:
-    source = path.read_text(encoding="utf-8")
-    assert typed_past_the_door(source) == [], "use `machine.engine.typed` or `machine.engine.docker`"
-    assert commands_kept(source) == []
-    assert doors_kept(source) == []
+@pytest.mark.parametrize("rule", [typed_past_the_door, commands_kept, doors_kept])
+def test_nobody_goes_past_the_door(rule) -> None:
+    assert violations(SOURCES, rule) == {}, "use `machine.engine.typed` or `machine.engine.docker`"
 
 
-@pytest.mark.parametrize("path", EVERYWHERE, ids=lambda path: str(path.relative_to(PACKAGE)))
-def test_nobody_else_types_past_it(path: Path) -> None:
+def test_nobody_else_types_past_it() -> None:
     """Also not who deals with machines only now and then; the client of this host is run with words, not by a shell."""
-    source = path.read_text(encoding="utf-8")
-    found = [*typed_past_the_door(source), *commands_kept(source)]
-    assert sorted(set(found)) == ALLOWED.get(str(path.relative_to(PACKAGE)), [])
+    found = violations(EVERYWHERE, lambda source: sorted({*typed_past_the_door(source), *commands_kept(source)}))
+    assert found == {f"harness/swarmdrill/{name}": commands for name, commands in ALLOWED.items()}
 
 
 def test_python_on_whales_is_known_to_the_door_alone() -> None:
@@ -188,13 +185,14 @@ def test_nobody_scales_time_but_the_wait_and_the_run() -> None:
     assert [path for path in SOURCES if path.is_relative_to(ROOT / "scenarios") and scales(path.read_text())] == []
 
 
-@pytest.mark.parametrize(
-    "path",
-    [path for path in SOURCES if path.parent.name not in ("sequences", "pytestplugin", "xdist")],
-    ids=lambda path: str(path.relative_to(ROOT)),
-)
-def test_machines_are_not_compared_by_identity(path: Path) -> None:
-    assert compared_by_identity(path.read_text(encoding="utf-8")) == []
+def test_machines_are_not_compared_by_identity() -> None:
+    assert (
+        violations(
+            [path for path in SOURCES if path.parent.name not in ("sequences", "pytestplugin", "xdist")],
+            compared_by_identity,
+        )
+        == {}
+    )
 
 
 @pytest.mark.parametrize(

@@ -3,11 +3,11 @@
 import ast
 import os
 from collections.abc import Mapping
-from pathlib import Path
 
 import pytest
 
 from pretended import ROOT
+from pretended.lint import violations
 
 PACKAGE = ROOT / "harness" / "swarmdrill"
 DOOR = "base/programs.py"
@@ -57,13 +57,12 @@ def starts(source: str) -> list[str]:
     return found
 
 
-@pytest.mark.parametrize("path", sorted(PACKAGE.rglob("*.py")), ids=lambda path: str(path.relative_to(PACKAGE)))
-def test_no_other_module_starts_programs(path: Path) -> None:
-    found = starts(path.read_text(encoding="utf-8"))
-    name = path.relative_to(PACKAGE).as_posix()
-    if name in BECOMES_ANOTHER:
-        found = [each for each in found if not each.startswith("os.exec")]
-    assert bool(found) == (name == DOOR), found
+def test_no_other_module_starts_programs() -> None:
+    found = violations(PACKAGE.rglob("*.py"), starts)
+    assert found.pop(f"harness/swarmdrill/{DOOR}")
+    for name in BECOMES_ANOTHER:
+        assert [call for call in found.pop(f"harness/swarmdrill/{name}", ()) if not call.startswith("os.exec")] == []
+    assert found == {}
 
 
 @pytest.mark.parametrize(

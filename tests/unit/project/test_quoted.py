@@ -2,11 +2,11 @@
 
 import ast
 from collections.abc import Mapping
-from pathlib import Path
 
 import pytest
 
 from pretended import ROOT
+from pretended.lint import violations
 
 SOURCES = [path for folder in ("harness/swarmdrill", "scenarios") for path in sorted((ROOT / folder).rglob("*.py"))]
 # These cut short what others say: an engine's error, a library's refusal of a file.
@@ -79,9 +79,8 @@ def problems(source: str) -> list[str]:
     return found
 
 
-@pytest.mark.parametrize("path", SOURCES, ids=lambda path: str(path.relative_to(ROOT)))
-def test_what_is_quoted_is_somebody_elses(path: Path) -> None:
-    assert problems(path.read_text(encoding="utf-8")) == []
+def test_what_is_quoted_is_somebody_elses() -> None:
+    assert violations(SOURCES, problems) == {}
 
 
 @pytest.mark.parametrize(

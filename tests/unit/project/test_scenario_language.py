@@ -16,6 +16,7 @@ from pathlib import Path, PurePath
 import pytest
 
 from pretended import ROOT
+from pretended.lint import violations
 from swarmdrill.machines.ssh import Remote
 from swarmdrill.swarm.engine import Engine
 from swarmdrill.swarm.machine import Machine
@@ -169,9 +170,8 @@ def is_shell(text: ast.Constant) -> bool:
     return SHELL.search(str(text.value)) is not None
 
 
-@pytest.mark.parametrize("path", SCENARIOS, ids=lambda path: path.name)
-def test_a_scenario_reads_like_the_document(path: Path) -> None:
-    assert problems(path.read_text(encoding="utf-8")) == []
+def test_a_scenario_reads_like_the_document() -> None:
+    assert violations(SCENARIOS, problems) == {}
 
 
 def test_the_doors_are_found() -> None:

@@ -2,11 +2,11 @@
 
 import ast
 from collections.abc import Mapping
-from pathlib import Path
 
 import pytest
 
 from pretended import ROOT
+from pretended.lint import violations
 
 SCENARIOS = sorted((ROOT / "scenarios").rglob("*.py"))
 # Where the words of others are, which are handed on to the report as they are.
@@ -71,9 +71,8 @@ def is_member(node: ast.expr) -> bool:
     return isinstance(node, ast.Attribute) and node.attr.isupper()
 
 
-@pytest.mark.parametrize("path", SCENARIOS, ids=lambda path: path.name)
-def test_a_scenario_hands_words_on(path: Path) -> None:
-    assert problems(path.read_text(encoding="utf-8")) == []
+def test_a_scenario_hands_words_on() -> None:
+    assert violations(SCENARIOS, problems) == {}
 
 
 @pytest.mark.parametrize(
