@@ -10,6 +10,7 @@ from swarmdrill.base.events import Looked, LooksBegan
 from swarmdrill.base.stored import ShownText
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.judge.reasons import DrillVerdict, Reason, Severity
+from swarmdrill.judge.results import BeforeAfter, NotChecked
 
 # The property of a report that carries one from the process that drilled.
 PROPERTY = "swarmdrill_drill"
@@ -32,11 +33,20 @@ class StoredReason:
     machine: str
     text: ShownText
     evidence: Sequence[ShownText] = field(default=(), compare=False)
+    advice: ShownText = field(default="", compare=False)
 
     @classmethod
     def of(cls, reason: Reason, disaster: Disaster, evidence: Sequence[str] = ()) -> "StoredReason":
         """The same as it is stored."""
-        return cls(reason.cause.value, reason.severity, disaster, reason.machine, reason.text, tuple(evidence))
+        return cls(
+            reason.cause.value,
+            reason.severity,
+            disaster,
+            reason.machine,
+            reason.text,
+            tuple(evidence),
+            reason.cause.advice,
+        )
 
 
 @dataclass(frozen=True, config=_STRICT)
@@ -125,6 +135,10 @@ class DrillOutcome:
     bad_request: ShownText = ""
     images: dict[str, str] | None = None
     timeline: StoredTimeline | None = None
+    not_checked: Sequence[NotChecked] = ()
+    unknown_causes: Sequence[ShownText] = ()
+    services: Sequence[BeforeAfter] = ()
+    nodes: Sequence[BeforeAfter] = ()
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

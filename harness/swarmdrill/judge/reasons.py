@@ -1,10 +1,11 @@
-"""Why a procedure is not good, or not quite: the reasons of the public format, and the verdict that they come to."""
+"""The reasons that a drill can report, and the verdict that follows from them."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Any
 
-from swarmdrill.base.messages import Message
+from swarmdrill.base.messages import Message, said
 
 
 class DrillVerdict(StrEnum):
@@ -25,45 +26,203 @@ class Severity(StrEnum):
 
 
 class Cause(StrEnum):
-    """What can be wrong, by the ids of the public format."""
+    """Every reason: its public id, its severity, what it means and what to do about it."""
 
-    HOT_COPY = "hot-copy"
-    QUORUM_LOST = "quorum-lost-in-backup"
-    NEWER_STILL_RAN = "newer-state-still-ran"
-    DIFFERENT_MOMENTS = "copies-of-different-moments"
-    STEP_FAILED = "step-failed"
-    STEP_TIMED_OUT = "step-timed-out"
-    NOTHING_BACKED_UP = "nothing-backed-up"
-    STALE_BACKUP = "stale-backup"
-    INCOMPLETE_BACKUP = "incomplete-backup"
-    ENGINE_LEFT_STOPPED = "engine-left-stopped"
-    CHANGED_THE_SWARM = "procedure-changed-the-swarm"
-    WRONG_MACHINE = "wrong-machine"
-    OBJECTS_LOST = "objects-lost"
-    OBJECTS_CHANGED = "objects-changed"
-    OBJECTS_EXTRA = "objects-extra"
-    NODES_LOST = "nodes-lost"
-    DISCOVERY_SPLIT = "discovery-split"
-    TARGET_MISSED = "target-missed"
-    NESTED_COPY = "nested-copy"
-    NOT_RESTORED = "not-restored"
-    NEW_EMPTY_SWARM = "new-empty-swarm"
-    NO_LEADER = "no-leader"
-    MANAGERS_DISAGREE = "managers-disagree"
-    NOT_SERVING = "not-serving"
+    severity: Severity
+    meaning: str
+    advice: Message
 
+    def __new__(cls, id_: str, *details: Any) -> "Cause":
+        member = str.__new__(cls, id_)
+        member._value_ = id_
+        member.severity, member.meaning, member.advice = details
+        return member
 
-_WARNINGS = frozenset({Cause.HOT_COPY, Cause.QUORUM_LOST, Cause.NEWER_STILL_RAN, Cause.DIFFERENT_MOMENTS})
-_FATAL = frozenset(
-    {
-        Cause.NESTED_COPY,
-        Cause.NOT_RESTORED,
-        Cause.NEW_EMPTY_SWARM,
-        Cause.NO_LEADER,
-        Cause.MANAGERS_DISAGREE,
-        Cause.NOT_SERVING,
-    }
-)
+    HOT_COPY = (
+        "hot-copy",
+        Severity.WARNING,
+        "The swarm directory was read while Docker was running.",
+        said("Stop docker.socket and docker before you copy the swarm directory."),
+    )
+    QUORUM_LOST = (
+        "quorum-lost-in-backup",
+        Severity.WARNING,
+        "Fewer than a majority of the managers ran during the backup.",
+        said("If this management outage is not acceptable, use three or more managers and back up one follower."),
+    )
+    NEWER_STILL_RAN = (
+        "newer-state-still-ran",
+        Severity.WARNING,
+        "A restored manager started while another still ran with newer state.",
+        said("The newer state can overwrite the backup. Stop Docker on every manager before you start it on any."),
+    )
+    DIFFERENT_MOMENTS = (
+        "copies-of-different-moments",
+        Severity.WARNING,
+        "The managers' backups were taken at different Raft positions.",
+        said(
+            "Stop all managers before you copy any, or restore one copy with --force-new-cluster and rejoin the others."
+        ),
+    )
+    STEP_FAILED = (
+        "step-failed",
+        Severity.LOSS,
+        "A step exited with an error.",
+        said("Read the step's output in the evidence. Check that its tools and files also exist on a rebuilt node."),
+    )
+    STEP_TIMED_OUT = (
+        "step-timed-out",
+        Severity.LOSS,
+        "A step did not finish in time.",
+        said("The step may be waiting for input, a lock or a leader. Fix that, or raise its timeout."),
+    )
+    NOTHING_BACKED_UP = (
+        "nothing-backed-up",
+        Severity.LOSS,
+        "The backup left no data under the kept paths.",
+        said("Check that the backup writes to a path listed under keep, and use set -o pipefail in pipelines."),
+    )
+    STALE_BACKUP = (
+        "stale-backup",
+        Severity.LOSS,
+        "The second backup left only the first backup's files.",
+        said("Look for a leftover lock or an existing destination that makes the backup skip its work."),
+    )
+    INCOMPLETE_BACKUP = (
+        "incomplete-backup",
+        Severity.LOSS,
+        "Parts of the swarm directory are missing from the backup.",
+        said("Copy the whole swarm directory, including certificates and raft, and check for a full disk."),
+    )
+    ENGINE_LEFT_STOPPED = (
+        "engine-left-stopped",
+        Severity.LOSS,
+        "Docker was not running after the backup.",
+        said("Start Docker on every node where the backup stops it, even after an error (use a shell trap)."),
+    )
+    CHANGED_THE_SWARM = (
+        "procedure-changed-the-swarm",
+        Severity.LOSS,
+        "The swarm was changed or did not recover after a backup.",
+        said(
+            "Undo drains, scaling and firewall rules at the end of the backup. Run docker service update --force on "
+            "services whose restart policy leaves them stopped."
+        ),
+    )
+    WRONG_MACHINE = (
+        "wrong-machine",
+        Severity.LOSS,
+        "A manager was restored from another manager's backup.",
+        said("Name each backup after its node, and restore it only on that node."),
+    )
+    OBJECTS_LOST = (
+        "objects-lost",
+        Severity.LOSS,
+        "A service, network, secret or config is missing.",
+        said("Check that the newest backup is restored on every manager, and that no later step removes objects."),
+    )
+    OBJECTS_CHANGED = (
+        "objects-changed",
+        Severity.LOSS,
+        "An object differs from the baseline.",
+        said("Check for an outdated backup, or for a step that updates or recreates the object."),
+    )
+    OBJECTS_EXTRA = (
+        "objects-extra",
+        Severity.LOSS,
+        "An object exists that was not in the baseline.",
+        said("Remove temporary objects at the end of the restore, and check that no manager kept newer state."),
+    )
+    NODES_LOST = (
+        "nodes-lost",
+        Severity.LOSS,
+        "A node is stopped, missing, duplicated or not ready.",
+        said(
+            "Start Docker on the node. Unlock, rejoin or reactivate it as needed, and remove stale entries with "
+            "docker node rm."
+        ),
+    )
+    DISCOVERY_SPLIT = (
+        "discovery-split",
+        Severity.LOSS,
+        "Tasks cannot resolve each other by name.",
+        said("Open TCP and UDP port 7946 between all nodes, then restart Docker on the isolated nodes."),
+    )
+    TARGET_MISSED = (
+        "target-missed",
+        Severity.LOSS,
+        "A measured time exceeds its target.",
+        said("Shorten the slowest steps, for example by compressing after Docker has restarted, or relax the target."),
+    )
+    NESTED_COPY = (
+        "nested-copy",
+        Severity.FATAL,
+        "The backup was restored into a subdirectory of the swarm directory.",
+        said("Remove the swarm directory itself before you copy, and check the paths inside the archive."),
+    )
+    NOT_RESTORED = (
+        "not-restored",
+        Severity.FATAL,
+        "A manager kept the state that it had after the disaster.",
+        said("On every manager, stop Docker and replace the swarm directory before you start Docker again."),
+    )
+    NEW_EMPTY_SWARM = (
+        "new-empty-swarm",
+        Severity.FATAL,
+        "A new swarm was created in place of the old one.",
+        said(
+            "Docker found no state to recover. Put the backup in the swarm directory before you use "
+            "--force-new-cluster."
+        ),
+    )
+    NO_LEADER = (
+        "no-leader",
+        Severity.FATAL,
+        "The swarm has no leader.",
+        said(
+            "Start and unlock a majority of the managers at their original addresses, or use --force-new-cluster on "
+            "one."
+        ),
+    )
+    MANAGERS_DISAGREE = (
+        "managers-disagree",
+        Severity.FATAL,
+        "The managers' Raft logs differ.",
+        said("Use --force-new-cluster on one manager only. Clear the swarm directory on the others and rejoin them."),
+    )
+    NOT_SERVING = (
+        "not-serving",
+        Severity.FATAL,
+        "A probe fails, or a service has no running task.",
+        said(
+            "Check docker service ps --no-trunc and the firewall. A service with restart condition on-failure or none"
+            " needs docker service update --force after Docker restarts."
+        ),
+    )
+    SERVICE_DEGRADED = (
+        "service-degraded",
+        Severity.LOSS,
+        "A service has fewer running, healthy and stable tasks than in the baseline.",
+        said(
+            "Read the task errors in docker service ps --no-trunc. Restore the files, images and node labels that the"
+            " tasks need, then run docker service update --force."
+        ),
+    )
+    NETWORK_BROKEN = (
+        "network-broken",
+        Severity.LOSS,
+        "An overlay, VIP or ingress path that worked in the baseline carries no traffic.",
+        said(
+            "Allow the data path port (UDP 4789 by default) between the nodes, and ESP for encrypted networks. If "
+            "only full-size packets fail, check the MTU."
+        ),
+    )
+    SWARM_UNUSABLE = (
+        "swarm-unusable",
+        Severity.FATAL,
+        "The swarm rejects writes or cannot start a new task.",
+        said("Check the quorum, free disk space and node availability, then read the leader's engine log."),
+    )
 
 
 @dataclass(frozen=True)
@@ -82,9 +241,7 @@ class Reason:
     @property
     def severity(self) -> Severity:
         """How much it weighs; a step whose failure is allowed only warns."""
-        if self.allowed or self.cause in _WARNINGS:
-            return Severity.WARNING
-        return Severity.FATAL if self.cause in _FATAL else Severity.LOSS
+        return Severity.WARNING if self.allowed else self.cause.severity
 
 
 def verdict(reasons: Iterable[Reason]) -> DrillVerdict:

@@ -8,6 +8,7 @@ from functools import reduce
 import swarmdrill
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.members.upgrade import LEADERLESS_SECONDS
+from swarmdrill.upgrade.advice import ADVICE
 from swarmdrill.upgrade.comparing import Harm
 from swarmdrill.upgrade.load import EXACT_SECONDS, PER_SECOND, is_too_late, rarer
 from swarmdrill.upgrade.mixed import OF_SERVICES
@@ -100,6 +101,8 @@ def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> Up
         not_covered=_texts([*_not_covered(done), *NEVER_COVERED]),
         repeat=around.repeat,
         seconds=round(around.seconds, 1),
+        unknown_causes=_texts(decided.reasons) if decided.verdict is Decision.UNKNOWN else [],
+        advice={cause: ADVICE[cause] for cause in decided.causes},
     )
 
 

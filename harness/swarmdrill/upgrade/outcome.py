@@ -8,6 +8,7 @@ from pydantic import ConfigDict, Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from swarmdrill.base.stored import Text
+from swarmdrill.judge.results import BeforeAfter, NotChecked
 from swarmdrill.upgrade.preflight.checks import Check, CheckResult
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
@@ -220,6 +221,11 @@ class UpgradeOutcome:
     not_covered: Sequence[Text]
     repeat: Text
     seconds: float
+    not_checked: Sequence[NotChecked] = Field(default_factory=list)
+    unknown_causes: Sequence[Text] = Field(default_factory=list)
+    services: Sequence[BeforeAfter] = Field(default_factory=list)
+    nodes: Sequence[BeforeAfter] = Field(default_factory=list)
+    advice: dict[str, Text] = Field(default_factory=dict)
 
     @property
     def no_return(self) -> int | None:

@@ -4,13 +4,14 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 from enum import StrEnum
 
-from pydantic import ConfigDict, TypeAdapter, computed_field
+from pydantic import ConfigDict, Field, TypeAdapter, computed_field
 from pydantic.dataclasses import dataclass
 
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.stored import Text
+from swarmdrill.judge.results import BeforeAfter, NotChecked
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
@@ -151,6 +152,11 @@ class Verification:
     tried: Sequence[Text] = ()
     passed: int = 0
     seconds: float = 0.0
+    not_checked: Sequence[NotChecked] = ()
+    unknown_causes: Sequence[Text] = ()
+    services: Sequence[BeforeAfter] = ()
+    nodes: Sequence[BeforeAfter] = ()
+    advice: dict[str, Text] = Field(default_factory=dict)
 
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support a decorated property
     @property

@@ -13,6 +13,7 @@ from swarmdrill.base.errors import ConditionNotMet, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill.drill.stage.cast import through, views
+from swarmdrill.judge.results import BeforeAfter, NotChecked
 from swarmdrill.observe.engine_state import swarm_state
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.machine import Machine
@@ -57,6 +58,10 @@ class RestoredBackup:
         self.notes: list[Message] = []
         self.objects: list[Restored] = []
         self.traffic = Traffic({}, {})
+        self.not_checked: list[NotChecked] = []
+        self.services: Sequence[BeforeAfter] = ()
+        self.nodes: Sequence[BeforeAfter] = ()
+        self.advice: dict[str, str] = {}
 
     def run(self) -> None:
         """Restore, and look at what is there. Raises LabBroken where the lab cannot."""

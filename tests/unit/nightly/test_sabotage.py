@@ -23,7 +23,7 @@ def test_each_can_be_drilled(tmp_path: Path, case: Case) -> None:
     assert case.disaster in list(drill.disasters), "it would be refused"
     assert {*case.expect, *case.absent, *case.also} <= {each.value for each in Cause}
     assert not {*case.expect, *case.also} & set(case.absent)
-    assert bool(case.change) == bool(case.expect)
+    assert bool(case.expect) == (bool(case.change) and not case.name.startswith("healthy-"))
 
 
 def test_there_are_enough_of_each_kind() -> None:

@@ -47,7 +47,7 @@ def drill(case: Case) -> JudgedCase:
         print((reports / "output").read_text(errors="replace"), flush=True)
     return JudgedCase(
         case=case.name,
-        good=not case.change,
+        good=not case.expect,
         disaster=case.disaster,
         when=datetime.now(UTC).strftime("%Y-%m-%dT%H:%MZ"),
         commit=commit,

@@ -34,6 +34,7 @@ class Case:
     revised: str = ""
     shape: str = ""
     needs: Sequence[str] = ()
+    names: Sequence[str] = ()
 
     def write(self, to: Path) -> Path:
         """Write it with its stack; return the drill. Raises ValueError where a text is not there that is to change."""
@@ -62,6 +63,8 @@ class Case:
             return f"unknown: {'; '.join(certificate['disasters'][0]['remarks'])}"
         if missing := sorted(set(self.expect) - found):
             return f"not caught: {', '.join(missing)}; found {', '.join(sorted(found)) or 'nothing'}"
+        if unnamed := [name for name in self.names if not any(name in each["text"] for each in reasons)]:
+            return f"not named: {', '.join(unnamed)}"
         # A good one has only the warnings that it names. No mistake makes a copy hot by the way.
         allowed = {*self.expect, *self.also, *about(GOOD / self.of / "drill.yaml", "It is warned of").split(", ")}
         strict = heavy | found & {"hot-copy"} if self.change else found
