@@ -108,6 +108,7 @@ class CommandFinished(Event):
     """A command ran on `machine`. `exit_status` is None when it timed out or the connection was lost.
 
     `at` is when it finished; `duration` is in seconds; `why` is a few words of intent or empty.
+    `polling` marks a read that the harness made for itself, as opposed to a command of the procedure.
     """
 
     machine: str
@@ -117,6 +118,7 @@ class CommandFinished(Event):
     stderr: str
     duration: float
     why: Message
+    polling: bool = False
 
     @property
     def message(self) -> Message:

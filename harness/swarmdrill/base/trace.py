@@ -71,6 +71,7 @@ BEFORE_PHASE: PhaseHook = ContextVar("swarmdrill_before_phase", default=None)
 AFTER_PHASE: PhaseHook = ContextVar("swarmdrill_after_phase", default=None)
 _current_step: ContextVar[int] = ContextVar("swarmdrill_step", default=0)
 _is_private: ContextVar[bool] = ContextVar("swarmdrill_private", default=False)
+_is_polling: ContextVar[bool] = ContextVar("swarmdrill_polling", default=False)
 _reword: ContextVar[Callable[[BaseException], None] | None] = ContextVar("swarmdrill_reword", default=None)
 _refusal: ContextVar[tuple[type[Exception], ...]] = ContextVar("swarmdrill_refusal", default=())
 
@@ -180,6 +181,11 @@ def private() -> AbstractContextManager[None]:
     return _setting(_is_private, True)
 
 
+def polling() -> AbstractContextManager[None]:
+    """Mark the commands in the block as the harness's own reads, which Allure omits from passing scenarios."""
+    return _setting(_is_polling, True)
+
+
 def command_finished(
     machine: str,
     command: str,
@@ -206,6 +212,7 @@ def command_finished(
             stderr=redact(stderr),
             duration=duration,
             why=as_message(why).redacted(),
+            polling=_is_polling.get(),
         )
     )
 

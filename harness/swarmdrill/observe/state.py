@@ -161,11 +161,12 @@ def state_again(
 def _read_until(
     engine: Engine, holds: Callable[[ClusterState], bool], *, seconds: float = SETTLED_SECONDS
 ) -> ClusterState:
-    return engine.wait(
-        said("the cluster's state is read from {engine}", engine=engine),
-        partial(_is_whole_and_as_wanted, engine, holds),
-        seconds=seconds,
-    )
+    with trace.polling():
+        return engine.wait(
+            said("the cluster's state is read from {engine}", engine=engine),
+            partial(_is_whole_and_as_wanted, engine, holds),
+            seconds=seconds,
+        )
 
 
 def _is_whole_and_as_wanted(engine: Engine, holds: Callable[[ClusterState], bool]) -> Answer[ClusterState]:

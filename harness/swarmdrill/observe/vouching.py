@@ -97,7 +97,7 @@ def doubts(cluster: Cluster) -> Message:
     and has its image. An engine that ended with a panic or a fatal error of its own is Docker's answer, and no doubt of
     the lab.
     """
-    with trace.step("every machine vouches for itself"):
+    with trace.step("every machine vouches for itself"), trace.polling():
         found = cluster.on_each(partial(_doubt, cluster), cluster.machines)
     return in_turn([each for each in found.values() if each], none=UNSAID)
 

@@ -3,8 +3,8 @@
 import os
 import sys
 from collections import Counter, defaultdict
-from collections.abc import Callable, Generator, Iterable, Mapping
-from contextlib import ExitStack
+from collections.abc import Callable, Generator, Iterable, Mapping, Sequence
+from contextlib import ExitStack, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -18,6 +18,7 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, of_error, said
 from swarmdrill.base.plugins import HOST
 from swarmdrill.base.settings import Settings
+from swarmdrill.pytestplugin.brief import BriefOutput, is_brief
 from swarmdrill.pytestplugin.collecting import last_junit
 from swarmdrill.pytestplugin.items import name_of, title_of, trial_of
 from swarmdrill.pytestplugin.record.notes import Notes, broke, record_of
@@ -57,6 +58,9 @@ class Reporting:
         # By worker and node id: a file that is named twice runs twice, perhaps at once.
         self._phases: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
         self.records: list[ScenarioRecord] = []
+        # A command may end the summary with questions and their answers.
+        self.conclusions: Callable[[Sequence[ScenarioRecord]], Sequence[tuple[Message, Message]]] = lambda _: ()
+        self._brief: BriefOutput | None = None
         self._dead: set[object] = set()
         self._held: list[Event] = []
         self._let_go: Callable[[], None] = lambda: None
@@ -81,11 +85,16 @@ class Reporting:
         if teller := self._config.pluginmanager.get_plugin(TELLER):
             self._subscribe(teller)
             return
+        if self._worker and is_brief(self._config):
+            return
         # pytest captures both streams; execnet points a worker's stdout nowhere.
         stream = os.fdopen(os.dup(2 if self._worker else 1), "w", encoding="utf-8", buffering=1)
         host = told(self._config).get(HOST)
         who = f"{self._worker}@{host}" if host else self._worker
         self._subscribe(Console(stream, prefix=f"{who} " if who else ""))
+        if is_brief(self._config):
+            self._brief = BriefOutput(self._config, stream)
+            self._config.pluginmanager.register(self._brief, "swarmdrill-brief")
 
     def _subscribe(self, subscriber: Subscriber) -> Callable[[], None]:
         """Subscribe until the session ends: a later session of this process has its own terminal and files."""
@@ -155,8 +164,9 @@ class Reporting:
             record = self._record(self._phases.pop(run))
             if not self._worker:
                 reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
-                reporter.ensure_newline()
-                reporter.write_line(summary.line(record))
+                with self._brief.finishing(report.nodeid, record.status) if self._brief else nullcontext():
+                    reporter.write_line(summary.line(record))
+                    reporter.flush()
         if not self._worker:
             # A tear-down takes long enough for a kill, so a failure does not wait for it.
             failing = (phases for phases in self._phases.values() if any(each.failed for each in phases.values()))
@@ -173,12 +183,17 @@ class Reporting:
             write_in_place(results, label(record.name, record.trial), record.title, record.status, record.reason)
         return record
 
+    @pytest.hookimpl(trylast=True)
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         """A headline per scenario."""
         self._began = True
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is not None and not self._worker and not self._controls_workers:
             reporter.write_line(f"\n{nodeid}")
+        elif reporter is not None and self._controls_workers:
+            # With -v pytest leaves the node id on an open line, into which a worker would write.
+            reporter.ensure_newline()
+            reporter.flush()
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: object, error: object) -> None:
@@ -212,7 +227,8 @@ class Reporting:
         """Show what broke, build the report, and print the summary."""
         if self._worker:
             return
-        for report in terminalreporter.stats.get("broken", []):
+        without_tracebacks = self._brief and self._config.option.tbstyle == "no"
+        for report in [] if without_tracebacks else terminalreporter.stats.get("broken", []):
             terminalreporter.write_sep(
                 "_", localized(said("broken in {when}: {nodeid}", when=report.when, nodeid=report.nodeid)), red=True
             )
@@ -224,7 +240,10 @@ class Reporting:
         self._came_to_summary = True
         report = self._build_report()
         terminalreporter.write_line("")
-        terminalreporter.write(summary.as_text(self.records, report))
+        if self._brief:
+            terminalreporter.write(summary.as_brief_text(self.records, self._config.get_terminal_writer().fullwidth))
+        else:
+            terminalreporter.write(summary.as_text(self.records, None))
         terminalreporter.write_line(f"  {localized(kept)}")
         for problem in self._too_little():
             terminalreporter.write_line(f"  {localized(problem)}", red=True)
@@ -236,6 +255,8 @@ class Reporting:
             wanted = archives.DRILLED if self._settings.export == "always" else archives.BAD
             for archive in archives.export(stored, reports, archives.place(reports / "export", stored), wanted):
                 terminalreporter.write_line(f"  {archive}")
+        for line in (*summary.conclusion_lines(self.conclusions(self.records)), *summary.report_lines(report)):
+            terminalreporter.write_line(line)
 
     def pytest_unconfigure(self) -> None:
         """Store a checkpoint of a session that did not come to its summary.

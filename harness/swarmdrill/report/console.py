@@ -29,7 +29,7 @@ PLAIN_WAIT_INTERVAL = 10.0
 # Of why it does, in columns.
 LONGEST_REASON = 120
 
-_CLEAR_LINE = "\r\x1b[K"
+CLEAR_LINE = "\r\x1b[K"
 _GREEN, _RED, _YELLOW = "32", "31", "33"
 _SYMBOLS = {StepStatus.OK: "✓", StepStatus.REFUSED: "✓", StepStatus.FAILED: "✗", StepStatus.BROKEN: "!"}
 _ASCII_SYMBOLS = {StepStatus.OK: "+", StepStatus.REFUSED: "+", StepStatus.FAILED: "x", StepStatus.BROKEN: "!"}
@@ -56,11 +56,11 @@ class Console:
 
     def __init__(self, stream: TextIO, *, prefix: str = "", environ: Mapping[str, str] | None = None) -> None:
         environ = variables() if environ is None else environ
-        terminal = stream.isatty()
+        terminal = can_redraw(stream, environ)
         self._stream = stream
         self._prefix = prefix
-        self._live = terminal and not prefix and environ.get("TERM") != "dumb"
-        self._colours = terminal and not environ.get("NO_COLOR") and environ.get("TERM") != "dumb"
+        self._live = terminal and not prefix
+        self._colours = terminal and not environ.get("NO_COLOR")
         self._language = spoken(environ)
         # Japanese terminals draw such marks as wide as they like.
         self._unicode = _can_write(stream, "✓✗…") and self._language == "en"
@@ -143,7 +143,7 @@ class Console:
         doing = self._say(self._wait.message if self._wait else inner[-1].title if inner else UNSAID)
         text = f"{'  ' * self._depth(phase.step)}  {self._say(phase.title)} {self._dots} {doing}".rstrip()
         # The last column stays free: writing there wraps on some terminals, and cannot be cleared then.
-        self._stream.write(_CLEAR_LINE + self._fitting(text, _width(self._stream) - 1))
+        self._stream.write(CLEAR_LINE + self._fitting(text, width_of(self._stream) - 1))
         self._stream.flush()
         self._drawn = True
 
@@ -164,7 +164,7 @@ class Console:
 
     def _erase(self) -> None:
         if self._drawn:
-            self._stream.write(_CLEAR_LINE)
+            self._stream.write(CLEAR_LINE)
             self._drawn = False
 
     def _depth(self, step: int) -> int:
@@ -207,7 +207,12 @@ def _can_write(stream: TextIO, text: str) -> bool:
     return True
 
 
-def _width(stream: TextIO) -> int:
+def can_redraw(stream: TextIO, environ: Mapping[str, str]) -> bool:
+    """Whether `stream` is a terminal that understands escape sequences."""
+    return stream.isatty() and environ.get("TERM") != "dumb"
+
+
+def width_of(stream: TextIO) -> int:
     """Columns of the terminal behind `stream`; asked each time, because windows change their size."""
     try:
         return os.get_terminal_size(stream.fileno()).columns or 80

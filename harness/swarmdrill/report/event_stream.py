@@ -73,7 +73,9 @@ def _finished(record: Record, common: dict[str, Any]) -> Event:
 def _command(record: Record, common: dict[str, Any]) -> Event:
     names = ("machine", "command", "exit_status", "stdout", "stderr", "duration")
     why = from_record(record) if record["why"] else UNSAID
-    return CommandFinished(**common, **{name: record[name] for name in names}, why=why)
+    return CommandFinished(
+        **common, **{name: record[name] for name in names}, why=why, polling=record.get("polling", False)
+    )
 
 
 def _observation(record: Record, common: dict[str, Any]) -> Event:

@@ -4,13 +4,15 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from swarmdrill.base.languages import localized
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import variables
-from swarmdrill.base.text import columns, oneline, padded
+from swarmdrill.base.text import columns, cut, oneline, padded
 from swarmdrill.results.cases import STATUS_WORDS, ScenarioTrials, cases, counted, recalled_title
 from swarmdrill.results.records import ScenarioRecord, ScenarioStatus, overhead
 
 _MARKS: dict[ScenarioStatus, str] = {"passed": "✓", "failed": "✗", "broken": "!", "skipped": "-"}
+# The brief summary gives this many scenarios two lines each, which fits a screen of 24 lines.
+LISTED_SCENARIOS = 6
 
 
 def as_text(records: Sequence[ScenarioRecord], report: Path | str | None) -> str:
@@ -27,14 +29,42 @@ def as_text(records: Sequence[ScenarioRecord], report: Path | str | None) -> str
     lines.append(f"  {_count(records)}")
     if told := _overhead(records):
         lines.append(f"  {told}")
-    if isinstance(report, Path):
-        lines += [
-            localized(said("  report: {report}", report=report)),
-            localized(said("  open it in any browser: one file, no server, no network")),
-        ]
-    elif report:
-        lines.append(localized(said("  no HTML report: {report}", report=report)))
+    return "\n".join([*lines, *report_lines(report)]) + "\n"
+
+
+def as_brief_text(records: Sequence[ScenarioRecord], width: int) -> str:
+    """A summary of one screen, `width` columns wide: failed, broken and repeated scenarios, then the counts."""
+    found = cases(records)
+    bad = [case for status in ("failed", "broken") for case in found if case.status == status]
+    listed = [*bad, *(case for case in found if case.status == "passed" and case.repeated)]
+    lines = ["swarmdrill"]
+    for case in listed[:LISTED_SCENARIOS]:
+        reasons = [each.reason for each in case.records if each.status == case.status and each.reason]
+        lines.append(f"  {_line(case, 0)}")
+        for detail in [*reasons, *case.outcomes(), *case.times()][:1]:
+            text = f"      {oneline(localized(detail))}"
+            # A short list leaves room for reasons that wrap.
+            room = width * max(1, LISTED_SCENARIOS // len(listed))
+            lines.append(text if columns(text) <= room else f"{cut(text, room - 3)}...")
+    if more := len(listed[LISTED_SCENARIOS:]):
+        lines.append(f"  {localized(said('and {number} more, listed above', number=more))}")
+    lines.append(f"  {_count(records)}")
+    if bad:
+        lines.append(f"  {localized(said('The report has the evidence. Add -v to print every step and traceback.'))}")
     return "\n".join(lines) + "\n"
+
+
+def conclusion_lines(conclusions: Sequence[tuple[Message, Message]]) -> list[str]:
+    """Each question above its answer, set off by blank lines."""
+    lines = [line for text, answer in conclusions for line in (f"  {localized(text)}", f"    {localized(answer)}")]
+    return ["", *lines, ""] if lines else []
+
+
+def report_lines(report: Path | str | None) -> list[str]:
+    """The path of the HTML report, or the reason why there is none."""
+    if isinstance(report, Path):
+        return [localized(said("  report: {report}", report=report))]
+    return [localized(said("  no HTML report: {report}", report=report))] if report else []
 
 
 def line(record: ScenarioRecord) -> str:

@@ -16,7 +16,7 @@ and the fields of its type, under their own names:
     StepStarted      id, title, phase (true or false)
     StepFinished     id, title, phase, status (ok, failed, broken), duration (s), error (one line or "")
     CommandFinished  machine, command, exit_status (null: timed out or connection lost), stdout, stderr,
-                     duration (s), why
+                     duration (s), why, polling (true for the harness's own reads; may be absent)
     Observation      machine (or ""), title, text
     Waiting          what, why, elapsed (s), pause (s until the next question)
     VerdictGiven     claims (list), expected, observed, outcome (held, refuted, varied, unknown), engine

@@ -96,9 +96,10 @@ class Engine:
         except questions.NoAnswer as problem:
             error = f"{NO_ANSWER} {problem}"
         seconds = time.monotonic() - started
-        trace.command_finished(
-            self.name, f"GET {question}", exit_status=status, stdout=shown, stderr=error, duration=seconds, why=why
-        )
+        with trace.polling():
+            trace.command_finished(
+                self.name, f"GET {question}", exit_status=status, stdout=shown, stderr=error, duration=seconds, why=why
+            )
         with self._machine_reached():
             if status is None:
                 raise EngineSilent(self.name, what.command, error)

@@ -21,11 +21,12 @@ def read_manifest(machine: Machine, directory: str) -> Manifest:
 
     Raises CommandFailed where the directory is absent, LabBroken where files come and go meanwhile.
     """
-    listed = machine.run(
-        f"cd {directory} && find . -type f -printf '%P\\t%s\\t%m\\n' && echo && "
-        "find . -type f -exec digest-files {} +",
-        why=said("manifest of the copy"),
-    ).stdout.splitlines()
+    with trace.polling():
+        listed = machine.run(
+            f"cd {directory} && find . -type f -printf '%P\\t%s\\t%m\\n' && echo && "
+            "find . -type f -exec digest-files {} +",
+            why=said("manifest of the copy"),
+        ).stdout.splitlines()
     border = listed.index("")
     sums = {}
     for line in listed[border + 1 :]:
@@ -112,7 +113,10 @@ def _beginnings(
     listed = machine.shell.quietly(command)
     shown = f"{len(listed)} characters, not shown"
     duration = time.monotonic() - started
-    trace.command_finished(machine.name, command, exit_status=0, stdout=shown, stderr="", duration=duration, why=why)
+    with trace.polling():
+        trace.command_finished(
+            machine.name, command, exit_status=0, stdout=shown, stderr="", duration=duration, why=why
+        )
     found = {}
     for line in listed.splitlines():
         name, whole, packed = line.split(" ")

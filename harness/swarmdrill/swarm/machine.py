@@ -146,11 +146,13 @@ class Machine:
 
     def engine_log_position(self) -> int:
         """Where the engine's log ends now, in bytes, to ask for what follows later."""
-        return int(self.run(f"{BOTH_LOGS} | wc -c", why=said("mark the engine log")).stdout)
+        with trace.polling():
+            return int(self.run(f"{BOTH_LOGS} | wc -c", why=said("mark the engine log")).stdout)
 
     def engine_log(self, since: int) -> str:
         """The engine's log from byte `since` on."""
-        return self.run(f"{BOTH_LOGS} | tail -c +{since + 1}", why=said("read the engine log"), check=False).stdout
+        with trace.polling():
+            return self.run(f"{BOTH_LOGS} | tail -c +{since + 1}", why=said("read the engine log"), check=False).stdout
 
     def saved_log(self) -> str:
         """All of the engine's log, for `keep_log`."""

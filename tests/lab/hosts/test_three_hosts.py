@@ -123,7 +123,7 @@ def test_a_run_that_is_cancelled_ends_without_a_traceback(product: Product, flee
 
 def test_the_engine_logs_of_a_lab_that_broke_come_back(product: Product, fleet: Fleet) -> None:
     reports = f"--reports-dir={product.tmp_path}/reports0"
-    run = product.start("drill", fleet.option(FULL), reports, "--scenario=full-flow", "--export=failed")
+    run = product.start("drill", fleet.option(FULL), reports, "--scenario=full-flow", "--export=failed", "-v")
     run.wait_until(lambda: "deploy it as stack" in run.text(), "a stack")
     fleet.says(FULL, "docker kill $(docker ps -qf name=manager3)")
     assert run.wait() == ExitStatus.LAB_BROKE, run.text()

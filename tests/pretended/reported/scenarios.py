@@ -62,6 +62,39 @@ def test_wait():
         run("manager1", "docker info")
 
 
+def poll():
+    with trace.phase("restore"):
+        run("manager1", "cp -r swarm-bk swarm")
+        with trace.step("health check"), trace.polling():
+            on_each(lambda machine: run(machine, "df", out="polled output"))
+        with trace.step("wait"):
+            run("manager1", "curl localhost", status=7)
+            run("manager2", "curl localhost")
+            trace.waiting(said("a page"), said("none"), 1)
+            run("manager1", "curl localhost")
+            run("manager2", "curl localhost")
+
+
+@pytest.fixture
+def broken_teardown():
+    poll()
+    yield
+    raise LabBroken(said("the reset failed"))
+
+
+def test_polling_passes():
+    poll()
+
+
+def test_polling_fails():
+    poll()
+    raise ClaimRefuted(said("the stack is gone"))
+
+
+def test_polling_then_teardown_breaks(broken_teardown):
+    poll()
+
+
 def test_odd_text():
     run("manager1", "first\nsecond", out="caf\udce9")
     run("manager1", "x" * 500, status=3)

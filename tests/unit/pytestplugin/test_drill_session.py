@@ -77,7 +77,7 @@ def trials(tmp_path_factory: pytest.TempPathFactory) -> Session:
     """Three trials of the first two scenarios, on two workers."""
     directory = tmp_path_factory.mktemp("trials")
     page = directory / "page.md"
-    return drill(directory, "-n2", "-k", "some", SWARMDRILL_REPEAT="3", GITHUB_STEP_SUMMARY=str(page))
+    return drill(directory, "-n2", "-v", "-k", "some", SWARMDRILL_REPEAT="3", GITHUB_STEP_SUMMARY=str(page))
 
 
 def test_once_node_ids_are_what_they_were(tmp_path: Path) -> None:

@@ -63,7 +63,6 @@ def test_text() -> None:
         "  - Left out                                0.0 s  skipped\n"
         "  1 passed, 1 failed, 1 broken, 1 skipped; scenario times add up to 151.2 s\n"
         "  report: reports/html/index.html\n"
-        "  open it in any browser: one file, no server, no network\n"
     )
 
 

@@ -73,7 +73,7 @@ def test_every_event_is_a_line_with_the_documented_fields(transcript: Transcript
     assert {name: set(event) - common for name, event in by_type.items()} == {
         "StepStarted": {"id", "title", "phase"},
         "StepFinished": {"id", "title", "phase", "status", "duration", "error"},
-        "CommandFinished": {"machine", "command", "exit_status", "stdout", "stderr", "duration", "why"},
+        "CommandFinished": {"machine", "command", "exit_status", "stdout", "stderr", "duration", "why", "polling"},
         "Observation": {"machine", "title", "text"},
         "Waiting": {"what", "why", "elapsed", "pause"},
         "VerdictGiven": {"claims", "expected", "observed", "outcome", "engine"},

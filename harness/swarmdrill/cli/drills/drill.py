@@ -24,15 +24,29 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default=[],
         help=said("run only this one, by its id; may be repeated"),
     )
+    parser.add_argument(
+        "--quick",
+        action="store_true",
+        help=said("set this host up, then run the full flow and the restore of only one manager in parallel"),
+    )
     add_hosts(parser)
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Run pytest on the scenarios; what this command does not know itself goes to pytest."""
     ending = Ending()
-    wanted = {f"--swarmdrill-scenario={id_}": "swarmdrill_scenario=--scenario" for id_ in arguments.scenario}
-    told = pytest_arguments(arguments.rest, wanted, settings, places.scenarios())
     plugins: list[object] = [ending]
+    scenarios, rest = arguments.scenario, arguments.rest
+    if getattr(arguments, "quick", False):
+        from swarmdrill.cli.drills import quick  # noqa: PLC0415  (it loads the installer)
+
+        quick.validate(arguments, settings)
+        if (status := quick.set_up(settings)) is not ExitStatus.GOOD:
+            return status
+        scenarios, rest = [each.scenario for each in quick.QUESTIONS], [f"-n{quick.workers(settings)}", *rest]
+        plugins.append(quick.QuickOutput())
+    wanted = {f"--swarmdrill-scenario={id_}": "swarmdrill_scenario=--scenario" for id_ in scenarios}
+    told = pytest_arguments(rest, wanted, settings, places.scenarios())
     if hosts := listed(arguments.hosts, arguments.host):
         from swarmdrill.cli.drills import elsewhere, order as orders, ready_hosts  # noqa: PLC0415  (most drills are here)
 

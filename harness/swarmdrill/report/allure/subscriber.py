@@ -6,6 +6,7 @@ their step instead, so the tree is built from them and hung on the test or fixtu
 
 import time
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 from uuid import uuid4
 
@@ -34,6 +35,7 @@ from swarmdrill.base.events import (
     Timed,
     TrialObserved,
     VerdictGiven,
+    Waiting,
 )
 from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import said
@@ -41,6 +43,7 @@ from swarmdrill.base.text import padded
 from swarmdrill.report import timeline
 from swarmdrill.report.allure.fixtures import tidy_fixtures
 from swarmdrill.report.allure.interrupted import mark_interrupted
+from swarmdrill.report.allure.polling import PendingStep, PollingFilter
 from swarmdrill.results.claims import as_expected, verdict_words
 
 LONGEST_NAME = 120
@@ -59,7 +62,10 @@ class _Open:
 
     result: Any
     root: int
-    commands: list[Any] = field(default_factory=list)
+    pending: PendingStep
+    is_phase: bool
+    has_waited: bool = False
+    commands: list[PendingStep] = field(default_factory=list)
     last_command: dict[str, "_Repeated"] = field(default_factory=dict)
 
 
@@ -68,7 +74,7 @@ class _Repeated:
     """The last command of one machine within a step, and how often it gave the same answer in a row."""
 
     answer: tuple[str, int | None, str, str]
-    result: Any
+    pending: PendingStep
     times: int = 1
 
 
@@ -77,13 +83,15 @@ class AllureReport:
 
     What happens while neither is open (between tests, after the last fixture) is left out: the transcript
     has it. A command that gives the same answer again and again, as in a wait, becomes one step with
-    "(n times)". Waits are not reported. Without `--alluredir` nothing is.
+    "(n times)". A passing test omits the harness's polling and all but the last attempt of each wait.
+    Without `--alluredir` nothing is reported.
     """
 
     def __init__(self, config: pytest.Config) -> None:
         self._config = config
         tidy_fixtures(config)
         mark_interrupted(config)
+        self._filter = PollingFilter(config)
         self._open: dict[int, _Open] = {}
 
     def __call__(self, event: Event) -> None:
@@ -98,6 +106,8 @@ class AllureReport:
                 name = f"{event.machine}: {localized(event.title)}" if event.machine else event.title
                 if (parent := self._parent(event.step)) is not None:
                     _attach(parent, name, event.text)
+            case Waiting():
+                self._retry(event)
             case VerdictGiven():
                 self._verdict(event)
             case TrialObserved():
@@ -109,7 +119,15 @@ class AllureReport:
         result = self._add(event.step, event.title, event.at)
         if result is not None:
             around = self._open.get(event.step)
-            self._open[event.id] = _Open(result, around.root if around else event.id)
+            pending = self._filter.hold(PendingStep(result, optional=False))
+            self._open[event.id] = _Open(result, around.root if around else event.id, pending, event.phase)
+
+    def _retry(self, event: Waiting) -> None:
+        """The next attempt of a wait supersedes its commands so far."""
+        if wait := self._open.get(event.step):
+            wait.has_waited = True
+            for command in wait.commands:
+                command.optional = True
 
     def _finish(self, event: StepFinished) -> None:
         open_ = self._open.get(event.id)
@@ -120,7 +138,9 @@ class AllureReport:
         if event.status is StepStatus.OK:
             # The caller accepted the command's answer: "no leader yet" is no failure while waiting for one.
             for command in open_.commands:
-                command.status = AllureStatus.PASSED
+                command.result.status = AllureStatus.PASSED
+            # An inner step that only polled, and got its answer at once, has nothing left to show.
+            open_.pending.optional = bool(open_.result.steps) and not (open_.is_phase or open_.has_waited)
         if event.error:
             open_.result.statusDetails = StatusDetails(message=_printable(event.error))
         # Commands of parallel threads arrive in the order of their ends.
@@ -134,18 +154,20 @@ class AllureReport:
         before = around.last_command.get(event.machine) if around else None
         if before is not None and before.answer == answer:
             before.times += 1
-            before.result.name = _command_name(event, before.times)
-            before.result.stop = _milliseconds(event.at)
+            before.pending.optional &= event.polling
+            before.pending.result.name = _command_name(event, before.times)
+            before.pending.result.stop = _milliseconds(event.at)
             return
         result = self._add(event.step, _command_name(event, 1), event.at - event.duration)
         if result is None:
             return
         result.stop = _milliseconds(event.at)
         result.status = _command_status(event.exit_status)
-        _attach(result, said("command and output"), _command_text(event))
+        attach = partial(_attach, result, said("command and output"), _command_text(event))
+        pending = self._filter.hold(PendingStep(result, optional=event.polling, attach=attach))
         if around:
-            around.commands.append(result)
-            around.last_command[event.machine] = _Repeated(answer, result)
+            around.commands.append(pending)
+            around.last_command[event.machine] = _Repeated(answer, pending)
 
     def _verdict(self, event: VerdictGiven) -> None:
         verdict = said(

@@ -20,7 +20,7 @@ def hosts(project: Path) -> Hosts:
 
 
 def test_what_hosts_find_comes_back(hosts: Hosts) -> None:
-    status, text = hosts.drill("-k", "well or no-lab")
+    status, text = hosts.drill("-k", "well or no-lab", "-v")
     assert status == ExitStatus.LAB_BROKE, text
     assert "Vagrant" not in text, "a controller needs none"
     stored = hosts.stored()

@@ -25,7 +25,7 @@ OBSERVED = said("{machine}'s engine does not run", machine="manager2")
 
 def test_people_read_japanese_and_programs_english(project: Path) -> None:
     (project.parent / "scenarios" / "test_it.py").write_text(SCENARIO, encoding="utf-8")
-    done = drill(project, "-n1", "--lang", "ja")
+    done = drill(project, "-n1", "-v", "--lang", "ja")
     assert done.returncode == ExitStatus.FAILED, done.stdout
     japanese = translated(OBSERVED, "ja")
     progress, _, summary = done.stdout.partition("\nswarmdrill\n")

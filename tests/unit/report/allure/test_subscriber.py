@@ -40,7 +40,7 @@ def run_pytest(directory: Path, *arguments: str) -> Path:
         text=True,
         timeout=120,
     )
-    assert "2 failed, 11 passed" in done.stdout, done.stdout + done.stderr
+    assert "3 failed, 13 passed, 1 error" in done.stdout, done.stdout + done.stderr
     return results
 
 
@@ -176,6 +176,27 @@ def test_answers_that_repeat_become_one_step(results: Path) -> None:
     assert len(steps(wait)) == 6
 
 
+def test_a_passing_test_shows_the_procedure_and_the_last_attempt_of_a_wait(results):
+    (restore,) = steps(scenario(results, "test_polling_passes"))
+    assert names(restore) == ["manager1 $ cp -r swarm-bk swarm", "wait"]
+    assert sorted(names(steps(restore)[1])) == ["manager1 $ curl localhost", "manager2 $ curl localhost (2 times)"]
+
+
+def test_failed_tests_and_fixtures_keep_their_polling(results):
+    tests = [scenario(results, name) for name in ("test_polling_fails", "test_polling_then_teardown_breaks")]
+    fixtures = [each for container in read(results, "*-container.json") for each in container.get("befores", [])]
+    (fixture,) = [each for each in fixtures if each["name"] == "broken_teardown"]
+    for item in (*tests, fixture):
+        _, health, wait = steps(steps(item)[0])
+        assert ["polled output" in attachment(results, each) for each in steps(health)] == [True] * 3
+        assert "manager1 $ curl localhost (exit 7)" in names(wait)
+
+
+def test_omitted_commands_leave_no_attachment_files(results):
+    referenced = "".join(path.read_text(encoding="utf-8") for path in results.glob("*.json"))
+    assert [path.name for path in results.glob("*-attachment.*") if path.name not in referenced] == []
+
+
 def test_text_that_is_odd_is_shown_readably(results: Path) -> None:
     test = scenario(results, "test_odd_text")
     first, long = steps(test)
@@ -205,7 +226,7 @@ def test_a_session_fixture_shows_as_set_up_and_tear_down_of_every_test(results: 
         if any(fixture["name"] == "lab" for fixture in container.get("befores", []))
     ]
     (before,), (after,) = lab["befores"], lab["afters"]
-    assert len(lab["children"]) == 13
+    assert len(lab["children"]) == 16
     assert (names(before), names(after)) == (["boot"], ["destroy"])
     assert (after["name"], after["status"]) == ("lab", "passed")
     assert len(steps(steps(before)[0])) == 3
@@ -217,7 +238,7 @@ def test_fixtures_in_which_nothing_happened_are_left_out(results: Path) -> None:
         for container in read(results, "*-container.json")
         for fixture in container.get("befores", []) + container.get("afters", [])
     ]
-    assert fixtures == ["lab", "lab"]
+    assert sorted(fixtures) == ["broken_teardown", "broken_teardown", "lab", "lab"]
 
 
 def test_what_happens_outside_of_every_test_is_left_out_without_harm(results: Path) -> None:
@@ -252,7 +273,7 @@ def test_workers_of_xdist_report_too(tmp_path: Path) -> None:
     results = run_pytest(tmp_path, "-n", "2")
     (restore,) = steps(scenario(results, "test_tree"))
     assert len(steps(steps(restore)[0])) == 3
-    assert len(read(results, "*-result.json")) == 13
+    assert len(read(results, "*-result.json")) == 16
     booted = [
         container
         for container in read(results, "*-container.json")
@@ -269,11 +290,13 @@ def test_without_alluredir_nothing_is_written_and_nothing_breaks(tmp_path: Path)
         def register(self, _plugin: object, _name: str) -> None:
             """Whoever marks interrupted tests listens, without anything to hear."""
 
+    cleanups = []
+
     class Config:
         pluginmanager = Plugins()
 
         def add_cleanup(self, cleanup: Any) -> None:
-            self.cleanup = cleanup
+            cleanups.append(cleanup)
 
     config = Config()
     report = AllureReport(config)  # type: ignore[arg-type]
@@ -281,5 +304,6 @@ def test_without_alluredir_nothing_is_written_and_nothing_breaks(tmp_path: Path)
     report(
         StepFinished(at=1, step=0, id=1, title=said("a"), phase=True, status=StepStatus.OK, duration=1, error=UNSAID)
     )
-    config.cleanup()
+    for cleanup in cleanups:
+        cleanup()
     assert not list(tmp_path.iterdir())

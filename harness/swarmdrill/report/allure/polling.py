@@ -1,0 +1,82 @@
+"""Omit the harness's own polling from the Allure results of tests that pass. The transcript always has it."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+import allure_commons
+import pytest
+from allure_commons.model2 import Status
+
+
+@dataclass
+class PendingStep:
+    """An Allure step whose place in the report depends on the outcome of its test.
+
+    Args:
+        result: the step.
+        optional: omit it from a passing test, unless it still has children or attachments.
+        attach: writes its attachment; called only if the step is kept.
+    """
+
+    result: Any
+    optional: bool
+    attach: Callable[[], None] | None = None
+
+
+class PollingFilter:
+    """Plugin of pytest and allure-commons. Failed, broken and interrupted tests keep every step, in fixtures too."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self._pending: dict[int, PendingStep] = {}
+        self._reports: list[pytest.TestReport] = []
+        self._failed_tests: set[str] = set()
+        config.pluginmanager.register(self, "swarmdrill-polling")
+        allure_commons.plugin_manager.register(self)
+        config.add_cleanup(lambda: allure_commons.plugin_manager.unregister(self))
+
+    def hold(self, step: PendingStep) -> PendingStep:
+        """Decide on `step` when its test or fixture is written. Until then the caller may change `optional`."""
+        self._pending[id(step.result)] = step
+        return step
+
+    def pytest_runtest_logstart(self) -> None:
+        self._reports.clear()
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        self._reports.append(report)
+
+    @allure_commons.hookimpl(tryfirst=True)
+    def report_result(self, result: Any) -> None:
+        keep_all = not self._is_passing()
+        if keep_all:
+            self._failed_tests.add(result.uuid)
+        self._filter(result, keep_all=keep_all)
+
+    @allure_commons.hookimpl(tryfirst=True)
+    def report_container(self, container: Any) -> None:
+        fixtures = [*container.befores, *container.afters]
+        keep_all = (
+            not self._is_passing()
+            or not self._failed_tests.isdisjoint(container.children)
+            or any(fixture.status in (Status.FAILED, Status.BROKEN) for fixture in fixtures)
+        )
+        for fixture in fixtures:
+            self._filter(fixture, keep_all=keep_all)
+
+    def _is_passing(self) -> bool:
+        # An interrupted call leaves no report.
+        ended = any(report.when == "call" or report.skipped for report in self._reports)
+        return ended and not any(report.failed for report in self._reports)
+
+    def _filter(self, parent: Any, *, keep_all: bool) -> None:
+        kept = []
+        for step in parent.steps:
+            self._filter(step, keep_all=keep_all)
+            if pending := self._pending.pop(id(step), None):
+                if pending.optional and not (keep_all or step.steps or step.attachments):
+                    continue
+                if pending.attach:
+                    pending.attach()
+            kept.append(step)
+        parent.steps = kept
