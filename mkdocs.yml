@@ -35,7 +35,7 @@ plugins:
           options:
             docstring_style: google
             filters: ["!^_"]
-            heading_level: 2
+            heading_level: 3
             members_order: source
             separate_signature: true
             show_signature_annotations: true
@@ -46,7 +46,6 @@ plugins:
 
 hooks: [docs/site/hooks.py]
 exclude_docs: |
-  results/
   site/
   images/*.json
 
@@ -66,37 +65,58 @@ markdown_extensions:
 
 nav:
   - index.md
-  - Use it:
+  - Start:
       - install.md
-      - labs.md
+      - quickstart.md
       - limits.md
+  - Back up and recover:
+      - procedures.md
+      - cold-backup.md
+      - runbook.md
+  - Test:
       - certify.md
-      - upgrade.md
-      - upgrade-matrix.md
-      - languages.md
-      - demo.md
-      - timeline.md
-      - challenges.md
-      - training/course.md
-      - training/course.ja.md
-      - training/class.md
-      - training/class.ja.md
-      - scenarios.md
       - inspect.md
-      - nodes.md
-      - machines.md
-      - virtualbox.md
+      - verify.md
+      - upgrade.md
+      - scenarios.md
+  - Operate:
+      - labs.md
       - ci.md
       - many-runs.md
-      - fifty-hosts.md
-  - What was found:
+  - Train:
+      - demo.md
+      - challenges.md
+      - training/course.md
+      - training/class.md
+  - Reference:
+      - cli.md
+      - drill-yaml.md
+      - reasons.md
+      - catalogue.md
+      - machines.md
+      - virtualbox.md
+      - languages.md
+  - Evidence:
+      - findings.md
       - claims.md
       - track-record.md
-      - findings.md
       - recovery.md
+      - recovery-trials.md
+      - restore-odds.md
+      - upgrade-matrix.md
       - performance.md
+      - run-times.md
+      - fifty-hosts.md
       - nightly.md
-  - How it is built:
+  - Develop:
+      - extending.md
+      - api.md
       - architecture.md
-      - what-is-here.md
-      - fresh-machine.md
+      - decisions.md
+      - testing.md
+  - 日本語:
+      - quickstart.ja.md
+      - procedures.ja.md
+      - runbook.ja.md
+      - training/course.ja.md
+      - training/class.ja.md

@@ -1,17 +1,11 @@
-"""Say how long stored drills took: `python docs/site/catalogue_runs.py` writes two tables into docs/performance.md.
-
-One has every run of many scenarios on containers, the other every scenario that ran on virtual machines.
-"""
+"""The site's page of stored run durations: whole runs on containers, and single scenarios on VMs."""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
 
-from swarmdrill.base.text import between
 from swarmdrill.results import store
 from swarmdrill.results.records import StoredRun, overhead, read
 
-PAGE = store.DOCS / "performance.md"
-BEGIN, END = "<!-- {name}: what follows is written by docs/site/catalogue_runs.py -->", "<!-- {name}: end -->"
 HEAD = "| run | engine | scenarios | time | busy | overhead |\n|---|---|---|---|---|---|"
 # Runs of fewer scenarios are not shown: the catalogue had 55 when the first run was stored.
 FEWEST = 50
@@ -60,15 +54,10 @@ def machines() -> str:
     )
 
 
-TABLES = {"runs": catalogue, "machines": machines}
-
-
-def page(text: str) -> str:
-    """The page with the tables between their marks."""
-    for name, table in TABLES.items():
-        text = between(text, BEGIN.format(name=name), END.format(name=name), table())
-    return text
-
-
-if __name__ == "__main__":
-    PAGE.write_text(page(PAGE.read_text(encoding="utf-8")), encoding="utf-8")
+def page() -> str:
+    """Return the page as Markdown."""
+    return (
+        "# Run durations\n\nScenarios and host load differ between runs, so the rows are not a trend. *Busy* is the "
+        "mean number of active labs. *Overhead* is the share of time spent neither in a command nor in a wait.\n\n"
+        f"## Containers\n\n{catalogue()}\n\n## Emulated VMs\n\n{machines()}\n"
+    )

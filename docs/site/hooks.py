@@ -1,7 +1,7 @@
-"""What mkdocs does beside its own work: a page of the API for each folder of the package, and links out of `docs/`."""
+"""MkDocs hooks: add the pages that are not committed, and check links that leave `docs/`."""
 
-import ast
 import re
+import runpy
 from pathlib import Path
 
 from mkdocs.config.defaults import MkDocsConfig
@@ -9,31 +9,32 @@ from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File, Files
 from mkdocs.structure.pages import Page
 
+from nightly import page as nightly_page
+from nightly.record import read_all
+from swarmdrill.report.claims import changes, track_record
+from swarmdrill.report.claims.markdown import as_markdown
+from swarmdrill.results import store
+
 ROOT = Path(__file__).resolve().parents[2]
-PACKAGE = ROOT / "harness" / "swarmdrill"
+SITE = ROOT / "docs" / "site"
 _LINK = re.compile(r"\[(?P<text>[^\]]+)\]\((?P<path>(?:\.\./)+[^)\s#]+)(?P<anchor>#[^)\s]*)?\)")
 
 
-def folders() -> list[Path]:
-    """The package's folders, by name."""
-    return sorted(path.parent for path in PACKAGE.glob("*/__init__.py"))
-
-
-def on_config(config: MkDocsConfig) -> MkDocsConfig:
-    """Put every decision and every page of the API into the navigation."""
-    decisions = sorted(path.name for path in (ROOT / "docs" / "decisions").glob("*.md"))
-    nav = config.nav or []
-    nav.append({"Decisions": [f"decisions/{name}" for name in ["index.md", *decisions] if name]})
-    nav[-1]["Decisions"] = list(dict.fromkeys(nav[-1]["Decisions"]))
-    nav.append({"API": [f"api/{folder.name}.md" for folder in folders()]})
-    config.nav = nav
-    return config
-
-
 def on_files(files: Files, config: MkDocsConfig) -> Files:
-    """Add the pages of the API, which are made from the docstrings."""
-    for folder in folders():
-        files.append(File.generated(config, f"api/{folder.name}.md", content=_page(folder)))
+    """Add the generated pages. The full claims page replaces the committed summary."""
+    matrix = store.collect([store.KEPT])
+    pages = {
+        "claims.md": as_markdown(matrix, changes.frozen_page(store.DOCS)),
+        "track-record.md": track_record.as_markdown(matrix),
+        "nightly.md": nightly_page.render(read_all()),
+        "recovery-trials.md": runpy.run_path(str(SITE / "recovery_times.py"))["page"](matrix.ledger),
+        "run-times.md": runpy.run_path(str(SITE / "catalogue_runs.py"))["page"](),
+        "api.md": (SITE / "api.md").read_text(encoding="utf-8"),
+    }
+    for name, content in pages.items():
+        if existing := files.get_file_from_path(name):
+            files.remove(existing)
+        files.append(File.generated(config, name, content=content))
     return files
 
 
@@ -52,15 +53,3 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
         return match["text"]
 
     return _LINK.sub(named, markdown)
-
-
-def _page(folder: Path) -> str:
-    """The page of one folder: what it is for, and each module with all that is public in it."""
-    name = folder.relative_to(PACKAGE.parent).as_posix().replace("/", ".")
-    text = ast.get_docstring(ast.parse((folder / "__init__.py").read_text(encoding="utf-8"))) or ""
-    modules = sorted(
-        path.relative_to(PACKAGE.parent).with_suffix("").as_posix().replace("/", ".")
-        for path in folder.rglob("*.py")
-        if not path.name.startswith("__")
-    )
-    return f"# {name}\n\n{text}\n\n" + "\n\n".join(f"::: {module}" for module in modules) + "\n"

@@ -1,25 +1,16 @@
-"""Say how long users were not served after a restart: `python -m docs.site.recovery_times` writes docs/recovery.md.
-
-Trials of today's sources and older ones have separate tables: the ledger tells them apart.
-"""
+"""The site's page of recovery times, with current and outdated trials in separate tables."""
 
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from statistics import median
 
 from campaign import profile, tables
-from swarmdrill.base.text import between
 from swarmdrill.report.claims.words import machines
-from swarmdrill.results import store
 from swarmdrill.results.cells import Column
 from swarmdrill.results.ledger import LedgerEntry
 from swarmdrill.results.names import id_of
 from swarmdrill.results.records import ScenarioRecord, StoredRun, Timing
 
-PAGE = store.DOCS / "recovery.md"
-BEGIN, END = "<!-- times: what follows is written by docs/site/recovery_times.py -->", "<!-- times: end -->"
-BACKUPS = "<!-- backups: what follows is written by docs/site/recovery_times.py -->", "<!-- backups: end -->"
-RESTARTS = "<!-- restarts: what follows is written by docs/site/recovery_times.py -->", "<!-- restarts: end -->"
 # The titles of `observe.recovery.timing`.
 TITLES = (
     "recovery after {}",
@@ -120,8 +111,8 @@ def _outcome(record: ScenarioRecord) -> str:
     return record.trial_outcome.outcome if record.trial_outcome else f"without an outcome: {record.status}"
 
 
-def page(text: str, entries: Sequence[LedgerEntry]) -> str:
-    """The page with the tables between their marks."""
+def page(entries: Sequence[LedgerEntry]) -> str:
+    """Return the page as Markdown."""
     times, backups, outcomes = [], [], []
     for title, stored in tables.by_standing(entries).items():
         times.append(_titled(title, timed(stored, RESTORE)))
@@ -130,14 +121,10 @@ def page(text: str, entries: Sequence[LedgerEntry]) -> str:
         outcomes.append(tables.titled(title, restarted, restarts(stored)))
     times.insert(1, tables.shortfall(entries, TIMED_BY[RESTORE], profile.columns()))
     outcomes.insert(1, tables.shortfall(entries, (WORKERS_TOO,), profile.columns()))
-    for marks, parts in (((BEGIN, END), times), (BACKUPS, backups), (RESTARTS, outcomes)):
-        text = between(text, *marks, "\n\n".join(parts))
-    return text
+    intro = "# All recovery trials\n\nMedians in seconds; see the [method](recovery.md#method)."
+    after = ["## After a restore", *times, "## After a backup", *backups]
+    return "\n\n".join([intro, *after, "## Restarting workers and managers together", *outcomes])
 
 
 def _titled(title: str, found: Mapping[Kind, Recoveries]) -> str:
     return tables.titled(title, sum(map(len, found.values())), table(found))
-
-
-if __name__ == "__main__":
-    PAGE.write_text(page(PAGE.read_text(encoding="utf-8"), store.entries([store.KEPT])), encoding="utf-8")

@@ -1,7 +1,7 @@
 """Count all stored restores of some managers, and compare them with the simulation: `python -m docs.site.restore_odds`.
 
 Trials of today's sources and older ones are never counted together. It writes the numbers for the picture
-(`swarmdrill.raft.plot`) and the tables in docs/scenarios.md.
+(`swarmdrill.raft.plot`) and the tables in docs/restore-odds.md.
 """
 
 import json
@@ -25,7 +25,7 @@ from swarmdrill.results.ledger import LedgerEntry
 from swarmdrill.results.names import id_of
 from swarmdrill.results.records import StoredRun
 
-PAGE = store.DOCS / "scenarios.md"
+PAGE = store.DOCS / "restore-odds.md"
 NUMBERS = store.DOCS / "images" / "restore-odds.json"
 BEGIN, END = "<!-- odds: what follows is written by `python -m docs.site.restore_odds` -->", "<!-- odds: end -->"
 ELECTIONS = (
@@ -111,7 +111,7 @@ def table(trials: Sequence[Tried]) -> str:
     The last columns are of the trials that say who began when, and are simulated with these starts.
     """
     rows = [
-        "| restored | the newest state won | 95 % | simulated | p | begun at known times | simulated so | p |",
+        "| restored | the newest state won | 95 % | simulated | p | with start times | expected | p |",
         "|---|---|---|---|---|---|---|---|",
     ]
     for shape, found in sorted(_grouped(trials, lambda each: each.shape).items()):

@@ -11,8 +11,6 @@ ROOT = Path(__file__).resolve().parents[2]
 # The picture is drawn from the numbers that the command before it writes.
 COMMANDS = (
     ".venv/bin/swarmdrill claims --docs",
-    ".venv/bin/python docs/site/catalogue_runs.py",
-    ".venv/bin/python -m docs.site.recovery_times",
     ".venv/bin/python -m docs.site.restore_odds",
     ".venv/bin/python -m swarmdrill.raft.plot --measured docs/images/restore-odds.json"
     " --out docs/images/restore-odds.svg",

@@ -10,7 +10,7 @@ from swarmdrill.results.ledger import LedgerEntry, Standing
 from swarmdrill.results.names import id_of
 from swarmdrill.results.records import StoredRun
 
-TODAY, OLDER = "Trials of today's sources", "Trials of older or unknown sources"
+TODAY, OLDER = "Current trials", "Outdated trials"
 _PROFILE = "[the campaign's profile](../tools/campaign/profile.toml)"
 
 
@@ -24,7 +24,7 @@ def by_standing(entries: Sequence[LedgerEntry]) -> dict[str, list[StoredRun]]:
 
 def titled(title: str, trials: int, rows: str) -> str:
     """A table below its title and its number of trials; without trials, the title alone."""
-    return f"**{title}: {trials}.**" + (f" `make pages` counts them.\n\n{rows}" if trials else "")
+    return f"**{title}: {trials}.**" + (f"\n\n{rows}" if trials else "")
 
 
 def shortfall(entries: Sequence[LedgerEntry], scenarios: Collection[str], columns: Iterable[Column]) -> str:
@@ -45,5 +45,5 @@ def shortfall(entries: Sequence[LedgerEntry], scenarios: Collection[str], column
         return f"Each scenario has the `trials` that {_PROFILE} wants."
     heads = sorted({head for cells in short.values() for head in cells})
     rows = [[code(name), *(cells.get(head, "") for head in heads)] for name, cells in sorted(short.items())]
-    title = f"**Fewer trials of today's sources are stored than {_PROFILE} wants** (stored of wanted):"
+    title = f"**Fewer trials are stored than {_PROFILE} wants** (stored of wanted):"
     return "\n".join([title, "", *table(["scenario", *heads], rows)])

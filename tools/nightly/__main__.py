@@ -9,7 +9,7 @@ import sys
 from collections.abc import Sequence
 from datetime import UTC, datetime
 
-from nightly import page, profile, record
+from nightly import profile, record
 from nightly.night import LOGS, carry_out
 from nightly.record import ROOT, Night
 from swarmdrill.base.errors import ExitStatus, UsageProblem
@@ -50,8 +50,6 @@ def run(only: Sequence[str]) -> int:
     chosen = {name: step for name, step in steps.items() if not only or name in only}
     kept = LOGS if tried else record.KEPT
     night = carry_out(begun(), chosen, lambda so_far: record.write(so_far, kept))
-    if not tried:
-        page.write()
     print(f"kept: {kept / night.id}.json", flush=True)
     if night.is_red:
         return ExitStatus.FAILED
@@ -72,8 +70,8 @@ def begun() -> Night:
 
 def changed() -> bool:
     """Whether the work tree is not the commit; what a night itself leaves does not count."""
-    own = [f":!{path.relative_to(ROOT)}" for path in (record.KEPT, page.PAGE)]
-    return bool(git("status", "--porcelain", "--", ".", *own))
+    own = f":!{record.KEPT.relative_to(ROOT)}"
+    return bool(git("status", "--porcelain", "--", ".", own))
 
 
 def git(*words: str) -> str:

@@ -1,30 +1,14 @@
-"""`docs/nightly.md` has the last run of each step, and every stored night, the newest first."""
+"""The site's nightly page: the last run of each step, and every stored night, the newest first."""
 
 from collections.abc import Sequence
 
 from nightly import profile
-from nightly.record import ROOT, Night, read_all
-from swarmdrill.base.text import between
-
-PAGE = ROOT / "docs" / "nightly.md"
-BEGIN = "<!-- nightly: what follows is written by `make nightly` -->"
-END = "<!-- nightly: end -->"
+from nightly.record import Night
 
 
-def with_nights(page: str, nights: Sequence[Night]) -> str:
-    """The page with these nights, the newest first, between its marks."""
-    return between(page, BEGIN, END, "\n\n".join([_last(nights), *map(_section, nights)]))
-
-
-def write() -> None:
-    """Write all stored nights into the page."""
-    PAGE.write_text(with_nights(PAGE.read_text(encoding="utf-8"), read_all()), encoding="utf-8")
-
-
-def check() -> bool:
-    """Whether the page has exactly the nights that are stored."""
-    page = PAGE.read_text(encoding="utf-8")
-    return page == with_nights(page, read_all())
+def render(nights: Sequence[Night]) -> str:
+    """Return the page as Markdown; `nights` is ordered newest first."""
+    return "\n\n".join(["# Nightly records", _last(nights), *map(_section, nights)])
 
 
 def _last(nights: Sequence[Night]) -> str:

@@ -205,15 +205,7 @@ class TestProfile:
 
 
 class TestPage:
-    """docs/nightly.md."""
-
-    def test_it_has_what_is_stored(self) -> None:
-        assert page.check()
-
-    def test_a_night_that_is_not_on_it_is_seen(self, monkeypatch: pytest.MonkeyPatch, host: Computer) -> None:
-        found = carried_out(host)
-        monkeypatch.setattr(page, "read_all", lambda: [found])
-        assert not page.check()
+    """The site's nightly page."""
 
     def test_it_begins_with_what_each_step_came_to_last(self, host: Computer) -> None:
         """Of a step that a newer night was cut off before, that is what an older one says."""
@@ -221,7 +213,7 @@ class TestPage:
         host.status = 1
         newest = dataclasses.replace(carried_out(host, unit=step()), id="20261126T090000Z-abcdef0")
         cut_off = dataclasses.replace(newest, id="20261127T090000Z-abcdef0", steps=(night.begun("unit", step()),))
-        text = page.with_nights(f"{page.BEGIN}\n{page.END}\n", [cut_off, newest, old]).partition("\n## ")[0]
+        text = page.render([cut_off, newest, old]).partition("\n## ")[0]
         titles = {name: each.title for name, each in profile.steps().items()}
         assert f"| {titles['unit']} | [2026-11-26, abcdef0](nightly/{newest.id}.json) | red |" in text
         assert f"| {titles['lab']} | [2026-11-25, abcdef0](nightly/{old.id}.json) | as expected |" in text
@@ -229,7 +221,7 @@ class TestPage:
 
     def test_red_and_not_possible_are_on_it_with_the_reason(self, host: Computer) -> None:
         host.without, host.status = ("libvirt",), 1
-        text = page.with_nights(f"# A\n{page.BEGIN}\n{page.END}\n", [carried_out(host, vm=step("libvirt"), one=step())])
+        text = page.render([carried_out(host, vm=step("libvirt"), one=step())])
         assert "## 2026-11-25, abcdef0" in text
         assert "| a step | not possible | 2 passed, 0 failed, 1 skipped | no report | 0 s | `make setup" in text
         assert (

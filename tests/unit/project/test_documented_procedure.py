@@ -1,4 +1,4 @@
-"""The procedure in docs/scenarios.md is one: it is made from the page, and what it types is looked at."""
+"""The procedure in docs/extending.md is one: it is made from the page, and what it types is looked at."""
 
 import re
 from typing import Any
@@ -12,13 +12,13 @@ from swarmdrill.procedures.document import DocumentProcedure
 from swarmdrill.procedures.faulty import InterruptedCopy
 from swarmdrill.procedures.unlocking import Unlocking
 
-PAGE = ROOT / "docs" / "scenarios.md"
+PAGE = ROOT / "docs" / "extending.md"
 
 
 @pytest.fixture
 def example() -> dict[str, Any]:
     """What the page's code makes, by name."""
-    section = PAGE.read_text(encoding="utf-8").partition("## A procedure of your own")[2]
+    section = PAGE.read_text(encoding="utf-8").partition("## A procedure")[2]
     (code,) = re.findall(r"```python\n(.*?)```", section, re.DOTALL)
     made: dict[str, Any] = {}
     exec(compile(code, str(PAGE), "exec"), made)

@@ -1,4 +1,4 @@
-"""The documentation: the page that lists every module is of today, and no module lacks its first line."""
+"""The generators of documentation pages."""
 
 import ast
 import importlib.util
@@ -25,19 +25,6 @@ def load(name: str) -> ModuleType:
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
-
-
-def test_the_page_lists_the_modules_of_today() -> None:
-    page = load("what_is_here")
-    assert page.PAGE.read_text(encoding="utf-8") == page.page(), "run: python docs/site/what_is_here.py"
-
-
-def test_the_page_leaves_no_folder_out() -> None:
-    """Those with something in them that git keeps: what a build or an editor leaves has no source in it."""
-    kept = {f"{path.parent.name}/" for path in ROOT.glob("*/*") if path.suffix in (".py", ".md") or path.name == "run"}
-    tests = {f"tests/{path.parent.name}/" for path in (ROOT / "tests").glob("*/*.py")}
-    ignored = {line.lstrip("/") for line in (ROOT / ".gitignore").read_text(encoding="utf-8").splitlines()}
-    assert (kept - ignored - {"tests/"}) | tests <= set(load("what_is_here").BESIDE)
 
 
 def test_every_module_says_what_it_is_for() -> None:
@@ -68,18 +55,6 @@ def test_a_trial_counts_whatever_it_was() -> None:
     ]
 
 
-def test_how_long_users_wait_is_of_all_stored_runs() -> None:
-    times = load("recovery_times")
-    shown = times.PAGE.read_text(encoding="utf-8")
-    assert shown == times.page(shown, store.entries([store.KEPT])), "run: python -m docs.site.recovery_times"
-
-
-def test_how_long_drills_took_is_of_all_stored_runs() -> None:
-    runs = load("catalogue_runs")
-    shown = runs.PAGE.read_text(encoding="utf-8")
-    assert shown == runs.page(shown), "run: python docs/site/catalogue_runs.py"
-
-
 def test_the_odds_are_told_by_company_and_by_engine() -> None:
     odds = load("restore_odds")
     vars(odds)["SIMULATED"] = 10
@@ -105,8 +80,7 @@ def test_older_odds_are_not_pooled_with_today_s() -> None:
 def test_older_times_are_not_pooled_with_today_s() -> None:
     times = load("recovery_times")
     trials = [record(name=times.SCENARIO, times=(Timing(times.TITLE, {"served": s}),)) for s in (10.0, 50.0, 70.0)]
-    marks = "\n".join((times.BEGIN, times.END, *times.BACKUPS, *times.RESTARTS))
-    restores = times.page(marks, [LedgerEntry(a_run(*trials), tuple(Standing))]).partition(times.END)[0]
+    restores = times.page([LedgerEntry(a_run(*trials), tuple(Standing))]).partition("## After a backup")[0]
     today, older = restores.split(f"{OLDER}: 2.")
     for part in (f"{TODAY}: 1.", "10 s (10 to 10)", "Fewer trials"):
         assert part in today
@@ -157,7 +131,7 @@ def test_restarts_of_all_machines_are_counted_with_their_runs() -> None:
 
 def test_the_timeline_is_of_the_run_that_the_page_names() -> None:
     times = load("recovery_times")
-    shown = times.PAGE.read_text(encoding="utf-8")
+    shown = (store.DOCS / "recovery.md").read_text(encoding="utf-8")
     ((picture, run),) = re.findall(r"\((images/\S+\.svg)\).*?\((results/\S+\.json)\)", shown, re.DOTALL)
     (trial,) = (each for each in read(SITE.parent / run).scenarios if each.name == times.SCENARIO)
     assert f"{times.TITLE}: {trial.times[-1].seconds:.1f} s" in (SITE.parent / picture).read_text(encoding="utf-8")

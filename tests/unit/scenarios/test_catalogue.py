@@ -131,6 +131,6 @@ def test_what_a_stored_name_is_called_today(stored: str, today: str) -> None:
 
 
 def test_the_documentation_names_every_file() -> None:
-    said = (ROOT / "docs" / "scenarios.md").read_text(encoding="utf-8")
+    said = (ROOT / "docs" / "catalogue.md").read_text(encoding="utf-8")
     missing = [file.name for file in (ROOT / "scenarios").rglob("test_*.py") if file.stem not in said]
-    assert missing == [], "docs/scenarios.md says nothing of them"
+    assert missing == [], "run: python -m docs.site.references"

@@ -1,6 +1,6 @@
 """`python -m nightly.sabotage [NAME ...]`: drill procedures that look right and are not, and good ones beside them.
 
-With `--docs` what was found is kept, and docs/certify.md says it.
+With `--docs` what was found is kept, and docs/procedures.md says it.
 
 Exit status: 0 where every bad one was caught with its reason and no good one refused, else 1.
 """
@@ -67,7 +67,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m nightly.sabotage", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these")
     parser.add_argument("--side-by-side", type=int, default=3, help="how many at the same time (default 3)")
-    parser.add_argument("--docs", action="store_true", help="keep what was found, for docs/certify.md")
+    parser.add_argument("--docs", action="store_true", help="keep what was found, for docs/procedures.md")
     options = parser.parse_args()
     try:
         lacking = [(case, case.lacking()) for case in cases(options.names)]

@@ -1,4 +1,4 @@
-"""Every case that was drilled, `docs/measured/judge.json`, and what `docs/certify.md` says of the last drill of each.
+"""Every case that was drilled, `docs/measured/judge.json`, and what `docs/procedures.md` shows of the latest drills.
 
 Records are only added. So a case that was once judged wrongly stays in the file, also when it is right today.
 """
@@ -11,7 +11,7 @@ from typing import Annotated, Any
 from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
-from nightly.sabotage.cases import GOOD, ROOT, about, cases
+from nightly.sabotage.cases import GOOD, ROOT, cases
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.stored import OPEN, Text
@@ -20,7 +20,7 @@ from swarmdrill.drill.doubts import DOCKER_FAILED
 from swarmdrill.host import facts
 
 KEPT = ROOT / "docs" / "measured" / "judge.json"
-PAGE = ROOT / "docs" / "certify.md"
+PAGE = ROOT / "docs" / "procedures.md"
 BEGIN = "<!-- judge: what follows is written by `python -m nightly.sabotage --docs` -->"
 END = "<!-- judge: end -->"
 MEGABYTE = 1_000_000
@@ -132,12 +132,13 @@ def check() -> bool:
 
 def _lines(records: Sequence[JudgedCase]) -> Iterable[str]:
     last = last_of_each(records)
-    yield "| procedure | use it where | it loses | came back after | no management | no service | writes | restore |"
-    yield "|---|---|---|---|---|---|---|---|"
+    yield "| Procedure | Recovered from | Management outage | Degraded | Size | Restore |"
+    yield "|---|---|---|---|---|---|"
     for file in sorted(GOOD.glob("*/drill.yaml")):
         drills = [each for each in last if each.good and (each.of or each.case) == file.parent.name]
         yield f"| {' | '.join(_cells(file, [each for each in drills if not each.problem]))} |"
-    yield ""
+    yield "\n## Accuracy of the verdicts\n"
+    yield "The same suite runs sabotaged variants of these procedures. Its expected verdicts are model-labelled.\n"
     yield from (f"- {line}" for line in (*rates(records), *history(records)))
     for each in last:
         if each.problem:
@@ -147,7 +148,6 @@ def _lines(records: Sequence[JudgedCase]) -> Iterable[str]:
 def _cells(file: Path, drills: Sequence[JudgedCase]) -> Iterable[str]:
     """A procedure's row, by its drills that went well."""
     yield f"[{file.parent.name}](../{file.relative_to(ROOT)})"
-    yield from (about(file, words) for words in ("Use it where", "It loses"))
     where = (each.disaster if each.provider == "docker" else f"{each.disaster} ({each.provider})" for each in drills)
     yield ", ".join(where) or "none so far"
     costs = [each.costs for each in drills]

@@ -58,7 +58,7 @@ def _pairs(records: Iterable[DrilledPair]) -> Pairs:
 
 
 def _of_pairs(pairs: Pairs) -> Iterator[str]:
-    yield "| from | to | decisions | how | no management | no answer | engines alone go back |"
+    yield "| From | To | Decisions | Method | Management outage | Service outage | Rollback without restore |"
     yield "|---|---|---|---|---|---|---|"
     for pair, drilled in pairs.items():
         # Where no decision was come to, the seconds may be the lab's.
@@ -68,8 +68,8 @@ def _of_pairs(pairs: Pairs) -> Iterator[str]:
 
 
 def _of_troubles(records: Sequence[DrilledPair]) -> Iterator[str]:
-    yield "## What others reported\n"
-    yield "| reported | what was looked for | verdict | seen |"
+    yield "## Reported bugs\n"
+    yield "| Report | Symptom | Result | Seen in |"
     yield "|---|---|---|---|"
     for trouble in TROUBLES:
         tried = [each for each in records if trouble.id in each.seen]
@@ -82,7 +82,7 @@ def _of_troubles(records: Sequence[DrilledPair]) -> Iterator[str]:
 
 
 def _of_the_rest(records: Sequence[DrilledPair]) -> Iterator[str]:
-    yield "## Every drill in which anything was amiss\n"
+    yield "## Drills with findings\n"
     amiss = [each for each in records if each.reasons or each.refused or each.back]
     for each in amiss:
         yield f"- {_name(each)}, {each.when[:10]}, commit {each.commit}: {SIGNS[each.verdict]}"

@@ -11,7 +11,7 @@ from swarmdrill.base.messages import said
 from swarmdrill.base.settings import PROCEDURES, Settings
 from swarmdrill.demo import shares
 from swarmdrill.report import last_run
-from swarmdrill.report.claims import changes, html, json, markdown, runs, track_record, words
+from swarmdrill.report.claims import html, json, runs, summary, track_record, words
 from swarmdrill.report.claims.amounts import amount
 from swarmdrill.results import seconds, store
 from swarmdrill.results.ledger import todays_records
@@ -65,7 +65,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     if arguments.docs:
         kept = collect([store.KEPT])
         written += [
-            _write(store.DOCS / "claims.md", markdown.as_markdown(kept, changes.frozen_page(store.DOCS))),
+            _write(store.DOCS / "claims.md", summary.as_markdown(kept)),
             _write(store.DOCS / "track-record.md", track_record.as_markdown(kept)),
             _write(seconds.KNOWN, seconds.as_json(store.KEPT)),
             _write(shares.KNOWN, shares.as_json(todays_records(kept.ledger))),

@@ -2,7 +2,6 @@
 
 import json
 import shutil
-from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -11,10 +10,9 @@ import pytest
 from pretended.stored_runs import run_id
 from swarmdrill.cli import main
 from swarmdrill.demo import shares
-from swarmdrill.report.claims import changes, markdown, track_record
+from swarmdrill.report.claims import changes, summary
 from swarmdrill.results import seconds, store as results_store
 from swarmdrill.results.ledger import todays_records
-from swarmdrill.results.matrix import Matrix
 from swarmdrill.results.sources import todays
 
 FIRST, SECOND = run_id(1), run_id(2)
@@ -140,16 +138,17 @@ def test_a_directory_that_is_not_there_is_named(tmp_path: Path, capsys: pytest.C
     assert "there is no such directory" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(
-    ("page", "made"),
-    [
-        ("claims.md", lambda matrix: markdown.as_markdown(matrix, changes.frozen_page(results_store.DOCS))),
-        ("track-record.md", track_record.as_markdown),
-    ],
-)
-def test_the_documentation_is_what_the_stored_runs_say(page: str, made: Callable[[Matrix], str]) -> None:
-    """After a change of the registry, of docs/results, or of what a scenario imports: make claims ARGS=--docs."""
-    assert (results_store.DOCS / page).read_text(encoding="utf-8") == made(results_store.collect([results_store.KEPT]))
+def test_the_summary_counts_refutations_and_marks_them_unexpected(tmp_path: Path, docs: Path) -> None:
+    store(docs / "results", FIRST)
+    store(docs / "results", SECOND, outcome="refuted", engine="28.5.2")
+    assert claims(tmp_path, "--docs") == 0
+    (row,) = (line for line in (docs / "claims.md").read_text(encoding="utf-8").splitlines() if 'id="D1"' in line)
+    assert row.endswith("**unexpected** | 1 of 2 |")
+
+
+def test_the_committed_summary_is_current() -> None:
+    expected = summary.as_markdown(results_store.collect([results_store.KEPT]))
+    assert (results_store.DOCS / "claims.md").read_text(encoding="utf-8") == expected, "run: swarmdrill claims --docs"
 
 
 def test_the_seconds_and_shares_that_come_along_are_what_the_stored_runs_say() -> None:

@@ -1,0 +1,36 @@
+"""The manual agrees with the code."""
+
+import re
+import runpy
+
+import pytest
+
+from pretended import ROOT
+from swarmdrill.cli.main import VERBS
+
+DOCS = ROOT / "docs"
+
+
+@pytest.fixture(scope="module")
+def references():
+    return runpy.run_path(str(DOCS / "site" / "references.py"))
+
+
+@pytest.mark.parametrize("page", ["reasons.md", "drill-yaml.md", "catalogue.md"])
+def test_references_are_current(references, page):
+    committed = (DOCS / page).read_text(encoding="utf-8")
+    assert committed == references["render"](page), "run: python -m docs.site.references"
+
+
+def test_the_command_reference_has_every_command_and_option(references):
+    """Only names are compared, because argparse's layout depends on the Python version."""
+    names = re.compile(r"^(?:## |  --)[a-z-]+", re.MULTILINE)
+    committed = names.findall((DOCS / "cli.md").read_text(encoding="utf-8"))
+    assert committed == names.findall(references["render"]("cli.md")), "run: python -m docs.site.references"
+    assert {"  --offline", *(f"## {name}" for name, verb in VERBS.items() if verb.help)} <= set(committed)
+
+
+@pytest.mark.parametrize("page", ["quickstart", "runbook"])
+def test_translations_have_the_same_commands(page):
+    english, japanese = ((DOCS / f"{page}{end}").read_text(encoding="utf-8") for end in (".md", ".ja.md"))
+    assert english.split("```")[1::2] == japanese.split("```")[1::2] != []
