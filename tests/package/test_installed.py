@@ -35,7 +35,7 @@ def test_the_doctor_looks_and_speaks_of_no_checkout(installed: Installed) -> Non
     assert done.returncode in (0, 1), done.stderr
     assert f"in {installed.python.parents[1]} " in done.stdout
     assert "make " not in done.stdout
-    assert ".venv is not there" not in done.stdout
+    assert ".venv is missing" not in done.stdout
     assert list(installed.empty.iterdir()) == []
 
 

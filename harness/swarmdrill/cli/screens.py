@@ -61,5 +61,5 @@ def serve(port: int, words: Sequence[str]) -> ExitStatus:
 def _require(module: str) -> None:
     if find_spec(module) is None:
         raise UsageProblem(
-            said("{module} is missing, which draws the board: pip install 'swarmdrill[board]'", module=module)
+            said("the full-screen view needs {module}; run `pip install textual textual-serve`", module=module)
         )

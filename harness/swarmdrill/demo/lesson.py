@@ -27,16 +27,16 @@ SCRIPT = Path(__file__).with_name("page") / "scrubber.js"
 # A lesson stays below 2 MB.
 PICTURE_BYTES = 1_300_000
 GLOSSARY: Mapping[Message, Message] = {
-    said("manager"): said("A machine that holds the state of the swarm and may decide about it."),
-    said("leader"): said(
-        "The one manager that decides at the moment; the others follow it, and elect another when it is gone."
+    said("manager"): said("A node that stores the swarm's state and votes on changes to it."),
+    said("leader"): said("The manager that coordinates all changes. If it fails, the others elect a new one."),
+    said("quorum"): said(
+        "A majority of the managers. Without it the swarm cannot be changed, but containers keep running."
     ),
-    said("quorum"): said("More than half of the managers. Without it nothing can be changed, while containers run on."),
-    said("log"): said("All changes of the state, one after the other. Each manager has a copy of its own."),
+    said("log"): said("The ordered list of changes to the state. Each manager has its own copy."),
     said("term"): said("The number of the election that made a leader. It grows with each election."),
     said("last index"): said("The number of the last entry in a manager's log."),
-    said("committed"): said("The last entry of which a manager knows that a majority has it."),
-    said("state"): said("The services, networks, configs and secrets that a log comes to. Each set has a letter."),
+    said("committed"): said("The last entry that a manager knows to be stored on a majority."),
+    said("state"): said("The services, networks, configs and secrets that result from a log. Each state has a letter."),
     said("state directory"): said(
         "/var/lib/docker/swarm: the log, the certificates and the keys of one manager. A backup is a copy."
     ),
@@ -105,5 +105,5 @@ _ANSWERS: Mapping[Outcome, Message] = {
     Outcome.HELD: said("True."),
     Outcome.REFUTED: said("False."),
     Outcome.VARIED: said("Sometimes: it differs from run to run."),
-    Outcome.UNKNOWN: said("Nobody has shown it yet."),
+    Outcome.UNKNOWN: said("This has not been tested yet."),
 }

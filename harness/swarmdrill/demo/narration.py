@@ -20,23 +20,23 @@ class Narration(NamedTuple):
 NARRATIONS = (
     Narration(
         r"^(boot|build|download|hand) |golden",
-        said("The drill needs machines that it may break."),
+        said("The drill needs disposable nodes."),
         said("Three things make a manager: its engine, its log and its certificate."),
     ),
     Narration(
         r"lab\b|reset to|remove .*(box|images)",
-        said("Nothing of the drill stays on this computer."),
+        said("The drill cleans up after itself."),
         said("The drill is over, so this changes no result."),
     ),
     Narration(
         r"^beside the document: .*volume",
-        said("The data of a volume is on one machine's disk, and in no manager's log."),
-        said("No state changes by this step. Can a restore bring a volume back?"),
+        said("Volume data is stored on one node's disk, not in the managers' logs."),
+        said("This step does not change the swarm's state. Can a restore recover a volume?"),
     ),
     Narration(
         r"^make a new one",
         said("This is what an operator without a backup does: a new swarm, with a new log."),
-        said("What is missing, because no compose file has it?"),
+        said("What is missing because no Compose file describes it?"),
     ),
     Narration(
         r"state directory exists",
@@ -45,7 +45,7 @@ NARRATIONS = (
     ),
     Narration(
         r"^copy the state directory|^back up|^backup |^snapshot |backup is kept",
-        said("This is the backup. It has the state of this moment, and no later change."),
+        said("This is the backup. It captures the current state and no later changes."),
         said("Which state is in each backup? Each manager has its own."),
     ),
     Narration(
@@ -65,7 +65,7 @@ NARRATIONS = (
     ),
     Narration(
         r"^copy the backup back|^restore|^roll |get their backups|'s backup$|^give back",
-        said("This is the restore. It changes a manager's own disk, and tells nobody else."),
+        said("This is the restore. It changes only the manager's own disk; other managers are not notified."),
         said("Do all managers hold the same state afterwards?"),
     ),
     Narration(
@@ -76,19 +76,22 @@ NARRATIONS = (
     ),
     Narration(
         r"^start |, and start it$",
-        said("An engine reads its own log and looks for a leader. Without one, the managers elect one."),
-        said("Is there an election, and who stands first? Nobody votes for a log that is older than its own."),
+        said("Docker reads its own log and looks for a leader. If there is none, the managers elect one."),
+        said("Is there an election, and who starts it? No manager votes for a log older than its own."),
         elects=True,
     ),
     Narration(
         r"^stop ",
-        said("A stopped engine writes nothing: its log stays as it is now."),
-        said("Its tasks stop too. Without a majority of managers nobody leads."),
+        said(
+            "A stopped engine cannot change its log. On a server, stop docker.socket too, or any client "
+            "restarts Docker."
+        ),
+        said("Its tasks stop too. Without a majority of managers there is no leader."),
     ),
     Narration(
         r"restart (it|the)|^reboot|goes away and comes|begin again",
         said("A restart shows what is on the disk, and forgets what was only in memory."),
-        said("Does the machine come back as what it was?"),
+        said("Does the node keep its identity and role?"),
     ),
     Narration(
         r"^until |^wait ",
@@ -97,54 +100,47 @@ NARRATIONS = (
     ),
     Narration(
         r"^list |^curl ",
-        said("The drill asks as an operator would."),
+        said("The drill checks the result as an operator would."),
         said("A list says what the leader believes. Only a request shows what runs."),
     ),
     Narration(
         r"damage|^lose |loses|lost$|^kill |cut off|fails|forgets|^delete the list",
-        said("This is the fault, made on purpose."),
+        said("This is the deliberate fault."),
         said("What is left, and on which machine?"),
     ),
     Narration(
         r"rotate the|is rotated",
-        said("A backup has the keys and tokens of its own time."),
-        said("Which of them counts afterwards, the old one or the new one?"),
+        said("A backup contains the keys and tokens that were valid when it was taken."),
+        said("Which is valid afterwards, the old one or the new one?"),
     ),
     Narration(
         r"^(de|pro)mote|join|leave|is a worker|in no swarm|^remove \{|is \{change|swarm anew|new cluster",
-        said("The list of members is in the log too, and it decides how many are a majority."),
+        said("The log also stores the membership, which determines the size of the quorum."),
         said("How many managers count now, and how many of them run?"),
     ),
     Narration(
         r"remove|^(many |one more )?change|changes one|newest|"
         r"\bnew\b|\bgo(es)?\b|anew|something else|^rotate|does not have",
-        said("The swarm goes on. No earlier backup has this change."),
+        said("This change is not in any earlier backup."),
         said("Each change makes the log longer, and so newer."),
     ),
     Narration(
         r"deploy|^create |^write |^make |service|configs|volume",
-        said("The swarm gets something that it can lose."),
+        said("This creates the objects that the drill will check later."),
         said(
-            "Services, networks, configs and secrets go into every manager's log. Files and the data of volumes do not."
+            "Services, networks, configs and secrets are stored in every manager's log. Files and volume data are not."
         ),
     ),
 )
 # For a room, by claim. Of the others the registry's `because` is told.
 EXPLANATIONS: Mapping[str, Message] = {
-    "D1": said(
-        "The log has every change since the swarm began. A manager that starts plays it again, and so has the"
-        " objects back."
-    ),
+    "D1": said("The log records every change. A manager replays it at startup to rebuild the swarm's objects."),
     "D2": said(
-        "A compose file makes only what is written in it. What was made by a command is in the managers' "
-        "logs, and nowhere else."
+        "A Compose file recreates only what it describes. Objects created by hand exist only in the managers' logs."
     ),
-    "D3": said(
-        "Volumes lie in /var/lib/docker/volumes, outside of the state directory. They need a backup of their own."
-    ),
+    "D3": said("Volumes are in /var/lib/docker/volumes, outside the state directory. Back them up separately."),
     "D5": said(
-        "cp -r onto a directory that exists makes swarm/swarm-bk. It reports no error, and the engine never "
-        "looks there."
+        "If the directory exists, cp -r creates swarm/swarm-bk. There is no error, and Docker ignores the copy."
     ),
     "D6": said(
         "To Raft, a restored manager is one that has missed some entries. The others do not vote for its "

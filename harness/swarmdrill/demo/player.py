@@ -13,7 +13,7 @@ from swarmdrill.base.messages import Message, said
 from swarmdrill.demo.pages import INDENT, Page, PageKind
 from swarmdrill.report.chronicle.scenes import Machines
 
-KEYS = said("Enter: on   1, 2, ...: answer   b: back   s12: to step [s12]   q: end")
+KEYS = said("Enter: next   1, 2, ...: answer   b: back   s12: go to [s12]   q: quit")
 
 
 @dataclass(frozen=True)

@@ -32,10 +32,8 @@ def why_it_leads(leader: str, before: Machines, now: Machines) -> Message:
         return said("There was no election: a manager that starts does not unseat a leader.")
     ends = {name: end_of(each.log) for name, each in before.items() if each.log}
     if newer := [name for name, end in ends.items() if end > ends.get(leader, (0, 0))]:
-        return said(
-            "A newer log was on {names}. But a majority is enough, and it had none that was newer.", names=newer
-        )
-    return said("No log was newer than its own, so nobody could refuse it for its log.")
+        return said("A newer log was on {names}, but the managers without one formed a majority.", names=newer)
+    return said("No manager had a newer log, so all of them could vote for it.")
 
 
 def summary(verdicts: Sequence[VerdictGiven], claims: Mapping[str, Claim], *, has_passed: bool) -> Iterator[Message]:
@@ -50,12 +48,14 @@ def summary(verdicts: Sequence[VerdictGiven], claims: Mapping[str, Claim], *, ha
         outcomes, outcome = {each.outcome for each in own}, Outcome.REFUTED if claim.kind == "claim" else Outcome.HELD
         if outcome not in outcomes:
             outcome = own[0].outcome if has_passed and len(outcomes) == 1 else Outcome.UNKNOWN
-        yield said(
-            "In this run, {verdict}: {text}", verdict=verdict_words((claim.id,), outcome), text=recalled(claim.text)
-        )
         expected, why = claim.expected_outcome(own[0].engine), recalled(EXPLANATIONS.get(claim.id, claim.because))
+        text = recalled(claim.text)
+        if claim.kind == "claim" and outcome is Outcome.HELD and expected is Outcome.VARIED:
+            yield said("{claim} held in this run, but is not true in general: {text}", claim=claim.id, text=text)
+        else:
+            yield said("In this run, {verdict}: {text}", verdict=verdict_words((claim.id,), outcome), text=text)
         if why and outcome is not Outcome.UNKNOWN and not claim.mended:
             if expected is Outcome.VARIED:
-                yield said("Why another run can end otherwise: {why}", why=why)
+                yield said("Why results vary: {why}", why=why)
             elif expected is outcome:
                 yield said("Background: {why}", why=why)

@@ -74,15 +74,15 @@ def named(name: str, scenario: str | None = None) -> RecordedRun:
     path = RUNS / f"{name}{ENDING}" if name in names() else Path(places.at_home(name))
     files = [path] if path.is_file() else sorted(path.glob("events*.jsonl"))
     if not files:
-        raise UsageProblem(said("there is no run {name}; `--replay list` names those that there are", name=name))
+        raise UsageProblem(said("recording {name} not found; use `--replay list` to see the recordings", name=name))
     runs = [each for file in files for each in _read(file)]
     if not runs:
         raise UsageProblem(said("{name} has no scenario", name=name))
     chosen = [(called, run) for called, run in runs if scenario in (None, called, id_of(called))]
     if len(chosen) > 1 and len(dict(chosen)) == 1:
-        raise UsageProblem(said("{name} has that scenario more than once: name one file of events", name=name))
+        raise UsageProblem(said("{name} contains that scenario more than once; specify one events file", name=name))
     if len(chosen) != 1:
-        raise UsageProblem(said("{name}: say one of its scenarios too: {there:;}", name=name, there=sorted(dict(runs))))
+        raise UsageProblem(said("{name}: specify one of its scenarios: {there:;}", name=name, there=sorted(dict(runs))))
     return chosen[0][1]
 
 
@@ -92,7 +92,7 @@ def _read(file: Path) -> Iterator[tuple[str, RecordedRun]]:
     except _UNREADABLE as problem:
         raise UsageProblem(said("{file} is no recorded run: {problem}", file=file, problem=problem)) from None
     if any(isinstance(each, ScenarioFinished) and each.status not in get_args(ScenarioStatus) for each in events):
-        raise UsageProblem(said("{file} is of a newer swarmdrill", file=file))
+        raise UsageProblem(said("{file} requires a newer version of swarmdrill", file=file))
     starts = {at: event for at, event in enumerate(events) if isinstance(event, ScenarioStarted)}
     for at, end in pairwise([*starts, len(events)]):
         yield label(starts[at].name, starts[at].trial), RecordedRun(starts[at].title, tuple(events[at:end]), about)
@@ -102,7 +102,7 @@ def _unpacked(file: Path) -> tuple[Message, list[Event]]:
     with gzip.open(file, "rt", encoding="utf-8") as lines:
         head, *records = map(json.loads, lines)
     if head["format"] > FORMAT:
-        raise UsageProblem(said("{file} is of a newer swarmdrill", file=file))
+        raise UsageProblem(said("{file} requires a newer version of swarmdrill", file=file))
     about = said("Drilled with Docker {engine}, {day}.", engine=head["engine"], day=head["recorded"])
     return about, [event for record in records if (event := event_of(record))]
 

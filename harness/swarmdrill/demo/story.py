@@ -33,14 +33,24 @@ SHOWN_LINES = 8
 # What the harness adds to a command, so that it knows how that ended.
 _ADDED = (" && ! pgrep -x dockerd", " || systemctl is-failed --quiet docker")
 _OF_RAFT = ("candidate", "voted", "refused", "leader", "conflict", "panic")
-_YES_NO = {Outcome.HELD: said("yes, it does"), Outcome.REFUTED: said("no, it does not")}
-_NOBODY_TELLS = said("nobody can tell")
+_YES_NO = {Outcome.HELD: said("Yes."), Outcome.REFUTED: said("No.")}
+_OPPOSITE = {Outcome.HELD: Outcome.REFUTED, Outcome.REFUTED: Outcome.HELD}
+# Expectations that are asked as their negation, so that "yes" is not always the right answer.
+_NEGATED = {
+    "every manager shows the newest state; {chosen}, the {restored}, was restored": said(
+        "One manager was restored. Will any manager show something other than the newest state?"
+    ),
+    "every manager's own log has all of the newest state": said(
+        "Will any manager's own log be missing part of the newest state?"
+    ),
+}
+_NOBODY_TELLS = said("The result is unknown.")
 _ENDINGS = {
-    "passed": said("The drill is over. All came about as this project expects it."),
-    "failed": said("The drill failed: the lab was well, and something did not come about as expected."),
-    "broken": said("The lab broke. What was not decided before that says nothing about Docker."),
-    "skipped": said("The drill was skipped: it cannot be done on these machines."),
-    "cut off": said("The run was cut off here. How it would have ended is not known."),
+    "passed": said("The drill passed. All results were as expected."),
+    "failed": said("The drill failed: the lab was healthy, but a result was unexpected."),
+    "broken": said("The lab broke. Unfinished checks say nothing about Docker."),
+    "skipped": said("The drill was skipped because these nodes do not support it."),
+    "cut off": said("The run was interrupted here, so its result is unknown."),
 }
 
 
@@ -124,7 +134,7 @@ class _Storyteller:
         self._phases[event.id] = []
         self._step += 1
         told = narration_of(event.title)
-        prose = (said("Why: {why}", why=told.why), said("Look: {look}", look=told.look)) if told else ()
+        prose = (said("Why: {why}", why=told.why), said("Watch for: {look}", look=told.look)) if told else ()
         yield Page(PageKind.STEP, self._say(event.title).strip(), tuple(map(self._say, prose)))
         machines, states = self._chronicle.machines, self._chronicle.states
         held = sorted({each.state for each in machines.values() if each.state})
@@ -140,7 +150,11 @@ class _Storyteller:
                 for letter in held
             ]
             question = self._say(said("Which state will the leader hold after this step?"))
-            yield Page(PageKind.QUESTION, question, choices=tuple(map(self._say, [*choices, said("nobody will lead")])))
+            yield Page(
+                PageKind.QUESTION,
+                question,
+                choices=tuple(map(self._say, [*choices, said("no leader will be elected")])),
+            )
 
     def _who_won(self, event: StepFinished) -> Page:
         """Machines are looked at after a step that went well. After any other the last look may be an old one."""
@@ -148,7 +162,7 @@ class _Storyteller:
         leaders = leaders_of(machines)
         is_known = event.status is StepStatus.OK and all(m.role is not EngineRole.UNKNOWN for m in machines.values())
         if is_known and not leaders:
-            return Page(PageKind.ANSWER, self._say(said("Nobody leads at this moment.")), solution=len(held) + 1)
+            return Page(PageKind.ANSWER, self._say(said("There is currently no leader.")), solution=len(held) + 1)
         if not is_known or len(leaders) > 1 or not (state := machines[leaders[0]].state):
             return Page(PageKind.ANSWER, self._say(_NOBODY_TELLS))
         answer = said("{leader} leads, and holds state {state}.", leader=leaders[0], state=state)
@@ -213,14 +227,17 @@ class _Storyteller:
         self._verdicts.append(event)
         if not is_asked(event, self._claims):
             return
-        question = said("Does it come about? {expected}", expected=event.expected)
+        negated = _NEGATED.get(event.expected.key)
+        question = negated or said("Will this be true? {expected}", expected=event.expected)
+        answer = _OPPOSITE.get(event.outcome, event.outcome) if negated else event.outcome
         yield Page(PageKind.QUESTION, self._say(question), choices=tuple(map(self._say, _YES_NO.values())))
         prose = [said("seen: {observed}", observed=event.observed)]
         if share := share_of(self._scenario, event.expected):
-            came, runs = share
-            prose.append(said("This varies: it came about in {came} of {runs} stored runs.", came=came, runs=runs))
-        solution = [*_YES_NO].index(event.outcome) + 1 if event.outcome in _YES_NO else 0
-        word = self._say(_YES_NO.get(event.outcome, _NOBODY_TELLS))
+            held, runs = share
+            came = runs - held if negated else held
+            prose.append(said("This varies: it was true in {came} of {runs} stored runs.", came=came, runs=runs))
+        solution = [*_YES_NO].index(answer) + 1 if answer in _YES_NO else 0
+        word = self._say(_YES_NO.get(answer, _NOBODY_TELLS))
         yield self._with_machines(
             Page(PageKind.ANSWER, word, tuple(map(self._say, prose)), self._taken(), solution=solution)
         )

@@ -26,7 +26,7 @@ from swarmdrill.report.chronicle.scenes import EngineRole, Machines, MachineStat
 TICK_SECONDS, PAGE_SECONDS, SHOWN_PAGES = 0.1, 4.0, 12
 _BAD = "bold #ffffff on #b84a00"
 _ROLES = {EngineRole.LEADER: "bold reverse", EngineRole.CRASHED: _BAD}
-_KEYS = said("space: step   b: back   1-9: answer   p: play or pause   e: explain   q: end")
+_KEYS = said("space: step   b: back   1-9: answer   p: play or pause   e: explain   q: quit")
 
 
 class StoryScreen(App[None]):
@@ -139,7 +139,7 @@ class StoryScreen(App[None]):
         self.query_one("#below", VerticalScroll).scroll_end(animate=False)
         keys = [_KEYS, *([said("s: shell")] if self._lab and self._lab.shell else [])]
         if self._wants_shell:
-            keys = [said("A shell on which machine? Press the number of its column.")]
+            keys = [said("Press a node's column number to open a shell on it.")]
         self.query_one("#keys", Static).update(Text("   ".join(map(localized, keys))))
 
     def _explanation(self) -> list[Message]:
@@ -150,7 +150,7 @@ class StoryScreen(App[None]):
             *(said("state {letter}: {objects}", letter=letter, objects=objects) for letter, objects in states.items()),
             UNSAID,
             said("The newest log, by the term and then the index of its last entry: {names}.", names=newest),
-            said("A leader needs the votes of a majority. Nobody votes for a log that is older than its own."),
+            said("A leader needs a majority of the votes. No manager votes for a log older than its own."),
             said("A follower answers with its leader's state, whatever its own log holds."),
         ]
 

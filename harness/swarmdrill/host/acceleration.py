@@ -69,24 +69,22 @@ def probe(kernel: Path | None = None) -> Acceleration:
         return emulation(said("no {device}", device=KVM))
     flag = next((flag for flag in ("vmx", "svm") if flag in _cpu_flags()), None)
     if flag is None:
-        return emulation(
-            said("{device} is there, but the CPU announces neither vmx nor svm: it cannot run a kernel", device=KVM)
-        )
+        return emulation(said("{device} exists but is unusable: the CPU reports neither vmx nor svm", device=KVM))
     if not os.access(KVM, os.R_OK | os.W_OK):
         # libvirt runs QEMU as a user of its own, which may have the access that this one lacks.
         return _kvm(
             said(
-                "{device} and {flag} are there; not tried, because this user may not open {device}",
+                "{device} and {flag} are present; not tested, because this user cannot open {device}",
                 device=KVM,
                 flag=flag,
             )
         )
     if kernel is None:
-        return _kvm(said("{device} and {flag} are there; no kernel was booted to try", device=KVM, flag=flag))
+        return _kvm(said("{device} and {flag} are present; no test kernel was booted", device=KVM, flag=flag))
     started = time.monotonic()
     problem = boot_problem(kernel, "kvm")
     if problem:
-        return emulation(said("{device} and {flag} are there, but {problem}", device=KVM, flag=flag, problem=problem))
+        return emulation(said("{device} and {flag} are present, but {problem}", device=KVM, flag=flag, problem=problem))
     return _kvm(said("{device} booted a kernel in {seconds:.1f} s", device=KVM, seconds=time.monotonic() - started))
 
 
@@ -126,16 +124,12 @@ def boot_problem(kernel: Path, accelerator: str, timeout: float = BOOT_PROBE_SEC
     except OSError as problem:
         return said("{program} does not work: {problem}", program=program, problem=problem)
     if done.status is None:
-        return said(
-            "a kernel booted with it hung for {timeout:.0f} s {last}", timeout=timeout, last=_last_said(done.stdout)
-        )
+        return said("the test kernel hung for {timeout:.0f} s {last}", timeout=timeout, last=_last_said(done.stdout))
     if "Kernel panic - not syncing: VFS" in done.stdout:
         return ""
-    return said(
-        "a kernel booted with it died, status {status} {last}", status=done.status, last=_last_said(done.stdout)
-    )
+    return said("the test kernel exited with status {status} {last}", status=done.status, last=_last_said(done.stdout))
 
 
 def _last_said(output: str) -> str:
     lines = [line.strip() for line in output.split("\n") if line.strip()]
-    return said("(it said last: {line})", line=lines[-1]) if lines else said("(it said nothing)")
+    return said("(last output: {line})", line=lines[-1]) if lines else said("(no output)")

@@ -79,7 +79,7 @@ def examine_any() -> ToolFinding:
 def examine() -> ToolFinding:
     """Whether set-up chose a client, and the client still works."""
     if not os.access(link(), os.X_OK):
-        return ToolFinding(problem=said("none is chosen"))
+        return ToolFinding(problem=said("no client selected"))
     found = tools.examine(str(link().readlink()), minimum=MINIMUM)
     return ToolFinding(f"{found.version} ({link().readlink()})" if found.version else "", found.problem)
 

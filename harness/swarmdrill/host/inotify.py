@@ -34,7 +34,7 @@ def examine() -> ToolFinding:
     """Whether it is enough for any number of labs that a host of this kind carries."""
     there = limit()
     few = said(
-        "{there}, which is enough for {machines} machines; more of them need {enough}",
+        "{there}, enough for {machines} nodes; raise it to {enough} for more",
         there=there,
         machines=machines(),
         enough=ENOUGH,
@@ -47,8 +47,9 @@ def require(wanted: int) -> None:
     if machines() < wanted:
         raise UsageProblem(
             said(
-                "{wanted} machines that are containers need {needed} inotify instances, and this host allows {there}: "
-                "run `{setup}`, or `sysctl -w fs.inotify.max_user_instances={enough}` as root, or fewer labs at a time",
+                "{wanted} container nodes need {needed} inotify instances, but this host allows {there}: run "
+                "`{setup}`, or `sysctl -w fs.inotify.max_user_instances={enough}` as root, or use fewer labs at a "
+                "time",
                 wanted=wanted,
                 needed=wanted * PER_MACHINE + RESERVED,
                 there=limit(),

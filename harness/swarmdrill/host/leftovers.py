@@ -29,19 +29,19 @@ def end_processes(mark: str) -> None:
             if name != spared:
                 _send(pid, sent, mark)
         try:
-            wait_until(said("the lab's processes end"), partial(_processes_gone, mark), timeout=KILL_SECONDS)
+            wait_until(said("the lab's processes exit"), partial(_processes_gone, mark), timeout=KILL_SECONDS)
         except ConditionNotMet as problem:
             left = problem
         else:
             return
-    raise LabBroken(said("processes of a lab that is removed do not end: {left}", left=left))
+    raise LabBroken(said("could not stop the lab's processes: {left}", left=left))
 
 
 def _processes_gone(mark: str) -> Answer[None]:
     """No process with the mark is left."""
     left = processes(mark)
     return (
-        NotYet(said("still there: {left:,}", left=[f"{pid} {name}" for pid, name in left.items()]))
+        NotYet(said("still running: {left:,}", left=[f"{pid} {name}" for pid, name in left.items()]))
         if left
         else Done(None)
     )

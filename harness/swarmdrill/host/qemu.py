@@ -20,9 +20,10 @@ def minimum(acceleration: Acceleration) -> Version:
 def because(acceleration: Acceleration) -> str:
     """Why it has to be that version."""
     if acceleration.driver != "qemu":
-        return said("older ones were never tried")
+        return said("older versions are untested")
     return said(
-        "older ones corrupt machines whose processor is emulated, as here ({reason}); with KVM {under_kvm} will do",
+        "older versions corrupt emulated VMs, and this host needs emulation ({reason}); with KVM, "
+        "{under_kvm} is enough",
         reason=acceleration.reason,
         under_kvm=tools.dotted(UNDER_KVM),
     )

@@ -121,9 +121,7 @@ def require_scratch() -> None:
         )
     # What Python takes last, where all others are full or read-only: nobody wants sockets in a repository.
     if place is None or (not wanted and place == Path.cwd()):
-        raise UsageProblem(
-            said("no directory for temporary files can be written: free some space in /tmp, or set TMPDIR")
-        )
+        raise UsageProblem(said("no writable temporary directory: free some space in /tmp, or set TMPDIR"))
     free = shutil.disk_usage(place).free
     if free < SCRATCH_BYTES:
         raise UsageProblem(

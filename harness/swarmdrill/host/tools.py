@@ -67,7 +67,7 @@ def examine(program: str, flag: str = "--version", minimum: Version = ()) -> Too
     if done.status is None:
         return ToolFinding(
             problem=said(
-                "{path} does not work: {flag} was not answered within {answer_seconds} s",
+                "{path} does not work: {flag} timed out after {answer_seconds} s",
                 path=path,
                 flag=flag,
                 answer_seconds=_ANSWER_SECONDS,
@@ -78,7 +78,7 @@ def examine(program: str, flag: str = "--version", minimum: Version = ()) -> Too
         printed = (done.stdout.strip().splitlines() or ["nothing"])[0]
         return ToolFinding(
             problem=said(
-                "{path} {flag} ended with status {status} and said: {printed}",
+                "{path} {flag} exited with status {status}: {printed}",
                 path=path,
                 flag=flag,
                 status=done.status,

@@ -79,10 +79,10 @@ def set_up(provider: str, docker_host: str, table: Sequence[Requirement] = ()) -
         print(f"{this}: {localized(of_error(problem))}", file=sys.stderr)
         return ExitStatus.BAD_REQUEST
     except steps.StepFailed as problem:
-        print(localized(said("{this}: this failed:\n  {problem}", this=this, problem=problem)), file=sys.stderr)
+        print(localized(said("{this}: a step failed:\n  {problem}", this=this, problem=problem)), file=sys.stderr)
         return ExitStatus.FAILED
     except KeyboardInterrupt:
-        print(localized(said("\n{this}: interrupted; the next one goes on from here", this=this)), file=sys.stderr)
+        print(localized(said("\n{this}: interrupted; run it again to resume", this=this)), file=sys.stderr)
         return ExitStatus.INTERRUPTED
     return ExitStatus.GOOD
 

@@ -114,8 +114,7 @@ def install(packages: Sequence[str], prefix: Sequence[str]) -> None:
     if absent:
         raise steps.UserMustAct(
             said(
-                "this system's package archive has no {absent:,}: install it as its makers describe, then run "
-                "`{setup}` again",
+                "the package sources do not provide {absent:,}: install it from upstream, then run `{setup}` again",
                 absent=absent,
                 setup=how_to("setup"),
             )

@@ -50,7 +50,7 @@ def source() -> AptSource:
             text = turn(file.read_text(encoding="utf-8"), release, suite)
             if text:
                 return AptSource(suite, file.suffix, text)
-    raise Absent(said("no Debian archive is configured here whose backports could have it"))
+    raise Absent(said("no Debian mirror is configured, so backports are unavailable"))
 
 
 def install(packages: Sequence[str], minimum: Version, prefix: Sequence[str]) -> None:
@@ -68,7 +68,7 @@ def install(packages: Sequence[str], minimum: Version, prefix: Sequence[str]) ->
         try:
             apt.update(prefix, (*lists, *only), what=said("the package list of {suite}", suite=backports.suite))
         except steps.StepFailed as problem:
-            raise Absent(said("{suite} cannot be had:\n  {problem}", suite=backports.suite, problem=problem)) from None
+            raise Absent(said("{suite} is unavailable:\n  {problem}", suite=backports.suite, problem=problem)) from None
         offered = apt.candidate(packages[0], (*lists, *both))
         if tools.as_numbers(offered) < minimum:
             raise Absent(said("{suite} has {version}", suite=backports.suite, version=offered or said("none")))

@@ -12,24 +12,22 @@ def choose() -> None:
     """
     suitable = client.suitable()
     if not suitable:
-        raise steps.StepFailed(said("docker --version\n  there is no docker client that works and is new enough"))
+        raise steps.StepFailed(said("docker --version\n  no working Docker client of a supported version was found"))
     first, *others = suitable
     link = client.link()
     if link.exists() and not link.is_symlink():
-        raise steps.UserMustAct(
-            said("{link} is no link that set-up made: move it away, or give another --state-dir", link=link)
-        )
+        raise steps.UserMustAct(said("{link} was not created by setup: move it, or use another --state-dir", link=link))
     path, version = first.path, first.version
     there = [f"{each.path} {each.version}" for each in others]
     with (
         steps.step(
-            "take {path} {version} as the docker client; also here: {others:,}",
+            "use {path} {version} as the Docker client; also found: {others:,}",
             path=path,
             version=version,
             others=there,
         )
         if there
-        else steps.step("take {path} {version} as the docker client", path=path, version=version)
+        else steps.step("use {path} {version} as the Docker client", path=path, version=version)
     ):
         link.parent.mkdir(parents=True, exist_ok=True)
         link.unlink(missing_ok=True)

@@ -77,7 +77,9 @@ class Daemon:
 
     def _failed(self, what: Message) -> steps.StepFailed:
         written = self.log.read_text(encoding="utf-8", errors="replace") if self.log.exists() else ""
-        message = said("{command}\n  {what}; {log} ends:", command=shlex.join(self.command), what=what, log=self.log)
+        message = said(
+            "{command}\n  {what}; last lines of {log}:", command=shlex.join(self.command), what=what, log=self.log
+        )
         return steps.StepFailed(message, steps.last_lines(written))
 
     def pid(self) -> int | None:
@@ -111,7 +113,7 @@ class Daemon:
                 if not _ended(handle, timeout):
                     raise steps.StepFailed(
                         said(
-                            "kill {process}\n  {name} did not end within {seconds:.0f} s; see {log}",
+                            "kill {process}\n  {name} did not exit within {seconds:.0f} s; see {log}",
                             process=recorded,
                             name=self.name,
                             seconds=timeout,

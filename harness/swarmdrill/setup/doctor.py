@@ -21,12 +21,12 @@ def requirements_table(table: Sequence[Requirement], findings: Mapping[str, Tool
 
     `remedy` is the command that gets what is missing.
     """
-    rows: list[tuple[str, ...]] = [("", said("what"), said("on this machine"), said("what for"))]
+    rows: list[tuple[str, ...]] = [("", said("what"), said("on this machine"), said("purpose"))]
     for each in table:
         found = findings[each.name]
         mark = MARKS[found.ok] if found.ok or not each.optional else "-"
         rows.append((mark, each.name, found.problem or found.version, each.why))
     lines = aligned([*map(localized, row)] for row in rows)
     if not complete(table, findings):
-        lines.append(localized(said("`{remedy}` gets what is missing", remedy=remedy)))
+        lines.append(localized(said("run `{remedy}` to install what is missing", remedy=remedy)))
     return "\n".join(lines)

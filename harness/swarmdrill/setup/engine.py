@@ -40,8 +40,8 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
     if not host.is_usual:
         raise steps.UserMustAct(
             said(
-                "the engine at {address} does not answer ({error}): start it, or use this host's own ({usual}): "
-                "--docker-host, DOCKER_HOST or the client's context says another one",
+                "the engine at {address} does not answer ({error}): start it, or select the local engine ({usual})"
+                " with --docker-host, DOCKER_HOST or the Docker context",
                 address=host.engine,
                 error=answer.error,
                 usual=address.USUAL,
@@ -57,11 +57,11 @@ def start(host: Host, daemon: Daemon | None = None) -> None:
     if answer.error:
         who = said("the engine was started")
         if running is not None:
-            who = said("dockerd runs already (process {process})", process=running)
+            who = said("dockerd is already running (process {process})", process=running)
         raise steps.StepFailed(
             said(
-                "docker version\n  {who} and does not answer within {seconds} s ({error}): see its log (`journalctl "
-                "--unit docker`, or where it was started), then run `{setup}` again",
+                "docker version\n  {who} but did not answer within {seconds} s ({error}): check its log "
+                "(`journalctl --unit docker`, or where it was started), then run `{setup}` again",
                 who=who,
                 seconds=service.START_SECONDS,
                 error=answer.error,
@@ -108,8 +108,8 @@ def stop(daemon: Daemon | None = None) -> bool:
 
 
 _JOIN_GROUP = said(
-    "a Docker Engine runs, and this user may not use it: join its group, then run `{setup}` again:\n"
-    '  sudo usermod -aG docker "$USER" && newgrp docker',
+    "this user cannot access Docker: join the docker group, then run `{setup}` again:\n  sudo usermod "
+    '-aG docker "$USER" && newgrp docker',
     setup=how_to("setup"),
 )
 
@@ -158,7 +158,7 @@ def allow_many_machines() -> None:
     prefix = apt.privilege()
     if prefix is None:
         raise steps.StepFailed(said("root is needed: {command}", command=by_hand))
-    with steps.step("allow {number} inotify instances until the next start of this host", number=inotify.ENOUGH):
+    with steps.step("allow {number} inotify instances until the next reboot", number=inotify.ENOUGH):
         if prefix:
             steps.run([*prefix, "sh", "-c", line], timeout=_LIMIT_SECONDS)
             return

@@ -38,16 +38,16 @@ def examine(root: Path) -> ToolFinding:
     venv = root / ".venv"
     stamp = venv / STAMP
     if not venv.exists():
-        return ToolFinding(problem=said(".venv is not there"))
+        return ToolFinding(problem=said(".venv is missing"))
     if not stamp.exists():
-        return ToolFinding(problem=said(".venv was not finished"))
+        return ToolFinding(problem=said(".venv is incomplete"))
     if stamp.read_text(encoding="utf-8") != fingerprint(root):
-        return ToolFinding(problem=said(".venv is not what requirements.lock and pyproject.toml say now"))
+        return ToolFinding(problem=said(".venv does not match requirements.lock and pyproject.toml"))
     python = examine_program(str(venv / "bin" / "python"))
     series = dotted(as_numbers(python.version)[:2])
     # The interpreter is a link to the system's, which an upgrade can remove or make another series.
     if not python.ok or not (venv / "lib" / f"python{series}").is_dir():
-        return ToolFinding(problem=said(".venv was made with a Python that is no longer there"))
+        return ToolFinding(problem=said(".venv was created with a Python that no longer exists"))
     return ToolFinding(f"Python {python.version}")
 
 
@@ -57,7 +57,7 @@ def build(root: Path) -> None:
     python = str(venv / "bin" / "python")
     # Not the environment's own interpreter, should set-up run with that: it is about to be removed.
     base = getattr(sys, "_base_executable", None) or sys.executable
-    with steps.step("make the Python environment .venv"):
+    with steps.step("create the Python environment .venv"):
         steps.run([base, "-m", "venv", "--clear", str(venv)], timeout=_VENV_SECONDS)
     pip = [python, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-deps", "--no-compile"]
     # The locks name everything that is needed, and without isolation nothing is fetched that they do not pin. Python

@@ -41,8 +41,8 @@ def set_up(table: Sequence[Requirement], *, drill: str = "") -> None:
     for each in missing:
         _make(each, left_out)
     for name, reason in left_out.items():
-        print(localized(said("left out: {name}: {reason}", name=name, reason=reason)))
-    print(localized(said("set up: `{drill}` runs the drill", drill=drill or how_to("drill"))))
+        print(localized(said("skipped: {name}: {reason}", name=name, reason=reason)))
+    print(localized(said("setup complete; run `{drill}` to start a drill", drill=drill or how_to("drill"))))
 
 
 def _cannot_be_had(each: Requirement, left_out: Mapping[str, Message]) -> Message:
@@ -90,8 +90,7 @@ def _install_packages(wanted: Sequence[Requirement], left_out: dict[str, Message
         if not found.ok and each.name not in left_out:
             raise UserMustAct(
                 said(
-                    "{name} is installed and will not do: {problem}; install it as its makers describe, then run "
-                    "`{setup}` again",
+                    "{name} is installed but unusable: {problem}; install it from upstream, then run `{setup}` again",
                     name=each.name,
                     problem=found.problem,
                     setup=how_to("setup"),

@@ -62,8 +62,8 @@ def stop(daemons: Sequence[Daemon] | None = None) -> bool:
 
 
 _JOIN_GROUP = said(
-    "libvirt runs, and this user may not use it: join its group, then run `{setup}` again:\n"
-    '  sudo usermod -aG libvirt "$USER" && newgrp libvirt',
+    "this user cannot access libvirt: join the libvirt group, then run `{setup}` again:\n  sudo usermod"
+    ' -aG libvirt "$USER" && newgrp libvirt',
     setup=how_to("setup", "libvirt"),
 )
 

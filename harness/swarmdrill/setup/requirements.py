@@ -61,7 +61,7 @@ def _python() -> ToolFinding:
     # Debian splits venv off: without its package the module is there and cannot make an environment.
     importlib.invalidate_caches()
     if importlib.util.find_spec("venv") is None or importlib.util.find_spec("ensurepip") is None:
-        return ToolFinding(version, said("this Python cannot make virtual environments"))
+        return ToolFinding(version, said("this Python cannot create virtual environments"))
     return ToolFinding(version)
 
 
@@ -101,9 +101,7 @@ def _vagrant_libvirt() -> ToolFinding:
     if tools.as_numbers(version) >= VAGRANT_LIBVIRT:
         return ToolFinding(tools.version_in(version) or version)
     needed = tools.dotted(VAGRANT_LIBVIRT)
-    return ToolFinding(
-        problem=said("Vagrant has no plugin vagrant-libvirt of version {needed} or later", needed=needed)
-    )
+    return ToolFinding(problem=said("the Vagrant plugin vagrant-libvirt {needed} or later is missing", needed=needed))
 
 
 def _mmdebstrap() -> ToolFinding:
@@ -139,10 +137,10 @@ _ALWAYS: tuple[Requirement, ...] = (
         ("docker-cli|docker.io",),
     ),
     Requirement(
-        "docker in use", said("is the client that is run, whatever PATH has"), client.examine, make=setup_client.choose
+        "docker in use", said("pins the Docker client, regardless of PATH"), client.examine, make=setup_client.choose
     ),
     Requirement("iproute2", said("finds a free subnet"), lambda: tools.examine("ip", "-V"), ("iproute2",)),
-    Requirement("OpenSSH client", said("reaches the machines"), _ssh, ("openssh-client",)),
+    Requirement("OpenSSH client", said("connects to the nodes"), _ssh, ("openssh-client",)),
     Requirement(
         "mmdebstrap",
         said("builds the machines' root file system from Debian packages"),
@@ -150,7 +148,9 @@ _ALWAYS: tuple[Requirement, ...] = (
         ("mmdebstrap", "debian-archive-keyring", *(("uidmap",) if os.geteuid() != 0 else ())),
     ),
     Requirement("Node.js", said("runs the report's generator"), _node, ("nodejs", "npm"), optional=True, minimum=NODE),
-    Requirement("Python environment", said("has the harness and what it needs"), _environment, make=_make_environment),
+    Requirement(
+        "Python environment", said("contains swarmdrill and its dependencies"), _environment, make=_make_environment
+    ),
     Requirement(
         "report generator",
         said("makes the HTML report"),
@@ -166,7 +166,7 @@ _ALWAYS: tuple[Requirement, ...] = (
 _CHECKOUT = (
     Requirement(
         "bubblewrap",
-        said("keeps this project's unit tests away from this host"),
+        said("isolates the unit tests from this host"),
         lambda: tools.examine("bwrap"),
         ("bubblewrap",),
         optional=True,
@@ -185,17 +185,17 @@ def _docker(docker_host: str) -> tuple[Requirement, ...]:
 
     return (
         Requirement("dockerd", said("is this host's Docker Engine"), dockerd, ("docker.io",)),
-        Requirement("iptables", said("connects machines that are containers"), iptables, ("iptables",)),
+        Requirement("iptables", said("connects container nodes"), iptables, ("iptables",)),
         Requirement(
             "inotify instances",
-            said("let systemd run in many machines that are containers"),
+            said("lets systemd run in many container nodes"),
             inotify.examine,
             make=setup_engine.allow_many_machines,
             optional=True,
         ),
         Requirement(
             "Docker Engine",
-            said("runs machines that are containers"),
+            said("runs container nodes"),
             lambda: engine.examine(this_host(docker_host)),
             make=lambda: setup_engine.start(this_host(docker_host)),
         ),
@@ -204,11 +204,11 @@ def _docker(docker_host: str) -> tuple[Requirement, ...]:
 
 def _disks() -> tuple[Requirement, ...]:
     made = Requirement(
-        "mke2fs", said("makes machines' disks"), lambda: tools.examine("mke2fs", "-V", MKE2FS), ("e2fsprogs",)
+        "mke2fs", said("creates VM disks"), lambda: tools.examine("mke2fs", "-V", MKE2FS), ("e2fsprogs",)
     )
     # mke2fs copies the owners of a directory's files, which without root are those that fakeroot remembers.
     owners = Requirement(
-        "fakeroot", said("keeps the owners of their files"), lambda: tools.examine("fakeroot"), ("fakeroot",)
+        "fakeroot", said("preserves file ownership in VM disks"), lambda: tools.examine("fakeroot"), ("fakeroot",)
     )
     return (made,) if os.geteuid() == 0 else (made, owners)
 
@@ -216,10 +216,10 @@ def _disks() -> tuple[Requirement, ...]:
 def _libvirt() -> tuple[Requirement, ...]:
     found = acceleration.of_this_host()
     return (
-        Requirement("libvirt client", said("asks libvirt"), lambda: tools.examine("virsh"), ("libvirt-clients",)),
+        Requirement("libvirt client", said("controls libvirt"), lambda: tools.examine("virsh"), ("libvirt-clients",)),
         # It depends on iptables or nftables, whichever it works with.
         Requirement("libvirtd", said("is this host's libvirt"), _libvirtd, ("libvirt-daemon-system",)),
-        Requirement("dnsmasq", said("gives machines addresses"), lambda: tools.examine("dnsmasq"), ("dnsmasq-base",)),
+        Requirement("dnsmasq", said("assigns addresses to VMs"), lambda: tools.examine("dnsmasq"), ("dnsmasq-base",)),
         Requirement(
             "QEMU",
             said("runs virtual machines"),
@@ -243,11 +243,11 @@ def _libvirt() -> tuple[Requirement, ...]:
 
 def _virtualbox() -> tuple[Requirement, ...]:
     return (
-        Requirement("qemu-img", said("converts machines' disks"), lambda: tools.examine("qemu-img"), ("qemu-utils",)),
+        Requirement("qemu-img", said("converts VM disks"), lambda: tools.examine("qemu-img"), ("qemu-utils",)),
         *_disks(),
         Requirement(
             "syslinux",
-            said("makes machines' disks start"),
+            said("makes VM disks bootable"),
             virtualbox.examine_boot_loader,
             ("syslinux", "syslinux-common", "mtools", "dosfstools", "fdisk"),
         ),

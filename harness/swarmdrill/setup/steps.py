@@ -54,10 +54,10 @@ def run(command: Sequence[str], *, timeout: float, env: Mapping[str, str] | None
     except OSError as problem:
         raise StepFailed(said("{command}\n  cannot start: {problem}", command=shown, problem=problem)) from problem
     if done.status is None:
-        late = said("{command}\n  was not done after {seconds:.0f} s", command=shown, seconds=timeout)
+        late = said("{command}\n  timed out after {seconds:.0f} s", command=shown, seconds=timeout)
         raise StepFailed(late, last_lines(done.stdout))
     if not done.ok:
-        ended = said("{command}\n  ended with status {status}", command=shown, status=done.status)
+        ended = said("{command}\n  exited with status {status}", command=shown, status=done.status)
         raise StepFailed(ended, last_lines(done.stdout))
     return done.stdout
 

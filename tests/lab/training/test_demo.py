@@ -27,7 +27,7 @@ def test_it_is_told_and_can_be_told_again(product: Product) -> None:
     assert run.wait() == ExitStatus.GOOD, run.text()
     assert "state C: config/newest" in run.text()
     again = product.swarmdrill("demo", "--lang=en", f"--replay={product.tmp_path / 'reports' / 'demo'}")
-    assert "The drill is over." in again.stdout
+    assert "The drill passed." in again.stdout
     assert again.stdout in run.text()
 
 
@@ -44,6 +44,6 @@ def test_a_drill_that_dies_is_no_verdict(product: Product) -> None:
     run, drills = begun(product, "stop the docker service")
     os.kill(drills, signal.SIGKILL)
     assert run.wait() == ExitStatus.LAB_BROKE
-    assert "The run was cut off" in run.text()
+    assert "The run was interrupted" in run.text()
     product.swarmdrill("status")
     assert leftovers(f"run-{drills}") == {}

@@ -76,7 +76,7 @@ def test_no_place_for_temporary_files_can_be_written(tmp_path: Path) -> None:
     script = f"for p in {places}; do mount --bind $p $p; mount -o remount,bind,ro $p; done; swarmdrill up"
     assert said(script, tmp_path, **elsewhere) == (
         2,
-        ["no directory for temporary files can be written: free some space in /tmp, or set TMPDIR"],
+        ["no writable temporary directory: free some space in /tmp, or set TMPDIR"],
     )
     assert sorted(ROOT.iterdir()) == before
 

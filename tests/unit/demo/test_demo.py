@@ -115,12 +115,12 @@ def test_without_a_name_every_scenario_is_listed(capsys: pytest.CaptureFixture[s
 @pytest.mark.parametrize(
     ("words", "problem"),
     [
-        (["--replay=nothing"], "there is no run nothing"),
+        (["--replay=nothing"], "recording nothing not found"),
         (["nothing"], "there is no scenario nothing"),
         (["full-flow", "--auto=1e300"], "say 0 to 3600 seconds"),
         (["--from=99", f"--replay={NAMES[0]}"], "that run has"),
         (["full-flow", "--serve=70000"], "say a port from"),
-        (["nothing", f"--replay={NAMES[0]}"], "say one of its scenarios too: damaged-restore"),
+        (["nothing", f"--replay={NAMES[0]}"], "specify one of its scenarios: damaged-restore"),
         (["--replay=list", "--lang=fr"], "--lang fr: choose en, ja"),
     ],
 )
@@ -139,7 +139,7 @@ def test_a_file_that_is_no_run_is_named(tmp_path: Path, capsys: pytest.CaptureFi
 def test_a_newer_format_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (file := tmp_path / f"it{recorded.ENDING}").write_bytes(gzip.compress(b'{"format": 99}'))
     assert main.main(["demo", "--replay", str(file)]) == ExitStatus.BAD_REQUEST
-    assert "is of a newer swarmdrill" in capsys.readouterr().err
+    assert "requires a newer version of swarmdrill" in capsys.readouterr().err
 
 
 PAGES = [
@@ -177,7 +177,8 @@ def test_the_language_is_the_locales(monkeypatch: pytest.MonkeyPatch, variable: 
 
 
 @pytest.mark.parametrize(
-    ("endings", "problem"), [(["failed", "passed"], "more than once"), (["novel"], "of a newer"), ([], "no scenario")]
+    ("endings", "problem"),
+    [(["failed", "passed"], "more than once"), (["novel"], "requires a newer"), ([], "no scenario")],
 )
 def test_no_ending_is_told_in_place_of_another(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], endings: list[str], problem: str

@@ -56,7 +56,7 @@ def test_each_recorded_run_is_a_lesson(tmp_path: Path, name: str, language: str)
     assert all(later <= earlier + 1 for earlier, later in zip(read.headings, read.headings[1:], strict=False))
     # A question is read before its answer.
     seen = "".join(read.seen)
-    assert translated(lesson.said("Think first. Then look."), language) in seen
+    assert translated(lesson.said("Predict each result, then check it"), language) in seen
     assert translated(lesson.said("seen: {observed}", observed=""), language).strip() not in seen
     # Once more, it replaces its own page and is the same.
     assert main.main(words) == ExitStatus.GOOD

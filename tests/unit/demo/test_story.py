@@ -60,10 +60,25 @@ def test_the_room_is_asked_which_state_wins(name: str, wins: str) -> None:
     assert [wins in each for each in pages[at].choices] == [pages[at + 1].solution == number for number in (1, 2, 3)]
 
 
+@pytest.mark.parametrize(
+    ("outcome", "answer"),
+    [(Outcome.HELD, ("No.", 2)), (Outcome.REFUTED, ("Yes.", 1)), (Outcome.UNKNOWN, ("The result is unknown.", 0))],
+)
+def test_a_negated_question_has_the_opposite_answer(outcome: Outcome, answer: tuple[str, int]) -> None:
+    pages = told(changed(VerdictGiven, outcome=outcome), PageKind.QUESTION, PageKind.ANSWER)
+    answers = [pages[at + 1] for at, page in enumerate(pages) if "Will any manager" in page.heading]
+    assert [(page.heading, page.solution) for page in answers] == [answer, answer]
+
+
+def test_a_claim_that_varies_is_not_presented_as_a_rule() -> None:
+    (ending,) = told(ONE, PageKind.ENDING)
+    assert [line.split()[0] for line in ending.prose if "not true in general" in line] == ["R2"]
+
+
 def test_a_step_that_broke_is_no_answer() -> None:
     answers = told(changed(StepFinished, status=StepStatus.BROKEN, error=quoted("no route")), PageKind.ANSWER)
     (answer,) = (page for page in answers if any(line.startswith("[broken]") for line in page.lines))
-    assert (answer.heading, answer.marked(1)) == ("nobody can tell", None)
+    assert (answer.heading, answer.marked(1)) == ("The result is unknown.", None)
     assert any(line.endswith(" s: no route") for line in answer.lines)
 
 
@@ -90,10 +105,10 @@ def test_a_claim_is_not_told_by_its_precondition() -> None:
 @pytest.mark.parametrize(
     ("key", "why"),
     [
-        ("make objects that have something to lose", "The swarm gets something"),
+        ("make objects that have something to lose", "This creates the objects"),
         ("reboot {stuck:,}", "A restart shows"),
         ("make a new one, and deploy from the compose file", "This is what an operator"),
-        ("beside the document: remove the volume", "The data of a volume"),
+        ("beside the document: remove the volume", "Volume data"),
     ],
 )
 def test_a_word_does_not_bring_the_reason_of_another_step(key: str, why: str) -> None:
@@ -108,7 +123,7 @@ def test_no_two_endings_are_told_alike() -> None:
 def test_a_share_is_told_where_it_varies() -> None:
     name = next(each for each in recorded.names() if each.startswith("restore-some"))
     answers = told(recorded.named(name).events, PageKind.ANSWER)
-    assert "This varies: it came about in" in "".join(line for page in answers for line in page.prose)
+    assert "This varies: it was true in" in "".join(line for page in answers for line in page.prose)
 
 
 def test_a_step_is_announced_before_anything_of_it_is_asked_for() -> None:

@@ -35,13 +35,13 @@ def test_a_device_that_the_cpu_does_not_support_is_not_chosen(qemu: Shim, cpu: s
     acceleration.CPUINFO.write_text(cpu)
     found = probe(KERNEL)
     assert found.driver == "qemu"
-    assert "is there, but the CPU announces neither vmx nor svm" in found.reason
+    assert "exists but is unusable: the CPU reports neither vmx nor svm" in found.reason
 
 
 def test_device_and_flag_are_kvm_and_the_reason_says_that_nothing_was_booted(qemu: Shim) -> None:
     found = probe()
     assert (found.driver, found.cpu, found.boot_seconds) == ("kvm", "host-passthrough", 30)
-    assert found.reason.endswith("and svm are there; no kernel was booted to try")
+    assert found.reason.endswith("and svm are present; no test kernel was booted")
 
 
 def test_a_device_that_this_user_may_not_open_is_not_tried(qemu: Shim, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -49,7 +49,7 @@ def test_a_device_that_this_user_may_not_open_is_not_tried(qemu: Shim, monkeypat
     monkeypatch.setattr(os, "access", lambda *_: False)
     found = probe(KERNEL)
     assert found.driver == "kvm", "QEMU runs as another user"
-    assert "not tried, because this user may not open" in found.reason
+    assert "not tested, because this user cannot open" in found.reason
 
 
 def test_a_kernel_that_boots_is_the_proof(qemu: Shim, tmp_path: Path) -> None:
@@ -65,25 +65,23 @@ def test_a_kernel_that_boots_is_the_proof(qemu: Shim, tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("does", "problem"),
     [
-        ("echo Assertion failed >&2; exit 134", "died, status 134 (it said last: Assertion failed)"),
-        ("echo Linux version 6.12; echo double fault; exit 0", "died, status 0 (it said last: double fault)"),
-        ("exit 1", "died, status 1 (it said nothing)"),
+        ("echo Assertion failed >&2; exit 134", "exited with status 134 (last output: Assertion failed)"),
+        ("echo Linux version 6.12; echo double fault; exit 0", "exited with status 0 (last output: double fault)"),
+        ("exit 1", "exited with status 1 (no output)"),
     ],
 )
 def test_a_kernel_that_dies_refutes_the_device(qemu: Shim, does: str, problem: str) -> None:
     qemu(acceleration.QEMU, does)
     found = probe(KERNEL)
     assert (found.driver, found.cpu) == ("qemu", "Nehalem")
-    assert f"are there, but a kernel booted with it {problem}" in found.reason
+    assert f"are present, but the test kernel {problem}" in found.reason
 
 
 def test_a_kernel_that_hangs_refutes_the_device_and_is_ended(
     qemu: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     qemu(acceleration.QEMU, f"echo $$ > {tmp_path}/pid; echo Decompressing; exec sleep 60")
-    assert boot_problem(KERNEL, "kvm", timeout=0.5) == (
-        "a kernel booted with it hung for 0 s (it said last: Decompressing)"
-    )
+    assert boot_problem(KERNEL, "kvm", timeout=0.5) == ("the test kernel hung for 0 s (last output: Decompressing)")
     assert not Path("/proc", (tmp_path / "pid").read_text().strip()).exists()
 
 

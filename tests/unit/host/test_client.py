@@ -50,7 +50,7 @@ def test_the_first_in_path_is_taken_and_the_others_are_named(
     new = another(tmp_path / "local", "28.2.2")
     setup_client.choose()
     assert client.in_use() == Client(str(new), "28.2.2")
-    assert f"take {new} 28.2.2 as the docker client; also here: {old} 20.10.24" in capsys.readouterr().out
+    assert f"use {new} 28.2.2 as the Docker client; also found: {old} 20.10.24" in capsys.readouterr().out
 
 
 def test_what_was_taken_is_run_whatever_stands_first_later(link: Path, debian: Shim, tmp_path: Path) -> None:
@@ -71,7 +71,7 @@ def test_without_a_choice_it_is_the_first_in_path(link: Path, debian: Shim) -> N
     program = debian("docker", says("26.1.5"))
     assert client.path() == str(program)
     assert client.first_in({"PATH": "/x", "HOME": "/y"}) == {"PATH": "/x", "HOME": "/y"}
-    assert client.examine().problem == "none is chosen"
+    assert client.examine().problem == "no client selected"
 
 
 def test_one_that_went_away_is_not_run(link: Path, debian: Shim, tmp_path: Path) -> None:
@@ -104,7 +104,7 @@ def test_one_program_in_two_directories_is_one(link: Path, debian: Shim, tmp_pat
 
 
 def test_none_that_will_do_is_an_error_and_leaves_what_was_there(link: Path, debian: Shim) -> None:
-    with pytest.raises(StepFailed, match="no docker client that works and is new enough"):
+    with pytest.raises(StepFailed, match="no working Docker client of a supported version"):
         setup_client.choose()
     assert not link.parent.exists()
     assert client.examine_any().problem == "docker is missing"

@@ -24,13 +24,13 @@ def test_more_are_refused_in_one_line_that_says_what_to_do() -> None:
     with pytest.raises(UsageProblem) as refused:
         inotify.require(27)
     assert str(refused.value).startswith(
-        "27 machines that are containers need 132 inotify instances, and this host allows 128: run `"
+        "27 container nodes need 132 inotify instances, but this host allows 128: run `"
     )
     assert "sysctl -w fs.inotify.max_user_instances=1024" in str(refused.value)
 
 
 def test_set_up_has_something_to_do_until_there_are_enough() -> None:
-    assert inotify.examine().problem == "128, which is enough for 26 machines; more of them need 1024"
+    assert inotify.examine().problem == "128, enough for 26 nodes; raise it to 1024 for more"
     inotify.LIMIT.write_text("1024\n")
     assert inotify.examine().ok
 

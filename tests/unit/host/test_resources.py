@@ -36,7 +36,7 @@ def test_no_place_at_all(monkeypatch: pytest.MonkeyPatch) -> None:
 
     monkeypatch.setattr(tempfile, "gettempdir", gettempdir)
     monkeypatch.delenv("TMPDIR")
-    with pytest.raises(UsageProblem, match="no directory for temporary files can be written"):
+    with pytest.raises(UsageProblem, match="no writable temporary directory"):
         resources.require_scratch()
 
 
@@ -44,7 +44,7 @@ def test_the_working_directory_is_no_place(monkeypatch: pytest.MonkeyPatch) -> N
     """Python takes it where all others are full: sockets would lie in a repository."""
     monkeypatch.setattr(tempfile, "tempdir", str(Path.cwd()))
     monkeypatch.delenv("TMPDIR")
-    with pytest.raises(UsageProblem, match="no directory for temporary files can be written"):
+    with pytest.raises(UsageProblem, match="no writable temporary directory"):
         resources.require_scratch()
 
 

@@ -161,7 +161,7 @@ def test_an_engine_that_will_not_end_is_reported_not_killed(dockerd: Daemon, shi
     dockerd.start(ready.exists, timeout=10)
     pid = dockerd.pid()
     assert pid is not None
-    with pytest.raises(steps.StepFailed, match="did not end within 0 s"):
+    with pytest.raises(steps.StepFailed, match="did not exit within 0 s"):
         dockerd.stop(timeout=0.2)
     assert dockerd.pid() == pid
     os.kill(pid, 9)

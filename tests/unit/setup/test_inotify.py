@@ -21,7 +21,7 @@ def test_root_raises_it(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureF
     monkeypatch.setattr(apt, "privilege", lambda: ())
     allow_many_machines()
     assert inotify.limit() == inotify.ENOUGH
-    assert "until the next start of this host" in capsys.readouterr().out
+    assert "until the next reboot" in capsys.readouterr().out
 
 
 def test_a_user_with_sudo_raises_it(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:

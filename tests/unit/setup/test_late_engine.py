@@ -65,7 +65,9 @@ def test_one_that_never_answers_is_said_with_its_process(
     process(tmp_path / "proc" / "77", "dockerd", "pid:[1]")
     late(shim, tmp_path, asked=1_000_000)
     monkeypatch.setattr(service, "START_SECONDS", 1)
-    with pytest.raises(steps.StepFailed, match=r"dockerd runs already \(process 77\) and does not answer within 1 s"):
+    with pytest.raises(
+        steps.StepFailed, match=r"dockerd is already running \(process 77\) but did not answer within 1 s"
+    ):
         engine.start(this_host(), nothing(tmp_path))
 
 

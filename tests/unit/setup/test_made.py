@@ -59,14 +59,14 @@ class TestEnvironment:
     def test_its_python_is_gone_or_another(self, root: Path) -> None:
         python = root / ".venv" / "bin" / "python"
         python.write_text("#!/bin/sh\necho Python 3.13.0\n")
-        assert "no longer there" in environment.examine(root).problem
+        assert "no longer exists" in environment.examine(root).problem
         python.unlink()
         python.symlink_to(root / "nonexistent" / "python3.11")
-        assert "no longer there" in environment.examine(root).problem
+        assert "no longer exists" in environment.examine(root).problem
 
     def test_it_was_not_finished(self, root: Path) -> None:
         (root / ".venv" / environment.STAMP).unlink()
-        assert environment.examine(root).problem == ".venv was not finished"
+        assert environment.examine(root).problem == ".venv is incomplete"
 
 
 def test_the_generator_is_installed_from_its_lock_once(shim: Shim, tmp_path: Path) -> None:

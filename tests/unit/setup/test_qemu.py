@@ -135,7 +135,7 @@ def test_which_version_will_do_depends_on_the_acceleration(
 def test_an_old_one_is_refused_with_the_reason(shim: Shim) -> None:
     shim("qemu-system-x86_64", "echo QEMU emulator version 7.2.18")
     problem = qemu.examine(EMULATED).problem
-    assert problem.startswith("this is QEMU 7.2.18, 10.0 or later is needed: older ones corrupt machines")
+    assert problem.startswith("this is QEMU 7.2.18, 10.0 or later is needed: older versions corrupt emulated VMs")
     assert "(no /dev/kvm)" in problem
 
 
@@ -167,7 +167,7 @@ def test_a_suite_by_another_name_is_found_and_an_archive_of_others_is_none(archi
     archive.shim("apt-get", f'echo "Debian/Debian trixie stable {named}:1"')
     assert "Suites: trixie-backports\n" in backports.source().text
     archive.shim("apt-get", f'echo "Ubuntu/Ubuntu noble noble {named}:1"; echo "/   {named}:1"')
-    with pytest.raises(backports.Absent, match="no Debian archive is configured"):
+    with pytest.raises(backports.Absent, match="no Debian mirror is configured"):
         backports.source()
 
 
@@ -200,7 +200,7 @@ def test_under_kvm_and_where_the_archive_has_a_new_one_the_ordinary_install_is_u
 
 @pytest.mark.parametrize(
     ("newer", "why"),
-    [("", "bookworm-backports cannot be had"), ("1:8.2.1+ds-1~bpo12+1", r"bookworm-backports has 8\.2\.1")],
+    [("", "bookworm-backports is unavailable"), ("1:8.2.1+ds-1~bpo12+1", r"bookworm-backports has 8\.2\.1")],
 )
 def test_where_backports_cannot_help_nothing_is_installed_and_the_reason_is_given(
     archive: Archive, newer: str, why: str
@@ -210,7 +210,7 @@ def test_where_backports_cannot_help_nothing_is_installed_and_the_reason_is_give
         install.set_up((archive.requirement(EMULATED),))
     said = str(refused.value)
     assert said.startswith(
-        "QEMU: 10.0 or later is needed, and this system's archive has 7.2+dfsg-7 (older ones corrupt"
+        "QEMU: 10.0 or later is needed, and this system's archive has 7.2+dfsg-7 (older versions corrupt"
     )
     assert said.endswith("install QEMU 10.0 or later yourself, then run `make setup` again")
     assert [line.split()[0] for line in archive.asked()] == ["update", "update"]

@@ -74,7 +74,7 @@ def test_versions_are_found_in_what_programs_say(said: str, version: str | None)
 def test_a_program_is_missing_broken_too_old_or_there(shim: Shim) -> None:
     assert tools.examine("vagrant").problem == "vagrant is missing"
     shim("vagrant", "echo no libruby >&2; exit 127")
-    assert "ended with status 127 and said: no libruby" in tools.examine("vagrant").problem
+    assert "exited with status 127: no libruby" in tools.examine("vagrant").problem
     shim("vagrant", "echo Vagrant 2.2.14")
     assert "is version 2.2.14, 2.3 or later is needed" in tools.examine("vagrant", minimum=(2, 3)).problem
     shim("vagrant", "echo Vagrant 2.10.0")
@@ -116,7 +116,7 @@ def test_sudo_without_a_password_is_used(archive: Path, shim: Shim, monkeypatch:
 
 
 def test_a_package_this_archive_lacks_is_named(archive: Path) -> None:
-    with pytest.raises(steps.UserMustAct, match="has no vagrant: install it as its makers"):
+    with pytest.raises(steps.UserMustAct, match="do not provide vagrant: install it from upstream"):
         apt.install(["tool", "vagrant"], ())
     assert not archive.exists(), "apt-get was run although it could not help"
 
@@ -140,7 +140,7 @@ def test_what_is_missing_is_announced_updated_installed_and_then_there(
 
 def test_a_package_that_does_not_bring_what_it_should_stops_the_set_up(archive: Path) -> None:
     stubborn = Requirement("Vagrant", "boots", lambda: ToolFinding("2.2", "2.3 or later is needed"), packages=("tool",))
-    with pytest.raises(steps.UserMustAct, match=r"Vagrant is installed and will not do: 2\.3 or later"):
+    with pytest.raises(steps.UserMustAct, match=r"Vagrant is installed but unusable: 2\.3 or later"):
         install.set_up((stubborn,))
 
 
@@ -173,7 +173,7 @@ def test_an_optional_step_that_fails_does_not_stop_the_others(
     last = Requirement("last", "", lambda: missing, make=lambda: made.append("last"))
     install.set_up((page, last))
     assert made == ["last"]
-    assert "left out: page: npm ci" in capsys.readouterr().out
+    assert "skipped: page: npm ci" in capsys.readouterr().out
 
 
 def test_a_failed_step_shows_the_command_and_the_end_of_its_output(shim: Shim) -> None:
@@ -181,14 +181,14 @@ def test_a_failed_step_shows_the_command_and_the_end_of_its_output(shim: Shim) -
     with pytest.raises(steps.StepFailed) as failed:
         steps.run(["make it", "so"], timeout=10, env={"A": "b c"})
     said = str(failed.value)
-    assert said.startswith("A='b c' 'make it' so\n  ended with status 7\n")
+    assert said.startswith("A='b c' 'make it' so\n  exited with status 7\n")
     assert said.endswith("line 99")
     assert "line 84" not in said
 
 
 def test_a_step_that_hangs_is_ended(shim: Shim) -> None:
     shim("hang", "echo waiting for godot; exec sleep 60")
-    with pytest.raises(steps.StepFailed, match=r"was not done after 0 s\n    waiting for godot"):
+    with pytest.raises(steps.StepFailed, match=r"timed out after 0 s\n    waiting for godot"):
         steps.run(["hang"], timeout=0.3)
 
 
@@ -287,6 +287,6 @@ def test_a_file_in_the_place_of_the_clients_link_stays(tmp_path: Path, monkeypat
     theirs.write_text("of somebody")
     monkeypatch.setattr(client, "link", lambda: theirs)
     monkeypatch.setattr(client, "suitable", lambda: [client.Client("/usr/bin/docker", "26.1.5")])
-    with pytest.raises(steps.UserMustAct, match="is no link that set-up made"):
+    with pytest.raises(steps.UserMustAct, match="was not created by setup"):
         choice.choose()
     assert theirs.read_text() == "of somebody"

@@ -71,7 +71,7 @@ def digest_of(file: Path) -> str:
 def scratch() -> Iterator[Path]:
     """An empty directory for the parts. What a killed process left there goes now, or with `swarmdrill clean`."""
     parts = places.state() / "bundle" / "parts"
-    with locks.turn(parts.parent, said("nobody else packs or unpacks a bundle"), timeout=_TURN_SECONDS):
+    with locks.turn(parts.parent, said("other bundle operations finish"), timeout=_TURN_SECONDS):
         shutil.rmtree(parts, ignore_errors=True)
         parts.mkdir()
         try:
@@ -100,10 +100,10 @@ def checked(file: Path) -> BundleIndex:
             for name in sorted(there | set(index.files)):
                 if name not in there or not _NAME.fullmatch(name) or _digest(archive, name) != index.files.get(name):
                     raise UsageProblem(
-                        said("{file}: {name} is not as it was packed; copy the bundle again", file=file, name=name)
+                        said("{file}: {name} failed its integrity check; copy the bundle again", file=file, name=name)
                     )
     except (zipfile.BadZipFile, zlib.error, EOFError, KeyError, ValueError, TypeError, AttributeError):
-        raise UsageProblem(said("{file} is no bundle, or it is damaged; copy the bundle again", file=file)) from None
+        raise UsageProblem(said("{file} is not a bundle or is damaged; copy the bundle again", file=file)) from None
     require_same(index.processor, platform.machine())
     return index
 
@@ -113,7 +113,7 @@ def require_same(packed: str, here: str) -> None:
     if packed != here:
         raise UsageProblem(
             said(
-                "the bundle is for {packed}, and this computer has {here}: make it on a computer like this one",
+                "the bundle is for {packed}, but this host has {here}: build it on a matching host",
                 packed=packed,
                 here=here,
             )
@@ -129,7 +129,9 @@ def _index(file: Path, archive: zipfile.ZipFile) -> BundleIndex:
 
 def of_another_version(file: Path) -> UsageProblem:
     """The refusal of a bundle that this swarmdrill cannot use."""
-    return UsageProblem(said("{file} is of another version of swarmdrill: `python3 {file}` installs that", file=file))
+    return UsageProblem(
+        said("{file} is for another version of swarmdrill; install that version with `python3 {file}`", file=file)
+    )
 
 
 def _digest(archive: zipfile.ZipFile, name: str) -> str:

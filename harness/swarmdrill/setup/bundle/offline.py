@@ -42,16 +42,16 @@ def table(file: Path, index: BundleIndex, docker_host: str) -> list[Requirement]
             elif not each.examine().ok:
                 print(
                     localized(
-                        said("left out: the HTML report, which needs Node.js and its generator; a class needs neither")
+                        said("skipped: the HTML report, which needs Node.js and Allure; a class does not need it")
                     )
                 )
         elif not each.packages or each.examine().ok:
             found.append(replace(each, packages=()))
     for engine, tag in index.images.items():
         load = partial(_load, file, engine, docker_host)
-        found.append(Requirement(tag, said("machines are made from"), partial(_image, tag, docker_host), make=load))
+        found.append(Requirement(tag, said("provides the node image"), partial(_image, tag, docker_host), make=load))
     for folder in sorted({str(Path(name).parent) for name in index.files if name.startswith(contents.UPGRADES)}):
-        why = said("machines are upgraded with")
+        why = said("provides the upgrade packages")
         found.append(Requirement(folder, why, partial(_kept, folder), make=partial(_keep, file, folder)))
     return found
 

@@ -36,7 +36,7 @@ def test_the_doctor_says_what_is_there_what_is_missing_and_what_providers_can_do
         "✓  Python   3.11.7              is there",
         "✗  Vagrant  vagrant is missing  is there",
         "-  Node.js  node is missing     reports",
-        "`make setup PROVIDER=libvirt` gets what is missing",
+        "run `make setup PROVIDER=libvirt` to install what is missing",
     ]
     assert not doctor.complete(table, findings)
     assert doctor.complete(table, {**findings, "Vagrant": ToolFinding("2.3.4")})

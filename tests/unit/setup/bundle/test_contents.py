@@ -1,4 +1,4 @@
-"""A bundle that is not as it was packed, or not for this computer, is refused before anything is installed."""
+"""A bundle that failed its integrity check, or not for this computer, is refused before anything is installed."""
 
 import json
 import zipfile
@@ -37,7 +37,7 @@ def _change(bundle: Path, files: dict[str, bytes | None], **fields: object) -> N
 @pytest.mark.parametrize("files", [{IMAGE: b"others"}, {IMAGE: None}, {"debs/more.deb": b""}])
 def test_a_file_that_is_changed_missing_or_added(bundle: Path, files: dict[str, bytes | None]) -> None:
     _change(bundle, files)
-    with pytest.raises(UsageProblem, match=f"{next(iter(files))} is not as it was packed"):
+    with pytest.raises(UsageProblem, match=f"{next(iter(files))} failed its integrity check"):
         contents.checked(bundle)
 
 
@@ -47,13 +47,13 @@ def test_a_name_that_leads_outside(bundle: Path) -> None:
     with zipfile.ZipFile(bundle) as archive:
         index = archive.read(contents.INDEX).replace(IMAGE.encode(), name.encode())
     _change(bundle, {contents.INDEX: index})
-    with pytest.raises(UsageProblem, match="is not as it was packed"):
+    with pytest.raises(UsageProblem, match="failed its integrity check"):
         contents.checked(bundle)
 
 
 def test_half_a_copy(bundle: Path) -> None:
     bundle.write_bytes(bundle.read_bytes()[:-40])
-    with pytest.raises(UsageProblem, match="is no bundle, or it is damaged"):
+    with pytest.raises(UsageProblem, match="is not a bundle or is damaged"):
         contents.checked(bundle)
 
 
@@ -66,7 +66,7 @@ def test_for_somebody_else(bundle: Path, fields: dict[str, object], says: str) -
 
 def test_images_that_no_lab_would_boot_from(bundle: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["setup", f"--bundle={bundle}"]) == 2
-    assert "is of another version of swarmdrill" in capsys.readouterr().err
+    assert "is for another version of swarmdrill" in capsys.readouterr().err
 
 
 def test_nothing_is_left_to_apt_or_npm(bundle: Path) -> None:
