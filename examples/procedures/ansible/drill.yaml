@@ -1,6 +1,5 @@
-# The same playbook backs up and restores, from a machine outside of the swarm, which has Ansible.
-# Use it where: Ansible already manages your machines.
-# It loses: What changed after the backup.
+# A cold backup and restore of all managers, run by one playbook from outside the swarm.
+# Read docs/procedures.md before using this in production.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: an Ansible playbook

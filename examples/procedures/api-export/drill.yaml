@@ -1,6 +1,6 @@
-# No engine stops: a manager is asked for every object, and what is missing later is created from the answers.
-# Use it where: You want single objects back, or a backup that people can read.
-# It loses: Ids, subnets, nodes and join tokens. The content of secrets, which you have to keep elsewhere.
+# Export every object through the API and recreate missing ones, without stopping Docker.
+# Loses IDs, subnets, nodes and join tokens. Keep the contents of secrets elsewhere.
+# Read docs/procedures.md before using this in production.
 # It is warned of: nothing
 version: 1
 name: exported through the API, and created again

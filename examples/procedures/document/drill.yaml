@@ -1,7 +1,5 @@
-# Every manager is stopped, copied, and started again: the swarm cannot be managed meanwhile, and its services pause.
-# Nothing that was there at the backup is lost, also where all managers are.
-# Use it where: The swarm may pause for a minute at night.
-# It loses: What changed after the backup.
+# The cold backup of all managers with plain cp. Management and the tasks on managers pause meanwhile.
+# Read docs/procedures.md before using this in production.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: the document's procedure

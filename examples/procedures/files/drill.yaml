@@ -1,7 +1,5 @@
-# The files are the backup: nothing of the swarm's own state is kept, and a new one gets the same stack. Its objects have
-# other ids, and what nobody wrote into a file is lost.
-# Use it where: Everything is deployed from files that you keep.
-# It loses: Ids, and all that nobody wrote into a file.
+# Redeploy from the Compose files into a new swarm. Loses IDs and everything created by hand.
+# Read docs/procedures.md before using this in production.
 # It is warned of: nothing
 version: 1
 name: deployed again from its files

@@ -1,7 +1,6 @@
-# Only one manager is stopped, so the swarm can be managed and its services run on: the cheapest backup. What changes
-# after it is lost, and the other managers get new ids, and lose their labels.
-# Use it where: One manager may pause, and the swarm must not.
-# It loses: What changed after the backup. The other managers get new ids and lose their labels.
+# Back up one manager while the others keep the quorum. Its tasks stop meanwhile.
+# The restore forces a new cluster from one copy, which fails with autolock. The other managers get new IDs and lose their labels.
+# Read docs/procedures.md before using this in production.
 # It is warned of: nothing
 version: 1
 name: one backup, a new cluster forced from it

@@ -1,8 +1,6 @@
-# A machine outside of the swarm fetches the state of each manager in turn, and waits for it before the next one. With
-# three managers two always run, so the swarm can be managed all the while. The copies are of different moments: restore
-# one, and let the others join.
-# Use it where: No backup may stay on a manager, and the swarm must not pause.
-# It loses: What changed after the backup. The other managers get new ids and lose their labels.
+# Fetch each manager's state in turn from outside the swarm. Its tasks stop, and stopping the leader costs an election.
+# The restore forces a new cluster from one copy, which fails with autolock. The other managers get new IDs and lose their labels.
+# Read docs/procedures.md before using this in production.
 # It is warned of: nothing
 version: 1
 name: ssh from outside, one manager after another

@@ -1,6 +1,5 @@
-# No copy in the clear ever lies on a disk: tar writes into gpg, and the archive is all there is.
-# Use it where: Others can read the place where backups are kept.
-# It loses: What changed after the backup. Everything, without the passphrase.
+# A cold backup, encrypted as it is written. It cannot be restored without the passphrase.
+# Read docs/procedures.md before using this in production.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: a stream through gpg

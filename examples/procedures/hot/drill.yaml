@@ -1,8 +1,6 @@
-# Docker runs on, so nobody notices the backup. A copy is good where nothing was written meanwhile, so it is made again
-# until two in a row are alike; a swarm that changes all the time may never come to that. One manager's is restored, and the
-# others join it: hot copies of several are never of one moment.
-# Use it where: No engine may ever stop, and the swarm changes seldom.
-# It loses: What changed after the backup. The other managers get new ids and lose their labels.
+# Copy while Docker runs, until two copies in a row match. A busy swarm may never produce a stable copy.
+# The restore forces a new cluster from one copy, which fails with autolock. The other managers get new IDs and lose their labels.
+# Read docs/procedures.md before using this in production.
 # It is warned of: hot-copy
 version: 1
 name: copied again until it stays the same

@@ -1,7 +1,5 @@
-# With auto-lock a stolen backup opens nothing without the unlock key. So the key is part of what has to be kept, apart
-# from the copies, and each manager asks for it after every restart.
-# Use it where: A stolen disk or backup must open nothing.
-# It loses: What changed after the backup. Everything, without the unlock key.
+# A cold backup with autolock. Store the unlock key separately: every restart and restore needs it.
+# Read docs/procedures.md before using this in production.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: a locked swarm

@@ -1,6 +1,5 @@
-# As the document's, for machines with other names and addresses: each takes the address of the one that it stands for.
-# Use it where: The machines are gone, and new ones can take their addresses.
-# It loses: What changed after the backup.
+# A cold backup, restored on new machines that take over the old IP addresses.
+# Read docs/procedures.md before using this in production.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: new machines with the old addresses

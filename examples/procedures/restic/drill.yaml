@@ -1,7 +1,5 @@
-# A restic repository on a machine outside of the swarm: encrypted, and each backup takes only what changed, so that a year of
-# them is small. The managers are stopped until all three are read.
-# Use it where: You keep many backups, and for a long time.
-# It loses: What changed after the backup. Everything, without the repository's password.
+# A cold backup into an encrypted, deduplicated repository outside the swarm. Restoring needs its password.
+# Read docs/procedures.md before using this in production.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: a restic repository

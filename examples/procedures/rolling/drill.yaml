@@ -1,7 +1,6 @@
-# One manager after another, each when the one before is back: the swarm can be managed all the while. The copies are of
-# different moments, so only one is restored, the newest, and the others join it.
-# Use it where: Every manager should have a copy, and the swarm must not pause.
-# It loses: What changed after the backup. The other managers get new ids and lose their labels.
+# Back up one manager at a time. Its tasks stop, and stopping the leader costs an election.
+# The restore forces a new cluster from one copy, which fails with autolock. The other managers get new IDs and lose their labels.
+# Read docs/procedures.md before using this in production.
 # It is warned of: nothing
 version: 1
 name: a rolling backup, the newest copy forced

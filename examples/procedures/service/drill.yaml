@@ -1,6 +1,5 @@
-# As people type it who learnt it on an older system: `service`, `sudo`, and a question before anything is deleted.
-# Use it where: People run the restore by hand, and should be asked first.
-# It loses: What changed after the backup.
+# A cold backup with service, sudo and a confirmation prompt before the restore.
+# Read docs/procedures.md before using this in production.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: service and sudo, with a prompt

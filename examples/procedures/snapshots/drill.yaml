@@ -1,7 +1,6 @@
-# The hypervisor keeps every manager with its memory, all at one point in time, and puts all of them back. No engine is
-# stopped. Only virtual machines can drill it: `swarmdrill certify --provider=libvirt`.
-# Use it where: Your managers are virtual machines, and you can pause all of them together.
-# It loses: Whatever changed on the managers after it, in their volumes too. A snapshot is lost with its machine's disk.
+# Snapshot all manager VMs with their memory at the same instant. Needs --provider=libvirt.
+# A rollback also reverts their volumes, and a snapshot is lost with its disk.
+# Read docs/procedures.md before using this in production.
 # It is warned of: nothing
 version: 1
 name: snapshots of the machines

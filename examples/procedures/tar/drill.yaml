@@ -1,8 +1,6 @@
-# As the document's, in one archive for each manager, which is checked before anything is deleted.
-# Docker is stopped on every manager before anything is copied, so that the copies are of one moment, and before it starts on
-# any: who still runs has the newer state, which wins.
-# Use it where: Backups travel, and may be damaged on the way.
-# It loses: What changed after the backup.
+# The recommended default: a cold backup of all managers, with a checksum that is verified before restoring.
+# Docker stops on every manager before any copy or restore, because newer state would win.
+# Read docs/procedures.md before using this in production.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: tar with checksums

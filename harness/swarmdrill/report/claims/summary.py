@@ -6,7 +6,9 @@ from swarmdrill.results.cells import ClaimRow
 from swarmdrill.results.matrix import Matrix
 
 _LEGEND = (
-    "Each ID links to its source. *Trials* counts how often the statement was true, over all versions, including "
+    "IDs link to sources. D1 to D7 come from a tutorial on the [cold backup](cold-backup.md), not from the "
+    "Docker guide that it builds on. "
+    "*Trials* counts how often the statement was true, over all versions, including "
     "trials that needed a [workaround](findings.md#services-and-networks). A result that differs between versions "
     "counts as varying. † marks an expectation written after the observation. For results by version, intervals and "
     "evidence, run `swarmdrill claims` or [build the site](testing.md#documentation)."
