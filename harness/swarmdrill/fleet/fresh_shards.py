@@ -12,13 +12,17 @@ from swarmdrill.report import attempts
 
 
 def read(directories: Sequence[Path], max_age: timedelta) -> tuple[list[tuple[Path, batch.BatchRecord]], list[Message]]:
-    """The records that count, and a sentence for each shard that is stale or ended worse than its jobs.
+    """The records that count, and a sentence for each shard that is damaged, stale or ended worse than its jobs.
 
     Raises UsageProblem where no record counts.
     """
-    shards = [(directory, batch.read(directory)) for directory in directories]
+    shards, fresh, problems = [], [], []
+    for directory in directories:
+        try:
+            shards.append((directory, batch.read(directory)))
+        except UsageProblem as damaged:
+            problems.append(damaged.message)
     began = [record.began for _, record in shards]
-    fresh, problems = [], []
     for place, record in shards:
         attempt = attempts.last(place)
         if stale := merging.stale(place, record.began, began, max_age):

@@ -40,13 +40,35 @@ def is_shard(directory: Path) -> bool:
     """Whether the last thing that ran in a reports directory was a batch."""
     if not (directory / batch.FILE).exists():
         return False
-    return max(last_run.beginnings(directory, merged=False), default=0) < int(batch.read(directory).began)
+    try:
+        began = batch.read(directory).began
+    except UsageProblem:  # `merge` reports the damage
+        return True
+    return max(last_run.beginnings(directory, merged=False), default=0) < int(began)
 
 
 def _died_early(directory: Path) -> bool:
     """Whether a directory has no record, and its newest run, if any, is of an earlier batch."""
     newest = (read(directory / "results" / f"{id_}.json") for id_ in attempts.stored_ids(directory)[-1:])
-    return not (directory / batch.FILE).exists() and all(each.run.job for each in newest)
+    try:
+        return not (directory / batch.FILE).exists() and all(each.run.job for each in newest)
+    except UsageProblem:  # neither a record nor a readable run
+        return True
+
+
+def _damage(place: Path, job: batch.JobRecord) -> Message | None:
+    """Describe the first unreadable stored run or Allure result of a job, if there is one."""
+    try:
+        for run in job.runs:
+            read(place / "results" / run)
+    except UsageProblem as damaged:
+        return damaged.message
+    for path in (place / merged_files.RESULTS).glob("*-result.json"):
+        try:
+            json.loads(path.read_bytes())
+        except ValueError as problem:
+            return said("{path}: {problem}", path=path, problem=problem)
+    return None
 
 
 def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> MergedBatch:
@@ -76,6 +98,10 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
         if name not in there
     ]
     missing += [said("{directory}: no shard is recorded there", directory=place) for place in dead]
+    for place, job in jobs.items():
+        if damage := _damage(place, job):
+            missing.append(damage)
+            jobs[place] = batch.JobRecord(batch.worst([job.status, ExitStatus.LAB_BROKE]), job.documents, ())
     for place in changed:
         jobs[place] = batch.JobRecord(batch.worst([jobs[place].status, ExitStatus.LAB_BROKE]), {}, ())
     return MergedBatch(jobs, missing, first.lacking, first)
@@ -108,6 +134,9 @@ def gather(merged: MergedBatch, reports: Path) -> Path:
         for path in (part.directory / merged_files.RESULTS).glob("*-result.json"):
             _name_job(results / path.name, part.directory.name)
     for place, job in merged.jobs.items():
+        if job.documents and not job.runs and (place / "certificates").is_dir():
+            # A damaged run must not remove its job's verdict from the certificate history.
+            shutil.copytree(place / "certificates", reports / "certificates", dirs_exist_ok=True)
         if job.status is ExitStatus.FAILED and not (job.runs and merged_files.has_failure(place)):
             merged_files.add_failure(merged.reasons.get(place, batch.line(place.name, job.status)), reports)
     return results

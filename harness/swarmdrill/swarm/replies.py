@@ -41,6 +41,10 @@ RETOLD = (
     "not a swarm manager",
     "swarm is not locked",
     "no unlock key is set",
+    # The client reports these from the service's UpdateStatus while it waits for an update to converge.
+    "service update paused",
+    "service rollback paused",
+    "service rolled back",
 )
 # What the client does not find on its own side.
 NOT_RETOLD = ("context not found", "executable file not found", "command not found")
@@ -115,7 +119,7 @@ class EngineSilent(EngineError, LabBroken):
 
     @property
     def is_gone(self) -> bool:
-        """Whether the daemon was not there or hung up, as opposed to a time limit or a client that was ended."""
+        """Whether the daemon was not there or hung up, as opposed to a timeout."""
         signs = (sign.words for sign in SILENT if sign.says in (NO_DAEMON, BROKE, ENDED_MEANWHILE))
         return any(words in self.stderr for words in (NO_ANSWER, *signs))
 
@@ -194,8 +198,9 @@ def reply(
     """
     if exit_status in TIMED_OUT and seconds >= limit:
         raise EngineSilent(machine, command, late(limit))
-    if _is_the_clients_own(command, stderr) and (signal := _signal(exit_status)):
-        raise EngineSilent(machine, command, f"signal {signal} ended the client")
+    # `exec` and `run` pass on the container's status, which can be 128 + N but never negative.
+    if (signal := _signal(exit_status)) and (exit_status < 0 or _is_the_clients_own(command, stderr)):
+        raise DockerClientFailed(machine, command, f"signal {signal} ended the client")
     if exit_status != 0 and is_silent(stderr or stdout):
         raise EngineSilent(machine, command, (stderr or stdout).strip())
     if exit_status != 0 and _client_failed(command, exit_status, stderr or stdout):
@@ -217,7 +222,8 @@ def _client_failed(command: str, exit_status: int, words: str) -> bool:
     if not _is_the_clients_own(command, words):
         return False
     retold = any(each in words.lower() for each in RETOLD) and not any(each in words for each in NOT_RETOLD)
-    return exit_status == CRASHED or not (retold or leaderless(words) or command.startswith(STREAMED))
+    streamed_error = command.startswith(STREAMED) and bool(words.strip())
+    return exit_status == CRASHED or not (retold or leaderless(words) or streamed_error)
 
 
 def _is_the_clients_own(command: str, words: str) -> bool:

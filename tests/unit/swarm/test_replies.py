@@ -27,6 +27,7 @@ NO_LEADER = (
     "It's possible that too few managers are online. Make sure more than half of the managers are online."
 )
 ANSWERS = {
+    "a failed update": "service update paused: update paused due to failure or early termination of task x",
     "a service that is not there": "no such service: nosuch",
     "a task that is not there, 20.10": "Error: No such task: nosuch",
     "a task that is not there": "Error response from daemon: task nosuch not found",
@@ -150,7 +151,7 @@ def test_such_a_status_before_the_time_is_the_commands_own() -> None:
 @pytest.mark.parametrize("status", [137, -9])
 def test_a_client_that_somebody_killed_has_no_answer(status: int) -> None:
     """As the kernel does where a host has no memory left: that says nothing of Docker."""
-    with pytest.raises(EngineSilent, match="manager1: docker node ls: signal 9 ended the client"):
+    with pytest.raises(DockerClientFailed, match="manager1: docker node ls: signal 9 ended the client"):
         came_to("Killed", status=status, seconds=2)
 
 
@@ -235,3 +236,15 @@ def test_a_manager_without_a_leader_for_now(said: str, expected: bool) -> None:
 
 def test_an_error_in_the_daemons_stream_is_its_answer() -> None:
     assert reply("manager1", "load --input x", 1, "", "archive/tar: invalid tar header", 2, limit=30).refused("tar")
+
+
+@pytest.mark.parametrize("command", ["exec web true", "run web", "load --input x", "node ls"])
+@pytest.mark.parametrize("stderr", ["", NO_LEADER], ids=["no output", "partial output"])
+def test_a_killed_client_is_never_an_engine_error(command: str, stderr: str) -> None:
+    with pytest.raises(DockerClientFailed, match="signal 9"):
+        reply("manager1", command, -9, "", stderr, 2, limit=30)
+
+
+def test_a_streaming_client_that_fails_without_a_message_is_not_a_refusal() -> None:
+    with pytest.raises(DockerClientFailed):
+        reply("manager1", "load --input x", 1, "", "", 2, limit=30)

@@ -1,17 +1,23 @@
 """`swarmdrill certificates`: when was the procedure last drilled, and was it good then? For cron and monitoring."""
 
 import argparse
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import timedelta
 from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files, metrics
+from swarmdrill.certify.certificate.document import Certificate
 from swarmdrill.cli.ages import read_age
 from swarmdrill.drill import signature
 from swarmdrill.fleet import batch
+from swarmdrill.judge.reasons import DrillVerdict
+from swarmdrill.report import attempts
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -19,6 +25,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--reports-dir", metavar="DIR", help=said("where `certify` wrote them (default reports)"))
     parser.add_argument(
         "--max-age", metavar="TIME", help=said("fail where the last good drill is older than that: 26h, 7d, 2w")
+    )
+    parser.add_argument(
+        "--require-latest",
+        action="store_true",
+        help=said("fail unless each drill's latest certificate and the latest certify or merge run passed"),
     )
     parser.add_argument(
         "--key",
@@ -48,26 +59,51 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     last_good = {**dict.fromkeys(batch.expected(settings.reports_dir).values()), **files.last_good(found)}
     if arguments.metrics:
         metrics.write(found, last_good, Path(arguments.metrics), problems=len(refused))
-    if limit is None:
-        return ExitStatus.FAILED if refused else ExitStatus.GOOD
-    status = ExitStatus.GOOD if found and not refused else ExitStatus.FAILED
+    failed = bool(refused)
+    if limit is not None:
+        failed |= not _report_ages(last_good, limit) or not found
+    problems = list(_latest_problems(found, last_good, settings.reports_dir))
+    for problem in problems:
+        if arguments.require_latest:
+            print(f"✗ {localized(problem)}")
+        else:
+            print(localized(said("warning: {reason}", reason=problem)), file=sys.stderr)
+    failed |= arguments.require_latest and bool(problems or not found)
+    return ExitStatus.FAILED if failed else ExitStatus.GOOD
+
+
+def _report_ages(last_good: Mapping[str, Certificate | None], limit: timedelta) -> bool:
+    """Print when each drill last passed, and return whether all of them passed within the limit."""
+    all_recent = True
     for name, good in last_good.items():
         if good is not None and files.age(good) <= limit:
-            print(
-                localized(
-                    said(
-                        "✓ {name}: the last good drill was on {issued}",
-                        name=name,
-                        issued=f"{good.issued:%Y-%m-%d %H:%M}",
-                    )
-                )
-            )
+            issued = f"{good.issued:%Y-%m-%d %H:%M}"
+            print(localized(said("✓ {name}: the last good drill was on {issued}", name=name, issued=issued)))
             continue
-        status = ExitStatus.FAILED
+        all_recent = False
         when = (
             said("the last good drill was {days} days ago", days=files.age(good).days)
             if good
             else said("no drill was ever good")
         )
         print(f"✗ {name}: {localized(when)}")
-    return status
+    return all_recent
+
+
+def _latest_problems(
+    found: Sequence[Certificate], last_good: Mapping[str, Certificate | None], reports: Path
+) -> Iterator[Message]:
+    """Yield the recent failures that an older passing certificate would hide."""
+    latest = {each.name: each for each in found}
+    for name, good in last_good.items():
+        if name in latest and (verdict := latest[name].verdict) is not DrillVerdict.RESTORES:
+            yield said("{name}: the latest certificate is {verdict}", name=name, verdict=verdict.value)
+        elif good is None or good != latest[name]:
+            yield said("{name}: the latest run did not certify every disaster", name=name)
+    attempt = attempts.last(reports)
+    if attempt is None or attempt.command not in ("certify", attempts.MERGE):
+        return
+    if attempt.status is None:
+        yield said("the latest `swarmdrill {command}` has not completed", command=attempt.command)
+    elif attempt.status:
+        yield said("the latest `swarmdrill {command}` exited {status}", command=attempt.command, status=attempt.status)

@@ -175,3 +175,38 @@ def test_a_jobs_damaged_junit_file_is_red() -> None:
     place.mkdir(exist_ok=True)
     (place / "scenarios.xml").write_text("<testsuites>")
     assert main(MERGE) == 3
+
+
+@pytest.mark.parametrize("damaged", ["2/batch.json", "2/jobs/blog/results/*.json", "2/jobs/blog/allure-results/*.json"])
+@pytest.mark.parametrize(("verdict", "status"), [(DrillVerdict.RESTORES, 3), (DrillVerdict.DOES_NOT, 1)])
+def test_a_damaged_shard_is_reported_and_hides_no_failure(
+    damaged: str, verdict: DrillVerdict, status: int, verdicts: Verdicts, capsys: Printed
+) -> None:
+    verdicts["shop"] = verdict
+    shard(1)
+    shard(2)
+    (file,) = Path().glob(damaged)
+    file.write_bytes(file.read_bytes()[:10])
+    assert main(["merge", "2", "1"]) == status
+    assert str(file) in capsys.readouterr().err
+    assert Path("reports/jobs/shop/certificate.json").exists()
+
+
+@pytest.mark.parametrize(
+    ("verdict", "parts", "warning"),
+    [
+        (DrillVerdict.DOES_NOT, "1 2", "shop: the latest certificate is does-not-restore"),
+        (DrillVerdict.RESTORES, "1", "the latest `swarmdrill merge` exited 3"),
+    ],
+)
+def test_certificates_reports_a_red_merge(
+    verdict: DrillVerdict, parts: str, warning: str, verdicts: Verdicts, capsys: Printed
+) -> None:
+    strict = [*AGE, "--require-latest"]
+    assert (shard(1), shard(2), main(MERGE), main(strict)) == (0, 0, 0, 0)
+    verdicts["shop"] = verdict
+    shard(1)
+    assert main(["merge", *parts.split()]) != 0
+    assert main(AGE) == 0
+    assert f"warning: {warning}" in capsys.readouterr().err
+    assert main(strict) == 1
