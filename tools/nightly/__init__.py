@@ -1,1 +1,1 @@
-"""What does not fit in `.ci/run`: steps with the counts that each has to come to; `make nightly`."""
+"""`make nightly`: the checks that take too long for `.ci/run`."""

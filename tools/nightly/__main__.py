@@ -1,4 +1,4 @@
-"""`python -m nightly [--only STEP]`: what does not fit in `.ci/run`, with the counts that each step has to come to.
+"""`python -m nightly [--only STEP]`: run the checks that take too long for `.ci/run`.
 
 Exit status: 0 all as expected, 1 a step was red, 2 the request was bad, 3 this computer cannot do a step.
 """

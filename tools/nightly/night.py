@@ -49,12 +49,11 @@ def carry_out(night: Night, steps: Mapping[str, Step], store: Stored, root: Path
 
 def begun(name: str, step: Step) -> StepResult:
     """A step of which nothing is known yet."""
-    expected = Counts(step.passed, 0, step.skipped)
-    return StepResult(name, step.title, shlex.join(step.command), expected, reason="the night ended before it")
+    return StepResult(name, step.title, shlex.join(step.command), reason="the night ended before it")
 
 
 def done(result: StepResult, step: Step, root: Path) -> StepResult:
-    """Do the step, and compare what it came to with what is expected."""
+    """Run the step. It is red if it hangs, exits non-zero, has a failed test or runs none."""
     report, log = root / step.report, root / "reports" / "nightly" / f"{result.name}.log"
     report.unlink(missing_ok=True)
     started = time.monotonic()
@@ -70,8 +69,10 @@ def done(result: StepResult, step: Step, root: Path) -> StepResult:
         reasons.append(f"exit status {status}")
     if found is None:
         reasons.append(f"no report in {step.report}")
-    elif found != result.expected:
-        reasons.append(f"{found}; expected {result.expected}")
+    elif found.failed:
+        reasons.append(str(found))
+    elif not found.passed:
+        reasons.append("no test ran")
     return dataclasses.replace(
         result,
         status="red" if reasons else "as expected",

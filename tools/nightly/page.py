@@ -28,7 +28,7 @@ def _day(night: Night) -> str:
 
 def _section(night: Night) -> str:
     rows = [
-        f"| {each.title} | {each.status} | {each.expected} | {each.found or 'no report'} | {each.seconds:.0f} s | "
+        f"| {each.title} | {each.status} | {each.found or 'no report'} | {each.seconds:.0f} s | "
         f"{each.reason.replace('|', '/')} |"
         for each in night.steps
     ]
@@ -37,8 +37,8 @@ def _section(night: Night) -> str:
             f"## {_day(night)}, {night.commit[:7]}\n",
             f"{night.host.cores} cores, {night.host.memory_gib:.0f} GiB, {night.host.system}. "
             f"Virtual machines: {night.machines}. [Stored](nightly/{night.id}.json).\n",
-            "| step | | expected | found | time | why |",
-            "|---|---|---|---|---|---|",
+            "| step | | found | time | why |",
+            "|---|---|---|---|---|",
             *rows,
         ]
     )

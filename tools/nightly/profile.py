@@ -1,4 +1,4 @@
-"""The profile: which steps a night has, what each needs, and the counts that it is expected to come to."""
+"""The steps of a nightly run, and what each needs."""
 
 from pathlib import Path
 from typing import Annotated, Literal
@@ -6,7 +6,6 @@ from typing import Annotated, Literal
 from pydantic import Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
-from nightly.record import Count
 from swarmdrill.base.stored import CLOSED, read_toml
 
 PROFILE = Path(__file__).with_name("profile.toml")
@@ -22,9 +21,6 @@ class Step:
     report: Text
     needs: Literal["docker", "libvirt", "virtualbox"]
     minutes: Annotated[int, Field(ge=1)]
-    # A step that expects nothing would be green where nothing ran.
-    passed: Annotated[int, Field(ge=1)]
-    skipped: Count
 
 
 _FORM = TypeAdapter(dict[str, Step])

@@ -40,11 +40,11 @@ class StepResult:
     name: Text
     title: Text
     command: Text
-    expected: Counts
+    expected: Annotated[Counts | None, Field(description="the exact counts required; only in older records")] = None
     status: Annotated[
         Status,
         Field(
-            description="red: failed, or came to other counts; not possible: this computer cannot; cut off: the night "
+            description="red: failed, hung or ran no test; not possible: this computer cannot; cut off: the night "
             "ended while it ran; not run: the night ended before it"
         ),
     ] = "not run"

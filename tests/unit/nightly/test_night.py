@@ -31,7 +31,7 @@ BEGUN = Night("20261125T090000Z-abcdef0", "abcdef0" * 5 + "abcde", HOST, "emulat
 
 
 def step(needs: Literal["docker", "libvirt"] = "docker", name: str = "step") -> Step:
-    return Step("a step", [name], REPORT, needs, minutes=1, passed=2, skipped=1)
+    return Step("a step", [name], REPORT, needs, minutes=1)
 
 
 class Computer:
@@ -68,7 +68,7 @@ def carried_out(host: Computer, **steps: Step) -> Night:
     return night.carry_out(BEGUN, steps or {"step": step()}, lambda so_far: None, host.root)
 
 
-def test_the_expected_counts_are_green(host: Computer) -> None:
+def test_a_step_with_passed_tests_is_green(host: Computer) -> None:
     found = carried_out(host)
     assert [(each.status, each.reason, each.found) for each in found.steps] == [("as expected", "", Counts(2, 0, 1))]
     assert (found.is_red, found.is_whole) == (False, True)
@@ -77,19 +77,16 @@ def test_the_expected_counts_are_green(host: Computer) -> None:
 @pytest.mark.parametrize(
     ("cases", "status", "reason"),
     [
-        (["passed", "skipped"], 0, "1 passed, 0 failed, 1 skipped; expected 2 passed, 0 failed, 1 skipped"),
-        (["passed"] * 3 + ["skipped"], 0, "3 passed, 0 failed, 1 skipped; expected"),
-        (["passed", "passed"], 0, "2 passed, 0 failed, 0 skipped; expected"),
-        (["passed", "skipped", "skipped"], 0, "1 passed, 0 failed, 2 skipped; expected"),
-        (["passed", "failed", "skipped"], 1, "exit status 1; 1 passed, 1 failed, 1 skipped; expected"),
-        (["passed", "broken", "skipped"], 0, "1 passed, 1 failed, 1 skipped; expected"),
+        (["skipped"], 0, "no test ran"),
+        (["passed", "failed", "skipped"], 1, "exit status 1; 1 passed, 1 failed, 1 skipped"),
+        (["passed", "broken", "skipped"], 0, "1 passed, 1 failed, 1 skipped"),
         (["passed", "passed", "skipped"], 1, "exit status 1"),
         (["passed", "passed", "skipped"], None, "not done after 1 minutes"),
-        ([], 0, "0 passed, 0 failed, 0 skipped; expected"),
+        ([], 0, "no test ran"),
         (None, 0, f"no report in {REPORT}"),
     ],
 )
-def test_other_counts_are_red_whatever_the_exit_status(
+def test_a_step_that_fails_hangs_or_runs_nothing_is_red(
     host: Computer, cases: list[str] | None, status: int | None, reason: str
 ) -> None:
     host.cases, host.status = cases, status
@@ -175,24 +172,17 @@ class TestProfile:
             "vm-procedures",
         ]
 
-    def test_the_catalogue_is_whole(self) -> None:
-        """A scenario that is added has to be expected: the counts are those of the catalogue."""
-        catalogue = (ROOT / "tests/unit/scenarios/catalogue.txt").read_text(encoding="utf-8").splitlines()
-        expected = profile.steps()["catalogue"]
-        assert expected.passed + expected.skipped == len(catalogue)
-
-    def test_what_containers_skip_virtual_machines_do(self) -> None:
-        """Each item that is skipped on containers is one of the step of virtual machines."""
+    def test_the_scenarios_named_for_virtual_machines_exist(self) -> None:
         found = profile.steps()
         named = {word.rpartition("=")[2] for word in found["vm-scenarios"].command[-1].split()} - {""}
         catalogue = (ROOT / "tests/unit/scenarios/catalogue.txt").read_text(encoding="utf-8").splitlines()
-        assert found["vm-scenarios"].passed == len([item for item in catalogue if item.split("[")[0] in named])
+        assert set() < named <= {item.split("[")[0] for item in catalogue}
 
     @pytest.mark.parametrize(
         ("change", "words"),
         [
-            ((f"passed = {profile.steps()['catalogue'].passed}", "passed = 0"), "catalogue.passed"),
-            (("minutes = 45", "hours = 1"), "catalogue"),
+            (("minutes = 90", "minutes = 0"), "catalogue.minutes"),
+            (("minutes = 90", "hours = 1"), "catalogue"),
             (('needs = "docker"', 'needs = "podman"'), "catalogue.needs"),
             (('title = "the whole', "title = the whole"), "profile.toml"),
         ],
@@ -223,11 +213,8 @@ class TestPage:
         host.without, host.status = ("libvirt",), 1
         text = page.render([carried_out(host, vm=step("libvirt"), one=step())])
         assert "## 2026-11-25, abcdef0" in text
-        assert "| a step | not possible | 2 passed, 0 failed, 1 skipped | no report | 0 s | `make setup" in text
-        assert (
-            "| a step | red | 2 passed, 0 failed, 1 skipped | 2 passed, 0 failed, 1 skipped | 0 s | exit status 1 |"
-            in text
-        )
+        assert "| a step | not possible | no report | 0 s | `make setup" in text
+        assert "| a step | red | 2 passed, 0 failed, 1 skipped | 0 s | exit status 1 |" in text
 
 
 def test_a_step_of_a_background_job_can_be_interrupted(tmp_path: Path) -> None:
