@@ -8,7 +8,9 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # The Python that makes .venv. Nothing else runs with it.
 PYTHON ?= python3
-TOX := .venv/bin/tox run --quiet --quiet --current-env --workdir .swarmdrill/tox
+# With one --quiet, tox ends with each environment's result and duration.
+TOX_WITH_SUMMARY := .venv/bin/tox run --quiet --current-env --workdir .swarmdrill/tox
+TOX := $(TOX_WITH_SUMMARY) --quiet
 # For pytest: make scenarios ARGS="-k quorum --keep=failed"
 ARGS =
 PASS = $(if $(strip $(MORE) $(ARGS)),-- $(strip $(MORE) $(ARGS)))
@@ -53,14 +55,14 @@ drill-vm: setup  ## the document's flow and the restore of one manager, on virtu
 
 .PHONY: check
 check: setup  ## lint, types and unit tests: the quick check between commits
-	@$(TOX) -e lint,types,unit
+	@$(TOX_WITH_SUMMARY) -e lint,types,unit
 
 # One tox for all of them: it goes on after a failure, so that one run shows everything that is wrong.
 .PHONY: test
 test: export SWARMDRILL_PROVIDER := docker
 test: export SWARMDRILL_N := $(or $(strip $(N)),4)
 test: setup  ## everything that is checked before a change lands: lint, types, tests, some scenarios
-	@$(TOX) -e lint,types,unit,sessions,package,programs,lab,judge,chosen
+	@$(TOX_WITH_SUMMARY) -e lint,types,unit,sessions,package,programs,lab,judge,chosen
 
 .PHONY: lint types unit sessions package programs browser lab judge scenarios bench report claims catalogue
 lint: setup  ## check style and format with ruff
@@ -71,7 +73,7 @@ programs: setup  ## test the harness with the programs of this host, without mac
 package: setup  ## test the wheel: built, and installed where there is no checkout
 browser: setup  ## test the lessons in headless Chromium, with axe-core
 lab: setup  ## test the harness itself, on machines
-judge: setup  ## drill a dozen good and sabotaged procedures: does certify tell them apart
+judge: setup  ## test the verdicts of certify, verify and upgrade on real labs
 scenarios: setup  ## run the scenarios; set-up first, ARGS= for pytest
 bench: setup  ## measure how long things take; BASE=COMMIT compares with it, N= rounds
 report: setup  ## make the HTML report of the last run
@@ -82,13 +84,13 @@ lint types unit sessions package programs browser lab judge scenarios bench repo
 	@$(TOX) -e $@ $(PASS)
 
 .PHONY: fresh fresh-proof
-fresh: setup  ## try all of this on machines that have nothing but what the README asks for
+fresh: setup  ## run setup, quickstart and clean on a bare Debian machine
 	@$(TOX) -e fresh $(PASS)
 fresh-proof: setup  ## plant faults, and see whether `make fresh` notices each
 	@$(TOX) -e fresh -- --proof
 
 .PHONY: nightly
-nightly: setup  ## what does not fit in .ci/run, with expected counts; the record is kept in docs/nightly
+nightly: setup  ## what does not fit in .ci/run; the record is kept in docs/nightly
 	@.venv/bin/python -m nightly $(ARGS)
 
 .PHONY: campaign

@@ -14,8 +14,10 @@ from product.running import Product
 
 @pytest.hookimpl(tryfirst=True)  # before xdist reads the groups
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """One worker does all that need the whole checkout (`--dist=loadgroup`), so that no other one waits for it."""
+    """Mark the tests of `make judge`, and give one worker all tests that lock the checkout, so that no other waits."""
     for item in items:
+        if item.path.is_relative_to(Path(__file__).with_name("procedures")):
+            item.add_marker(pytest.mark.judge)
         if isinstance(item, pytest.Function) and "whole_checkout" in item.fixturenames:
             item.add_marker(pytest.mark.xdist_group("whole checkout"))
 

@@ -48,8 +48,7 @@ def trial(tmp_path: Path, whole_checkout: None) -> Iterator[Run]:
             start_new_session=True,
         )
     run = Run(process, tmp_path, output)
-    # A container and its volume, twice.
-    run.wait_until(lambda: len(held()) >= 4, "fresh machines")
+    run.wait_until(lambda: bool(_docker("ps", "--quiet", "--filter", f"label={LABEL}")), "a running fresh machine")
     yield run
     if process.poll() is None:
         os.killpg(process.pid, signal.SIGKILL)

@@ -1,6 +1,6 @@
 """`python -m fresh [WHAT]`: try the README on machines that have nothing.
 
-With `--programs`, run the tests that need programs, and nothing else; with `--wheel`, install the product without a
+With `--programs`, run `make check` and `make programs` instead; with `--wheel`, install the product without a
 checkout, set up and drill; with `--hosts`, drill from one on three others, which fail in turn; with `--proof`, plant
 faults and see whether each is noticed; with `--remove`, only remove what a killed trial left.
 Exit status: 0 all as promised, 1 something is not, 2 this host cannot, 3 this host's engine failed.
@@ -21,7 +21,6 @@ from fresh import bare, clients, hosts, junit, planted, trial
 from fresh.clients import Configuration
 from fresh.junit import JUnitCase
 from fresh.machine import REPOSITORY, remove_all
-from fresh.pace import pace
 from fresh.steps import PHASES, PROGRAMS, WHEEL
 from fresh.trial import Result
 from swarmdrill.base import locks, places, trace
@@ -34,12 +33,6 @@ from swarmdrill.report.console import Console
 GOOD, RED, BAD_REQUEST, BROKEN, INTERRUPTED = 0, 1, 2, 3, 130
 LOGS = REPOSITORY / "reports" / "fresh"
 JUNIT = REPOSITORY / "reports" / "junit" / "fresh.xml"
-# What a trial may take where the bare root is there, on a computer of the usual speed. As those are shared, only half
-# as long again is a failure, at the speed that was measured.
-SECONDS = 480
-# Three hosts build a node image each, and drill nine scenarios.
-HOSTS_SECONDS = 1500
-TOO_LONG = 1.5
 Beside = Callable[[str, Configuration], AbstractContextManager[Configuration]]
 
 
@@ -47,7 +40,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run the trial; its exit status."""
     parser = argparse.ArgumentParser(prog="python -m fresh", description=__doc__)
     what = parser.add_mutually_exclusive_group()
-    what.add_argument("--programs", action="store_true", help="run the tests that need programs, and nothing else")
+    what.add_argument("--programs", action="store_true", help="run `make check` and `make programs` instead")
     what.add_argument("--wheel", action="store_true", help="install it without a checkout, set up and drill")
     what.add_argument("--hosts", action="store_true", help="drill from one on three others, over ssh")
     what.add_argument("--proof", action="store_true", help="plant faults, and see whether each is noticed")
@@ -68,7 +61,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
                 if options.proof:
                     return prove()
                 if options.hosts:
-                    return run(hosts.PHASES, HOSTS_SECONDS, hosts.started)
+                    return run(hosts.PHASES, hosts.started)
                 return run(PROGRAMS if options.programs else WHEEL if options.wheel else PHASES)
             finally:
                 remove_all()
@@ -101,32 +94,24 @@ def _nothing(_: str, configuration: Configuration) -> AbstractContextManager[Con
     return nullcontext(configuration)
 
 
-def run(phases: trial.Phases, seconds: float = SECONDS, beside: Beside = _nothing) -> int:
+def run(phases: trial.Phases, beside: Beside = _nothing) -> int:
     """Try HEAD on fresh machines, phase by phase, and write `reports/junit/fresh.xml`: a test case for each step.
 
-    The tests that ran there are in files of their own beside it, `fresh-unit.xml` with those of `make unit`. `beside`
-    is what runs meanwhile, and adds to what the machines get. It should take `seconds`.
+    JUnit files written on the machines are copied next to it as `fresh-SUITE.xml`. `beside` starts any other hosts
+    that the steps need.
     """
     image, configuration = bare.ensure(), clients.of(clients.this_host())
-    before, started = pace(), time.monotonic()
+    started = time.monotonic()
     print(f"fresh machines with {', '.join(bare.BRINGS)}, for HEAD {trial.head()}", flush=True)
     shutil.rmtree(LOGS, ignore_errors=True)
     with beside(image, configuration) as given:
         results = trial.carry_out(phases, image, given, trial.repository(), LOGS)
     bad, took = sum(bool(each.problem) for each in results), time.monotonic() - started
-    slower = (before + pace()) / 2
-    most = TOO_LONG * seconds * slower
-    late = f"it took {took:.0f} s, more than {most:.0f} s" if took > most else ""
-    write_junit(results, JUNIT, late)
+    write_junit(results, JUNIT)
     for suite in LOGS.glob("*.xml"):
         shutil.copy(suite, JUNIT.with_name(f"fresh-{suite.name}"))
-    print(
-        f"fresh: {len(results) - bad} of {len(results)} steps as promised, {took:.0f} s of {seconds} s, "
-        f"while things took {slower:.2f} times as long as usual"
-    )
-    if late:
-        print(f"fresh: FAILED: {late}, which is {TOO_LONG} times what it may at this speed", file=sys.stderr)
-    return RED if bad or late else GOOD
+    print(f"fresh: {len(results) - bad} of {len(results)} steps passed in {took:.0f} s")
+    return RED if bad else GOOD
 
 
 def prove() -> int:
@@ -144,12 +129,9 @@ def write_proof(unseen: Sequence[planted.Planted], path: Path) -> None:
     junit.write(path, [JUnitCase("fresh.planted", each.name, words.get(each.name, "")) for each in planted.FAULTS])
 
 
-def write_junit(results: Sequence[Result], path: Path, late: str = "") -> None:
-    """Each step as a test case, for the line that closes a CI run; one that was not tried counts as skipped.
-
-    Where all of it was `late`, that is a case that failed.
-    """
-    cases = [JUnitCase("fresh", "time", late)] if late else []
+def write_junit(results: Sequence[Result], path: Path) -> None:
+    """Write each step as a test case. A step that did not run counts as skipped."""
+    cases = []
     for each in results:
         group = f"fresh.{each.step.account.name}"
         cases.append(

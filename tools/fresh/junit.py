@@ -20,7 +20,8 @@ class JUnitCase:
 
 def write(path: Path, cases: Sequence[JUnitCase]) -> None:
     """Write a suite that is called as the file."""
-    suite = ET.Element("testsuite", name=path.stem, tests=str(len(cases)))
+    seconds = sum(each.seconds for each in cases)
+    suite = ET.Element("testsuite", name=path.stem, tests=str(len(cases)), time=f"{seconds:.1f}")
     for each in cases:
         case = ET.SubElement(suite, "testcase", classname=each.group, name=each.name, time=f"{each.seconds:.1f}")
         if each.problem:

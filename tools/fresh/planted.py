@@ -8,7 +8,7 @@ from pathlib import Path
 from fresh import trial
 from fresh.clients import Configuration
 from fresh.machine import ROOT
-from fresh.steps import ROOT_CHECKS, ROOT_DRILL, ROOT_SETUP
+from fresh.steps import ROOT_CHECKS, ROOT_QUICKSTART, ROOT_SETUP
 from fresh.trial import Phases, Result
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
@@ -55,7 +55,7 @@ FAULTS = (
         "harness/swarmdrill/setup/requirements.py",
         '("mmdebstrap", "debian-archive-keyring", *(("uidmap",) if os.geteuid() != 0 else ())),',
         "(),",
-        ({ROOT: (ROOT_SETUP, ROOT_DRILL)},),
+        ({ROOT: (ROOT_SETUP, ROOT_QUICKSTART)},),
         "mmdebstrap is missing",
     ),
     Planted(

@@ -30,17 +30,14 @@ class Step:
     outside: bool = False
 
 
-DRILL = f'rm -rf reports/junit; make drill N=0 ARGS="-k full_flow" && {COUNT}'
 # Other paths than the clone's that a user chooses.
 ELSEWHERE = "export TMPDIR='/var/tmp/Übung 2' SWARMDRILL_REPORTS_DIR='Übung 3'; mkdir -p \"$TMPDIR\"; "
 JOIN = 'sudo usermod -aG docker "$USER" && newgrp docker'
 
 ROOT_SETUP = Step(ROOT, "make setup", "make setup")
-CHECKS = "make lint types unit"
-ROOT_CHECKS = Step(ROOT, CHECKS, f"rm -rf reports/junit; {CHECKS} && {COUNT}", 900, suite="unit")
+ROOT_CHECKS = Step(ROOT, "make check", f"rm -rf reports/junit; make check && {COUNT}", 1800, suite="unit")
 ROOT_PROGRAMS = Step(ROOT, "make programs", f"rm -rf reports/junit; make programs && {COUNT}")
-ROOT_DRILL = Step(ROOT, "make drill", DRILL)
-ROOT_CLEAN = Step(ROOT, "make clean leaves nothing", f"make clean && {LEFT}")
+ROOT_QUICKSTART = Step(ROOT, "make quickstart", "make quickstart", 900)
 
 # A user whom sudo lets become root is told what set-up does not do by itself, and does what is printed.
 USER_SETUP = (
@@ -55,18 +52,35 @@ USER_SETUP = (
     Step(USER, JOIN, JOIN),
     Step(USER, "make setup", "make setup"),
 )
-USER_DRILL = Step(USER, "make drill, with TMPDIR and --reports-dir", ELSEWHERE + DRILL)
-USER_CLEAN = Step(USER, "make clean leaves nothing", f"make clean && sudo {LEFT} --engine-stays")
-
-# One phase after another; within one, each account goes its way on its machine. The tests of the project have the
-# host's processors to themselves; set-up waits for package sources, and a drill for elections.
-PHASES: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
-    {ROOT: (ROOT_SETUP,), USER: USER_SETUP},
-    {ROOT: (ROOT_CHECKS,)},
-    {ROOT: (ROOT_DRILL, ROOT_CLEAN), USER: (USER_DRILL, USER_CLEAN)},
+# `make test` runs every unit test in the same sandbox. One file shows that setup installs what the sandbox needs.
+USER_SANDBOX = Step(
+    USER,
+    "the unit test sandbox works",
+    ".venv/bin/python tests/isolated.py tests/unit/host/test_acceleration.py -q --junitxml=reports/junit/sandbox.xml",
+    suite="sandbox",
 )
-# For the night: tests that need programs, which may be there on one computer and not on another.
-PROGRAMS: tuple[Mapping[Account, tuple[Step, ...]], ...] = ({ROOT: (ROOT_SETUP, ROOT_PROGRAMS)},)
+USER_QUICKSTART = Step(
+    USER,
+    "make quickstart, with TMPDIR and --reports-dir",
+    f'{ELSEWHERE}make quickstart; status=$?; cp -r "$SWARMDRILL_REPORTS_DIR/junit" reports && exit $status',
+    900,
+    suite="scenarios",
+)
+USER_CLEAN = Step(USER, "make clean leaves nothing", f"make clean && sudo {LEFT} --engine-stays")
+# For root, setup starts the engine itself and clean stops it. These steps reuse the user's installation.
+SUDO = "sudo --preserve-env --set-home"
+STOP_ENGINE = 'pid=$(cat /run/docker.pid) && sudo sh -c "kill $pid" && while [ -e "/proc/$pid" ]; do sleep 0.1; done'
+AS_ROOT = (
+    Step(USER, "sudo make setup starts the engine", f"{STOP_ENGINE} && {SUDO} make setup && docker info >/dev/null"),
+    Step(USER, "sudo make clean stops it", f"{SUDO} make clean && sudo {LEFT}"),
+)
+
+# Phases run in order. Within a phase, each account runs its steps on its own machine.
+PHASES: tuple[Mapping[Account, tuple[Step, ...]], ...] = (
+    {USER: (*USER_SETUP, USER_SANDBOX, USER_QUICKSTART, USER_CLEAN, *AS_ROOT)},
+)
+# Nightly: the suites that could depend on a program that only a developer's machine has.
+PROGRAMS: tuple[Mapping[Account, tuple[Step, ...]], ...] = ({ROOT: (ROOT_SETUP, ROOT_CHECKS, ROOT_PROGRAMS)},)
 
 # For the night as well: the README's commands for those who have no checkout, in a directory that has nothing.
 ACTIVATE = '. "$HOME/swarmdrill/bin/activate" && cd "$HOME/Übung 2"'

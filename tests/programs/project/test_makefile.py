@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fresh.steps import CHECKS
+from builds import commit, well
 from pretended import ROOT
 from swarmdrill.base.settings import OPTIONS
 
@@ -16,15 +16,14 @@ from swarmdrill.base.settings import OPTIONS
 TOX = """#!/bin/sh
 while [ "$1" != -e ]; do shift; done
 env=$2; shift 2
-echo "tox $env $*" "$(env | grep ^SWARMDRILL_ | sort | tr '\\n' ' ')" >> calls
+echo "tox $env $*" "$(env | grep ^SWARMDRILL_ | sort | tr '\\n' ' ')" >> "$CALLS"
 case ,$FAIL, in *,$env,*) exit 7;; esac
 """
 PYTHON = """#!/bin/sh
-echo "python $*" >> calls
+echo "python $*" >> "$CALLS"
 case ",$FAIL, $*" in *,setup,*setup | *,remove,*--remove) exit 2;; esac
 """
-PACE = "#!/bin/sh\necho 1.00\n"
-SWARMDRILL = '#!/bin/sh\necho "swarmdrill $*" >> calls\ncase ,$FAIL, in *,$1,*) exit 9;; esac\n'
+SWARMDRILL = '#!/bin/sh\necho "swarmdrill $*" >> "$CALLS"\ncase ,$FAIL, in *,$1,*) exit 9;; esac\n'
 
 
 @pytest.fixture
@@ -32,7 +31,6 @@ def checkout(tmp_path: Path) -> Path:
     """The Makefile and CI scripts with pretended tools."""
     shutil.copy(ROOT / "Makefile", tmp_path)
     shutil.copytree(ROOT / ".ci", tmp_path / ".ci")
-    (tmp_path / ".ci" / "pace").write_text(PACE)  # the real one takes seconds
     (tmp_path / ".venv" / "bin").mkdir(parents=True)
     for name, text in (("tox", TOX), ("swarmdrill", SWARMDRILL), ("python", PYTHON)):
         program = tmp_path / ".venv" / "bin" / name
@@ -44,11 +42,11 @@ def checkout(tmp_path: Path) -> Path:
 
 def run(checkout: Path, *command: str, **variables: str) -> tuple[int, list[str], str]:
     """Exit status, what was called, and what was printed."""
-    clean = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "MAKE"))}
+    clean = {key: value for key, value in os.environ.items() if not key.startswith(("SWARMDRILL_", "MAKE", "CI_"))}
     done = subprocess.run(
         command,
         cwd=checkout,
-        env={**clean, "PYTHON": ".venv/bin/python", **variables},
+        env={**clean, "PYTHON": ".venv/bin/python", "CALLS": str(checkout / "calls"), **variables},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -178,52 +176,56 @@ def test_the_makefile_itself_removes_nothing() -> None:
     assert not re.search(r"\brm\b|\brmdir\b|-delete\b", (ROOT / "Makefile").read_text(encoding="utf-8"))
 
 
-@pytest.mark.parametrize(
-    ("fail", "ok"),
-    [
-        ("", True),
-        ("lint,types,unit,sessions,package,programs,lab,judge,chosen", False),
-        ("fresh", False),
-        ("setup", False),
-        ("remove", False),
-        ("clean", False),
-    ],
-)
-def test_ci_always_cleans_and_ends_with_the_count(checkout: Path, fail: str, ok: bool) -> None:
-    tox = checkout / ".venv" / "bin" / "tox"
-    result = '<testsuite><testcase name="a"/></testsuite>'
-    tox.write_text(f"{TOX.rstrip()}\nmkdir -p reports/junit; echo '{result}' > reports/junit/unit.xml\n")
+ALL_SUITES = "lint,types,unit,sessions,package,programs,lab,judge,chosen"
+CLEANUP = ["python -m fresh --remove", "swarmdrill clean"]
+SUITES = re.search(r"^suites=\((.*)\)$", (ROOT / ".ci" / "run").read_text(encoding="utf-8"), re.MULTILINE)[1].split()
+RESULT = '<testsuite time="9000"><testcase name="a"/></testsuite>'
+
+
+def ci(checkout: Path, then: str = "", **variables: str) -> tuple[int, list[str], str]:
+    """Run .ci/run with a tox that passes one test in every suite and `then` runs a shell command."""
+    results = f"mkdir -p reports/junit; for s in {' '.join(SUITES)}; do echo '{RESULT}' > reports/junit/$s.xml; done"
+    (checkout / ".venv" / "bin" / "tox").write_text(f"{TOX}{results}\n{then}\n")
+    well("git", "init", "--quiet", cwd=checkout)
+    commit(checkout, "Add the scripts")
     (checkout / "reports" / "junit").mkdir(parents=True)
-    (checkout / "reports" / "junit" / "old.xml").write_text(result)
-    (checkout / ".ci" / "expected.toml").write_text("[minutes]\nlimit = 1\nmost = 9\n[unit]\npassed = 1\nskipped = 0\n")
-    status, calls, said = run(checkout, "bash", ".ci/run", FAIL=fail)
-    assert (status == 0) is ok
-    assert calls[-2:] == ["python -m fresh --remove", "swarmdrill clean"]
+    (checkout / "reports" / "junit" / "old.xml").write_text(RESULT)
+    (checkout / "tmp").mkdir()
+    return run(checkout, "sh", "-c", "CI_PID=$$ exec bash .ci/run", TMPDIR=str(checkout / "tmp"), **variables)
+
+
+@pytest.mark.parametrize("fail", ["", ALL_SUITES, "fresh", "setup", "remove", "clean"])
+def test_ci_always_cleans_and_ends_with_the_count(checkout: Path, fail: str) -> None:
+    status, calls, said = ci(checkout, FAIL=fail)
+    assert bool(status) is bool(fail), said
+    assert calls[-2:] == CLEANUP
     tried = [call.split()[1] for call in calls if call.startswith("tox ")]
-    everything = ["fresh", "lint,types,unit,sessions,package,programs,lab,judge,chosen"]
-    assert tried == ([] if fail == "setup" else everything), "one failure hides another"
-    tests = 0 if fail == "setup" else 1
-    assert said.splitlines()[-1] == f"{tests} passed, 0 failed"
+    assert tried == ([] if fail == "setup" else [ALL_SUITES, "fresh"]), "one failure hides another"
+    assert said.splitlines()[-1] == f"{0 if fail == 'setup' else len(SUITES)} passed, 0 failed"
+    assert any((checkout / "tmp").iterdir()) is (fail in ("remove", "clean")), "the clone stays only to clean again"
 
 
-def test_ci_leaves_out_just_what_the_fresh_machine_ran() -> None:
-    skipped = re.search(r"^TOX_SKIP_ENV='\((.+)\)\$' make test", (ROOT / ".ci" / "run").read_text(), re.MULTILINE)
-    assert skipped
-    assert f"make {skipped[1].replace('|', ' ')}" == CHECKS
+def test_ci_runs_in_a_path_with_a_space_and_reports_durations(checkout: Path) -> None:
+    status, _, said = ci(checkout, "pwd -P > reports/where")
+    assert status == 0
+    assert " " in Path((checkout / "reports" / "where").read_text(encoding="utf-8")).name
+    assert re.findall(r"^make (\w+): \d+ s, ok$", said, re.MULTILINE) == ["setup", "test", "fresh", "clean"]
+    assert "suite lab (9000 s): 1 passed, 0 failed" in said
 
 
-def test_ci_is_red_when_less_ran_than_is_expected(checkout: Path) -> None:
-    tox = checkout / ".venv" / "bin" / "tox"
-    tox.write_text(
-        "#!/bin/sh\nmkdir -p reports/junit; echo '<testsuite><testcase/></testsuite>' > reports/junit/unit.xml\n"
-    )
-    status, _, said = run(checkout, "bash", ".ci/run")
+def test_ci_fails_when_a_suite_ran_nothing(checkout: Path) -> None:
+    status, _, said = ci(checkout, "rm reports/junit/lab.xml")
     assert status == 1
-    assert "lab: 0 passed, at least " in said
-    assert said.splitlines()[-1] == "1 passed, 0 failed"
+    assert said.splitlines()[-2:] == ["suite lab ran no test", f"{len(SUITES) - 1} passed, 0 failed"]
 
 
-def test_the_pace_is_how_many_times_as_long_as_usual_things_take() -> None:
-    said = subprocess.run([ROOT / ".ci" / "pace"], capture_output=True, text=True, check=True).stdout
-    assert re.fullmatch(r"\d+\.\d\d\n", said)
-    assert float(said) >= 1
+def test_ci_ends_a_stage_that_hangs(checkout: Path) -> None:
+    status, calls, said = ci(checkout, '[ "$env" != fresh ] || exec sleep 600', CI_STAGE_TIMEOUT="5s")
+    assert (status, calls[-2:]) == (124, CLEANUP)
+    assert re.search(r"^make fresh: \d+ s, FAILED: timed out after 5s", said, re.MULTILINE)
+
+
+def test_cancelled_ci_ends_its_stage_and_cleans(checkout: Path) -> None:
+    status, calls, said = ci(checkout, 'kill -TERM "$CI_PID"; exec sleep 600')
+    assert (status, calls[-2:]) == (143, CLEANUP)
+    assert "== make fresh" not in said

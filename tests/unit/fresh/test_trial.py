@@ -167,11 +167,8 @@ def test_every_step_is_a_test_case_of_the_ci_run(tmp_path: Path) -> None:
     ]
 
 
-def test_what_the_readme_promises_is_tried_as_root_and_as_a_user() -> None:
-    scripts = {
-        account: [step.script for phase in PHASES for step in phase.get(account, ())] for account in (ROOT, USER)
-    }
-    for words in ("make setup", "make lint types unit", 'make drill N=0 ARGS="-k full_flow"', "make clean"):
-        assert any(words in script for script in scripts[ROOT]), words
-    for words in ("make setup", 'make drill N=0 ARGS="-k full_flow"', "make clean"):
-        assert any(words in script for script in scripts[USER]), words
+def test_one_installation_runs_quickstart_once() -> None:
+    steps = [step for phase in PHASES for steps in phase.values() for step in steps]
+    assert {step.account for step in steps} == {USER}
+    assert sum("make quickstart" in step.script for step in steps) == 1
+    assert "make clean" in steps[-1].script
