@@ -12,11 +12,7 @@ from swarmdrill.swarm.cluster import Cluster
 def test_kill_a_machine(cluster: Cluster) -> None:
     """The container of the last manager dies, as a host that loses power."""
     victim = cluster.managers[-1]
-    address = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}"
-    for container in subprocess.check_output(["docker", "ps", "--quiet"], text=True).split():
-        found = subprocess.check_output(["docker", "inspect", "--format", address, container], text=True)
-        if found.strip() == victim.address:
-            subprocess.check_call(["docker", "kill", container], stdout=subprocess.DEVNULL)
+    subprocess.check_call(["docker", "kill", f"swarmdrill-{cluster.lab.id}-{victim.name}"], stdout=subprocess.DEVNULL)
     victim.run("true")
 
 

@@ -63,12 +63,11 @@ def test_the_next_command_removes_what_a_kill_left(
     run = product.start(*words, "--lang=en", state, f"--reports-dir={tmp_path / 'days'}")
     run.wait_until(lambda: text in run.text(), text)
     lab = Lab(tmp_path / "state" / "labs" / "default")
-    name = lab.plan().id
-    assert len([each for each in machines("default") if name in each]) == 3
+    assert len(machines("default", lab.directory.parent)) == 3
     run.signal(signal.SIGKILL)
     run.wait()
     product.swarmdrill("status", state)
-    assert not [each for each in machines("default") if name in each]
+    assert not machines("default", lab.directory.parent)
     assert not lab.directory.exists()
 
 

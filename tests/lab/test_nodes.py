@@ -5,6 +5,7 @@ import os
 import shlex
 import shutil
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -23,6 +24,7 @@ from swarmdrill.swarm.replies import EngineSilent
 
 CAP_SYS_TIME = 25
 MEGABYTE = 1 << 20
+DISK_BYTES = 1_000_000_000
 # What is written beyond what a node's disk holds, in a test that must not fill the host's.
 BEYOND = 300 * MEGABYTE
 on_containers = pytest.mark.skipif(PROVIDER != "docker", reason="virtual machines have clock and disk of their own")
@@ -47,20 +49,29 @@ TOOLS = (
 )
 
 
-def test_a_node_has_the_tools_and_its_labs_key_alone() -> None:
-    with node(PROVIDER) as machine:
-        failed = [line for line in TOOLS if machine.run(f"set -o pipefail; {line}", check=False).exit_status]
-        assert failed == []
-        keys = machine.run("cat /root/.ssh/authorized_keys").stdout.splitlines()
-        (config,) = (
-            line.split('"')[1] for line in machine.remote.ssh_config.read_text().splitlines() if "IdentityFile" in line
-        )
-        public = Path(f"{config}.pub").read_text(encoding="ascii").split()[1]
-        assert [key.split()[1] for key in keys] == [public]
-        a_look_starts_no_engine(machine)
-        a_foreign_signal_is_told_from_a_stop(machine)
-        if PROVIDER == "docker":
-            its_clock_is_out_of_reach(machine)
+@pytest.fixture(scope="module")
+def machine() -> Iterator[Machine]:
+    """One node for these tests. As a container it has a small disk, which is quick to fill."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(containers, "DISK_BYTES", DISK_BYTES)
+        with node(PROVIDER) as booted:
+            yield booted
+
+
+@pytest.mark.xdist_group("one node")
+def test_a_node_has_the_tools_and_its_labs_key_alone(machine: Machine) -> None:
+    failed = [line for line in TOOLS if machine.run(f"set -o pipefail; {line}", check=False).exit_status]
+    assert failed == []
+    keys = machine.run("cat /root/.ssh/authorized_keys").stdout.splitlines()
+    (config,) = (
+        line.split('"')[1] for line in machine.remote.ssh_config.read_text().splitlines() if "IdentityFile" in line
+    )
+    public = Path(f"{config}.pub").read_text(encoding="ascii").split()[1]
+    assert [key.split()[1] for key in keys] == [public]
+    a_look_starts_no_engine(machine)
+    a_foreign_signal_is_told_from_a_stop(machine)
+    if PROVIDER == "docker":
+        its_clock_is_out_of_reach(machine)
 
 
 def a_look_starts_no_engine(machine: Machine) -> None:
@@ -99,26 +110,23 @@ def its_clock_is_out_of_reach(machine: Machine) -> None:
 
 
 @on_containers
-def test_a_full_disk_of_a_node_is_not_the_hosts(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.xdist_group("one node")
+def test_a_full_disk_of_a_node_is_not_the_hosts(machine: Machine) -> None:
     """All that is written ends at the disk's size, wherever in the node, and what is removed is the host's again."""
-    monkeypatch.setattr(containers, "DISK_BYTES", 1_000_000_000)
     root = Path(this_host().docker("info", "--format", "{{.DockerRootDir}}"))
-    assert shutil.disk_usage(root).free > 4 * (containers.DISK_BYTES + BEYOND), f"{root} has no room for this test"
-    with node("docker") as machine:
-        before = taken_by_the_node()
-        for place in ("/fill", "/var/lib/docker/fill", "/tmp/fill"):
-            done = machine.run(
-                f"head --bytes={containers.DISK_BYTES + BEYOND} /dev/zero > {shlex.quote(place)}", check=False
-            )
-            assert "No space left on device" in done.stderr, place
-            taken = taken_by_the_node() - before
-            assert containers.DISK_BYTES / 2 < taken < containers.DISK_BYTES + BEYOND / 2, place
-            machine.run(f"rm {place} && sync")
-        assert taken_by_the_node() - before < BEYOND / 2, "what was removed is not the host's again"
-        # What an engine's files on the host could be filled through, and memory.
-        for place in ("/etc/hosts", "/etc/hostname", "/etc/resolv.conf"):
-            assert machine.run(f"stat --file-system --format=%T {place}").stdout == "overlayfs\n"
-        assert int(machine.run("df --output=size --block-size=1 / | tail -n 1").stdout) < containers.DISK_BYTES
+    assert shutil.disk_usage(root).free > 4 * (DISK_BYTES + BEYOND), f"{root} has no room for this test"
+    before = taken_by_the_node()
+    for place in ("/fill", "/var/lib/docker/fill", "/tmp/fill"):
+        done = machine.run(f"head --bytes={DISK_BYTES + BEYOND} /dev/zero > {shlex.quote(place)}", check=False)
+        assert "No space left on device" in done.stderr, place
+        taken = taken_by_the_node() - before
+        assert DISK_BYTES / 2 < taken < DISK_BYTES + BEYOND / 2, place
+        machine.run(f"rm {place} && sync")
+    assert taken_by_the_node() - before < BEYOND / 2, "what was removed is not the host's again"
+    # What an engine's files on the host could be filled through, and memory.
+    for place in ("/etc/hosts", "/etc/hostname", "/etc/resolv.conf"):
+        assert machine.run(f"stat --file-system --format=%T {place}").stdout == "overlayfs\n"
+    assert int(machine.run("df --output=size --block-size=1 / | tail -n 1").stdout) < DISK_BYTES
 
 
 def taken_by_the_node() -> int:

@@ -66,6 +66,7 @@ def test_its_scenarios_run_and_leave_results_and_no_lab(
     assert checkout() == before
 
 
+@pytest.mark.xdist_group("whole checkout")  # the same worker as above, so that the wheel is built once
 def test_its_other_tests_are_no_drill(theirs: Repository) -> None:
     done = theirs.pytest("test_plain.py")
     assert done.returncode == 0, done.stdout

@@ -2,21 +2,31 @@
 
 import re
 import subprocess
+import time
 from pathlib import Path
 
 from product.checkout import LABS, PROVIDER
 from swarmdrill.base import locks
+from swarmdrill.machines.lab import Lab
+
+CGROUPS = Path("/sys/fs/cgroup")
 
 
 def _docker(*arguments: str) -> list[str]:
     return subprocess.check_output(["docker", *arguments], text=True).split()
 
 
-def machines(lab: str) -> list[str]:
+def _prefix(lab: str, labs: Path) -> str:
+    """Start of the names of a lab's resources. Every checkout has a "default" lab; other names hold a process id."""
+    return f"swarmdrill-{Lab(labs / lab).id}" if lab == "default" else f"swarmdrill-{lab}-"
+
+
+def machines(lab: str, labs: Path = LABS) -> list[str]:
     """Names of the lab's machines."""
+    ours = _prefix(lab, labs)
     if PROVIDER == "docker":
-        return _docker("ps", "--all", "--format", "{{.Names}}", "--filter", f"name=swarmdrill-{lab}-")
-    return [name for name in _virsh("list", "--all", "--name") if name.startswith(f"swarmdrill-{lab}-")]
+        return _docker("ps", "--all", "--format", "{{.Names}}", "--filter", f"name={ours}")
+    return [name for name in _virsh("list", "--all", "--name") if name.startswith(ours)]
 
 
 def _virsh(*arguments: str) -> list[str]:
@@ -30,13 +40,14 @@ def leftovers(lab: str, labs: Path = LABS) -> dict[str, list[str]]:
     `labs` is the directory of labs, for a test with a state directory of its own.
     """
     directories = [labs / lab, *labs.glob(f"{lab}-*")]
+    ours = _prefix(lab, labs)
     found = {
-        "machines": machines(lab),
-        **(_held_by_docker(lab) if PROVIDER == "docker" else _held_by_libvirt(lab)),
+        "machines": machines(lab, labs),
+        **(_held_by_docker(ours) if PROVIDER == "docker" else _held_by_libvirt(ours)),
         "processes": [path.parent.name for path in Path("/proc").glob("[0-9]*/environ") if _is_of(path, labs / lab)],
         "mounts": [line for line in Path("/proc/mounts").read_text().splitlines() if f"{labs / lab}" in line],
         "directories": [str(path) for path in (*directories, *_abandoned(labs / f"{lab}.lock")) if path.exists()],
-        "sockets": [str(path) for path in Path("/tmp").glob(f"swarmdrill-{lab}-*")],
+        "sockets": [str(path) for path in Path("/tmp").glob(f"{ours}*")],
     }
     return {kind: names for kind, names in found.items() if names}
 
@@ -46,25 +57,25 @@ def _abandoned(lock: Path) -> list[Path]:
     return [] if locks.is_held(lock) else [lock]
 
 
-def _held_by_docker(lab: str) -> dict[str, list[str]]:
+def _held_by_docker(ours: str) -> dict[str, list[str]]:
     labels = _docker("volume", "ls", "--format", '{{.Label "swarmdrill.lab"}}')
     return {
-        "networks": _docker("network", "ls", "--format", "{{.Name}}", "--filter", f"name=swarmdrill-{lab}-"),
-        "volumes": [label for label in labels if label.startswith(f"{lab}-")],
-        "control groups": _orphaned_groups(),
+        "networks": _docker("network", "ls", "--format", "{{.Name}}", "--filter", f"name={ours}"),
+        "volumes": [label for label in labels if f"swarmdrill-{label}".startswith(ours)],
+        "control groups": [str(path) for id_ in _removed_containers(ours) for path in CGROUPS.glob(f"*/docker/{id_}")],
     }
 
 
-def _orphaned_groups() -> list[str]:
-    """The control groups that the engine made for containers that are gone; with them go those of nested containers."""
-    groups = [path for path in Path("/sys/fs/cgroup").glob("*/docker/*") if path.is_dir()]
-    # Asked after them, and they are looked at again: containers of other tests come and go meanwhile.
-    known = _docker("ps", "--all", "--quiet", "--no-trunc")
-    return [str(path) for path in groups if path.name not in known and path.exists()]
+def _removed_containers(ours: str) -> list[str]:
+    """Ids of the lab's containers that were just removed, from the engine's buffer of recent events."""
+    events = _docker(
+        *("events", "--since=1", f"--until={time.time():.6f}", "--filter=type=container", "--filter=event=destroy"),
+        "--format={{.Actor.Attributes.name}}={{.Actor.ID}}",
+    )
+    return [event.partition("=")[2] for event in events if event.startswith(ours)]
 
 
-def _held_by_libvirt(lab: str) -> dict[str, list[str]]:
-    ours = f"swarmdrill-{lab}-"
+def _held_by_libvirt(ours: str) -> dict[str, list[str]]:
     commands = [read(path).decode(errors="replace") for path in Path("/proc").glob("[0-9]*/cmdline")]
     volumes = _virsh("vol-list", "swarmdrill") if "swarmdrill" in _virsh("pool-list", "--name") else []
     return {

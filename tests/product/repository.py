@@ -95,10 +95,11 @@ def make(directory: Path) -> Repository:
     (root / "drills" / "test_backup.py").write_text(SCENARIOS, encoding="utf-8")
     (root / "drills" / "test_later_config.py").write_text(first_scenario(), encoding="utf-8")
     (root / "test_plain.py").write_text(PLAIN, encoding="utf-8")
-    subprocess.run([sys.executable, "-m", "venv", str(environment)], check=True, timeout=120)
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", str(environment)], check=True, timeout=120)
     python = environment / "bin" / "python"
+    pip = (sys.executable, "-m", "pip", "--python", str(python))
     subprocess.run(
-        [str(python), "-m", "pip", "install", "--quiet", "--no-deps", "--no-index", str(wheel(directory))],
+        [*pip, "install", "--quiet", "--no-deps", "--no-index", str(wheel(directory))],
         check=True,
         timeout=120,
     )

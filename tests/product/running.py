@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import signal
 import subprocess
 import time
@@ -115,7 +116,7 @@ class Product:
 
     def make_drill(self, scenario: str) -> Run:
         """Start `make drill` of one scenario, in one process, and return at once."""
-        arguments = f"--scenario={scenario} --reports-dir={self._reports()} -p no:cacheprovider"
+        arguments = shlex.join([f"--scenario={scenario}", f"--reports-dir={self._reports()}", "-p", "no:cacheprovider"])
         return self._start(["make", "drill", "N=0", f"PROVIDER={PROVIDER}", f"ARGS={arguments}"], {})
 
     def up(self) -> Run:
