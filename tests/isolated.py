@@ -1,7 +1,7 @@
 """Run pytest where nothing of this host can be seen: `python tests/isolated.py tests/unit -n 2`.
 
 bubblewrap makes a root that has this Python, the directory of shared libraries, the checkout and /bin/sh, all
-read-only, and an empty /tmp.
+read-only, and a /tmp that holds only cached bytecode.
 
 There are no programs, no devices but /dev/null and its like, no home, no user names, no environment, no locale,
 an odd time zone, another host name, and one network interface, which is down. The user is nobody, without capabilities.
@@ -35,6 +35,9 @@ SHELL = Path("/bin/sh")
 ZONE = "ODD-5:45"
 # The checkout is read-only there, and each session that a test starts would compile all of it anew.
 COMPILED = "/tmp/compiled"
+# Mounted there, so that later runs reuse the bytecode: compiling it takes longer than most selections of tests.
+BYTECODE = ROOT / "__pycache__" / "isolated"
+BASETEMP = "/tmp/unit"
 OF_DRILLS = (".swarmdrill", ".vagrant", "reports")
 # What the kernel would say of this computer.
 TOLD = {
@@ -62,7 +65,7 @@ def main(arguments: Sequence[str]) -> int:
         tried = subprocess.run([*fence, sys.executable, "-c", "pass"], capture_output=True, text=True)
         if tried.returncode:
             return _refuse((tried.stderr.strip() or "bwrap failed").splitlines()[-1])
-        options = ("-p", "no:cacheprovider", "--basetemp=/tmp/unit")
+        options = ("-p", "no:cacheprovider", f"--basetemp={BASETEMP}")
         return subprocess.run([*fence, sys.executable, "-m", "pytest", *options, *arguments]).returncode
 
 
@@ -86,6 +89,9 @@ def fenced(arguments: Sequence[str], scratch: Path) -> Iterator[str]:
     yield from ("bwrap", "--unshare-user", "--unshare-pid", "--unshare-ipc", "--unshare-uts", "--unshare-cgroup-try")
     yield from ("--uid", NOBODY, "--gid", NOBODY, "--hostname", "unit", "--die-with-parent", "--new-session")
     yield from ("--dev", "/dev", "--proc", "/proc", "--bind", str(temporary), "/tmp")
+    BYTECODE.mkdir(parents=True, exist_ok=True)
+    # Files that tests write have the same paths in every run, so their bytecode must not be kept.
+    yield from ("--bind", str(BYTECODE), COMPILED, "--tmpfs", COMPILED + BASETEMP)
     # A kernel without modules has no list of them.
     for path, text in ((path, text) for path, text in TOLD.items() if Path(path).exists()):
         file = told / path.replace(os.sep, "-")

@@ -7,7 +7,7 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-from pretended import ROOT
+from pretended import ROOT, STARTUP
 
 SECONDS = 60
 
@@ -32,7 +32,7 @@ class Checkout:
             env={
                 **inherited,
                 "PATH": f"{self.programs}{os.pathsep}{inherited['PATH']}",
-                "PYTHONPATH": str(self.root / "harness"),
+                "PYTHONPATH": f"{self.root / 'harness'}:{STARTUP}",
                 "COLUMNS": "160",
                 **environment,
             },
@@ -67,7 +67,7 @@ def copy_checkout(directory: Path) -> Checkout:
     for name in ("docker", "vagrant"):
         program = programs / name
         program.write_text(
-            f'#!/bin/sh\necho "{name} $*" >> {programs}/calls\necho "no daemon here" >&2\nexit 1\n', encoding="utf-8"
+            f'#!/bin/sh\necho "{name} $*" >> "{programs}/calls"\necho "no daemon here" >&2\nexit 1\n', encoding="utf-8"
         )
         program.chmod(0o755)
     return Checkout(root, programs)

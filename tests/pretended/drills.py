@@ -12,7 +12,7 @@ from typing import Any
 
 import jsonschema
 
-from pretended import ROOT, WITHOUT_HYPOTHESIS
+from pretended import QUICK_SESSION
 from pretended.programs import script
 from swarmdrill.results.records import SCHEMA_FILE
 
@@ -66,8 +66,8 @@ def drill_by(program: tuple[str, ...], directory: Path, *arguments: str, **envir
         cwd=directory,
         env={
             **inherited,
-            **WITHOUT_HYPOTHESIS,
-            **{"PYTHONPATH": str(ROOT / "harness"), "PATH": str(programs), "COLUMNS": "160"},
+            **QUICK_SESSION,
+            **{"PATH": str(programs), "COLUMNS": "160"},
             **environment,
         },
         stdout=subprocess.PIPE,

@@ -1,5 +1,6 @@
 """What several unit tests need, and the fence around each of them."""
 
+import gc
 import os
 import sys
 import tempfile
@@ -86,6 +87,18 @@ def pytest_configure(config: pytest.Config) -> None:
     sys.addaudithook(fence.hook)
     unheard.wrap(fence)
     config.stash[_fence] = fence
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Modules and collected tests live until the session ends: keep the garbage collector from rescanning them."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.collect()
+        gc.freeze()
+        gc.enable()
 
 
 @pytest.fixture(scope="session", autouse=True)

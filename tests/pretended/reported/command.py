@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from pretended import ROOT, WITHOUT_HYPOTHESIS
+from pretended import QUICK_SESSION
 from pretended.drills import HERE
 
 SCENARIOS = """
@@ -101,7 +101,7 @@ def drill(
     return subprocess.run(
         [sys.executable, "-c", COMMAND, str(catalogue or project.parent / "scenarios"), *arguments],
         cwd=project,
-        env={**inherited, **WITHOUT_HYPOTHESIS, "PYTHONPATH": str(ROOT / "harness"), "COLUMNS": "160", **environment},
+        env={**inherited, **QUICK_SESSION, "COLUMNS": "160", **environment},
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from pretended import WITHOUT_HYPOTHESIS
+from pretended import QUICK_SESSION, STARTUP
 from pretended.drills import drill
 from swarmdrill.base.settings import OPTIONS
 
@@ -76,8 +76,8 @@ def session(directory: Path, *arguments: str, **environment: str) -> subprocess.
         cwd=directory,
         env={
             **inherited,
-            **WITHOUT_HYPOTHESIS,
-            **{"PYTHONPATH": str(directory), "PYTHONDONTWRITEBYTECODE": "1"},
+            **QUICK_SESSION,
+            **{"PYTHONPATH": f"{directory}:{STARTUP}", "PYTHONDONTWRITEBYTECODE": "1"},
             **environment,
         },
         capture_output=True,
