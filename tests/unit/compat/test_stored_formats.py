@@ -1,0 +1,164 @@
+"""Files of the released version are read without loss. Imports use the released paths on purpose."""
+
+import gzip
+import json
+import shutil
+import zipfile
+from pathlib import Path
+
+import pytest
+from pydantic_core import to_jsonable_python
+
+from swarmdrill.backup.inspector.policy import read_policy
+from swarmdrill.base.documents.yaml_file import read_yaml
+from swarmdrill.certify.certificate import document, signature
+from swarmdrill.certify.request.drill_file import read_drill
+from swarmdrill.certify.upgrades import outcome
+from swarmdrill.cli.main import main
+from swarmdrill.demo import recorded
+from swarmdrill.fleet import batch
+from swarmdrill.fleet.remote.listed import RemoteHost, listed
+from swarmdrill.machines.lab import Lab
+from swarmdrill.report import attempts
+from swarmdrill.report.claims import json as claims_json
+from swarmdrill.report.event_stream import events_in
+from swarmdrill.results import records
+from swarmdrill.setup.bundle import contents
+from swarmdrill.training import challenge, kept
+from swarmdrill.training.classroom import roster
+
+RELEASED = Path(__file__).with_name("released")
+FINGERPRINT = "f2eb06a0bd8426274b309c9235dea6ec10ad0bab4e526c9445aeb177ae0fe121"
+
+
+def stored(name, *without):
+    return {key: value for key, value in json.loads((RELEASED / name).read_bytes()).items() if key not in without}
+
+
+def assert_preserved(old, new, path="$"):
+    """Every old value is still at its path. New fields are allowed."""
+    if isinstance(old, dict):
+        for key, value in old.items():
+            assert key in new, path
+            assert_preserved(value, new[key], f"{path}.{key}")
+    elif isinstance(old, list):
+        assert len(old) == len(new), path
+        for index, value in enumerate(old):
+            assert_preserved(value, new[index], f"{path}[{index}]")
+    else:
+        assert new == old, path
+
+
+@pytest.mark.parametrize(
+    ("name", "read"),
+    [
+        ("batch.json", lambda: batch.read(RELEASED)),
+        ("swarmdrill-attempt.json", lambda: attempts.last(RELEASED)),
+        ("lab.json", lambda: Lab(RELEASED).plan()),
+        ("challenge.json", lambda: kept.begun(Lab(RELEASED))),
+        ("drill.parsed.json", lambda: read_drill(RELEASED / "drill.yaml").drill),
+    ],
+)
+def test_file_is_read_whole(name, read):
+    assert_preserved(stored(name), to_jsonable_python(read()))
+
+
+def test_run():
+    (file,) = RELEASED.glob("results/*.json")
+    assert_preserved(stored(file), json.loads(records.as_json(records.read(file))))
+
+
+@pytest.mark.parametrize(("name", "model"), [("certificate", document.STORED), ("upgrade", outcome.STORED)])
+def test_signed_document(name, model):
+    key = signature.read_public_key(RELEASED / "certificate.key.pub")
+    statement = signature.opened((RELEASED / f"{name}.dsse.json").read_bytes(), key)
+    plain = RELEASED / f"{name}.json"
+    assert statement.digests[plain.name] == contents.digest_of(plain)
+    for found in (model.validate_python(statement.certificate), model.validate_json(plain.read_bytes())):
+        assert_preserved(stored(plain), json.loads(model.dump_json(found)))
+
+
+def test_claims_table():
+    table = claims_json.STORED.validate_json((RELEASED / "claims.json").read_bytes())
+    assert_preserved(stored("claims.json", "schema"), json.loads(claims_json.STORED.dump_json(table, by_alias=True)))
+
+
+@pytest.mark.parametrize(
+    ("name", "command", "status"),
+    [
+        ("inspect.json", "inspect --json", 0),
+        ("status.json", "inspect --status", 0),
+        ("log-history.json", "inspect --history --json", 0),
+        ("diff.json", "diff --json older.tar.gz", 1),
+        ("verify.json", "verify --offline --json", 0),
+    ],
+)
+def test_json_output(name, command, status, monkeypatch, capsys):
+    monkeypatch.chdir(RELEASED)
+    assert main([*command.split(), "backup.tar.gz"]) == status
+    assert_preserved(stored(name, "looked", "seconds"), json.loads(capsys.readouterr().out))
+
+
+def test_backup_fingerprint(monkeypatch):
+    monkeypatch.chdir(RELEASED)
+    assert stored("status.json")["statuses"][0]["digest"] == FINGERPRINT
+    assert main(["inspect", "--compare=status.json", "backup.tar.gz"]) == 0
+    assert main(["inspect", "--compare=status.json", "older.tar.gz"]) == 1
+
+
+def test_history_with_the_released_cache(tmp_path, monkeypatch):
+    monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path / "state"))
+    command = ["history", f"--results={RELEASED / 'results'}", f"--out={tmp_path / 'out'}"]
+    assert main(command) == 0
+    (tmp_path / "state/history.sqlite").write_bytes(gzip.decompress((RELEASED / "history.sqlite.gz").read_bytes()))
+    assert main(command) == 0
+    assert_preserved(stored("history.json"), stored(tmp_path / "out/history.json"))
+
+
+def test_expected_drills():
+    assert batch.expected(RELEASED) == {"blog": "blog", "shop": "shop", "wiki": "wiki"}
+
+
+def test_challenge():
+    found = challenge.read(str(RELEASED))
+    assert_preserved(read_yaml(RELEASED / "challenge.yaml").data, found.model_dump(by_alias=True))
+
+
+def test_roster(tmp_path, monkeypatch):
+    monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path))
+    roster.file().parent.mkdir(parents=True)
+    shutil.copy(RELEASED / "roster.json", roster.file())
+    assert_preserved(stored("roster.json"), to_jsonable_python(roster.read()))
+
+
+def test_bundle(monkeypatch):
+    with zipfile.ZipFile(RELEASED / "bundle.zip") as archive:
+        index = json.loads(archive.read("bundle.json"))
+    monkeypatch.setattr("platform.machine", lambda: index["processor"])
+    assert_preserved(index, {"format": 1, **to_jsonable_python(contents.checked(RELEASED / "bundle.zip"))})
+
+
+def assert_events(lines, events):
+    expected = [(each["event"], each["at"], each["step"]) for each in map(json.loads, lines)]
+    assert [(type(each).__name__, each.at, each.step) for each in events] == expected
+
+
+def test_events():
+    file = RELEASED / "events.jsonl"
+    assert_events(file.read_bytes().splitlines(), events_in(file))
+
+
+def test_recording():
+    file = RELEASED / "recording.jsonl.gz"
+    assert_events(gzip.decompress(file.read_bytes()).splitlines()[1:], recorded.named(str(file)).events)
+
+
+def test_policy(tmp_path):
+    (file := tmp_path / "policy.toml").write_text('cold = true\nmax-age-hours = 26\n[contains]\nstacks = ["web"]')
+    policy = read_policy(file)
+    assert (policy.cold, policy.max_age_hours, policy.contains.stacks) == (True, 26, ("web",))
+
+
+def test_hosts(tmp_path):
+    (file := tmp_path / "hosts.toml").write_text('[hosts.a]\nssh = "-p 22 ci@a.example"\ndirectory = "d"\nclusters = 2')
+    assert listed(file, []) == (RemoteHost("a", ("-p", "22", "ci@a.example"), "d", 2),)
