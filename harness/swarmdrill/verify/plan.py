@@ -109,7 +109,9 @@ def _require(found: Sequence[Inspection], all_: BackupSet | None, any_good: bool
     if all_ and not all_.of_one_swarm:
         raise UsageProblem(said("these are backups of different swarms: verify each by itself"))
     if all_ and all_.twice:
-        raise UsageProblem(said("there are several backups of {managers:,}: name one of each", managers=all_.twice))
+        raise UsageProblem(
+            said("there are several backups of {managers:,}: name one of each, or use --latest", managers=all_.twice)
+        )
     if any_good:
         locked = any(look.is_good and look.locked and look.state is None for look in found)
         if locked:

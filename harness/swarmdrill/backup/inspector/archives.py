@@ -4,19 +4,34 @@ import bz2
 import gzip
 import lzma
 import re
+import stat
+import struct
 import tarfile
+import time
+import zipfile
 import zlib
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
-from dataclasses import dataclass
-from io import BufferedReader
+from dataclasses import dataclass, field
+from io import BufferedReader, BytesIO
 from pathlib import Path, PurePosixPath
 from typing import Any, BinaryIO
 
 import zstandard
 
+from swarmdrill.backup.inspector.formats import UnsupportedFormat
+from swarmdrill.base.messages import said
+
 # What is raised for a file that is no whole archive.
-NO_ARCHIVE = (tarfile.TarError, zstandard.ZstdError, lzma.LZMAError, zlib.error, EOFError, ValueError)
+NO_ARCHIVE = (
+    tarfile.TarError,
+    zipfile.BadZipFile,
+    zstandard.ZstdError,
+    lzma.LZMAError,
+    zlib.error,
+    EOFError,
+    ValueError,
+)
 # What rotates backups adds to their names: `manager1.tar.gz.1`.
 _NAME = re.compile(r".*\.(?:tar|tgz|tbz2?|txz|tzst)(?:[.~-].*)?", re.IGNORECASE | re.DOTALL)
 _MOST_MEMBERS, _MOST_UNPACKED_BYTES = 200_000, 16 << 30
@@ -26,10 +41,18 @@ _MOST_BEHIND = 64 << 20
 # path it has times, of which tarfile makes another folder: 11 octal digits.
 _INCREMENTAL_FOLDER, _BEFORE_PATH = b"D", re.compile(r"\A(?:[0-7]{11}/)?/*")
 _MOST_AT_ONCE = 8 << 20
+_MOST_BUFFERED = 1 << 30
+_ZIP = (b"PK\x03\x04", b"PK\x05\x06")
+_ZIP_UNIX_TIME = 0x5455
+
+
+class TooLarge(ValueError):
+    """An archive exceeds the limit on members or unpacked size."""
 
 
 def _zstandard(file: BinaryIO) -> AbstractContextManager[Any]:
-    return zstandard.ZstdDecompressor().stream_reader(file, read_across_frames=True)
+    # The window of `zstd --long=31`.
+    return zstandard.ZstdDecompressor(max_window_size=1 << 31).stream_reader(file, read_across_frames=True)
 
 
 # What unpacks an archive, by how that begins.
@@ -38,14 +61,42 @@ _UNPACKED_BY: Mapping[bytes, Callable[[BinaryIO], AbstractContextManager[Any]]] 
     b"BZh": bz2.open,
     b"\xfd7zXZ\x00": lzma.open,
     b"\x28\xb5\x2f\xfd": _zstandard,
+    # A skippable frame, with which pzstd starts.
+    **{bytes([first]) + b"\x2a\x4d\x18": _zstandard for first in range(0x50, 0x60)},
 }
+
+
+def buffered(stream: BinaryIO) -> bytes:
+    """Read a stream into memory, so that its keys never reach the disk. Raises UnsupportedFormat above 1 GiB."""
+    content = BytesIO()
+    while chunk := stream.read(_MOST_AT_ONCE):
+        content.write(chunk)
+        if content.tell() > _MOST_BUFFERED:
+            raise UnsupportedFormat(said("A piped archive is limited to 1 GiB. Compress it, or save it to a file."))
+    return content.getvalue()
+
+
+@dataclass(frozen=True)
+class PipedArchive:
+    """An archive from a pipe, kept so that a restore can read it again."""
+
+    name: str
+    content: bytes = field(repr=False)
+
+    def __str__(self) -> str:
+        return self.name
+
+    def open(self, mode: str = "rb") -> BufferedReader:
+        """Open it from the start."""
+        assert mode == "rb"
+        return BufferedReader(BytesIO(self.content))
 
 
 @dataclass(frozen=True)
 class InnerArchive:
     """An archive that lies in another one, at a `path` there."""
 
-    outer: Path
+    outer: Path | PipedArchive
     path: str
 
     def __str__(self) -> str:
@@ -62,7 +113,7 @@ class InnerArchive:
         raise ValueError(f"{self.path} has gone")
 
 
-Archive = Path | InnerArchive
+Archive = Path | InnerArchive | PipedArchive
 
 
 def is_archive(path: Path) -> bool:
@@ -124,6 +175,40 @@ class PackedFile:
         return stream
 
 
+class ZipMember:
+    """A member of a zip archive, with the attributes of `PackedFile`."""
+
+    def __init__(self, archive: zipfile.ZipFile, about: zipfile.ZipInfo) -> None:
+        self._archive, self._about = archive, about
+        name = about.filename.replace("\\", "/")
+        self.path, self.written, self.size, self.link = _path(name), _zip_time(about), about.file_size, ""
+        self.is_folder = name.endswith("/")
+        self.is_file = not self.is_folder and not stat.S_ISLNK(about.external_attr >> 16)
+
+    def open(self) -> BufferedReader:
+        """Open the file. Raises UnsupportedFormat if it needs a password or an unknown compression method."""
+        try:
+            return BufferedReader(self._archive.open(self._about))  # type: ignore[arg-type]
+        except RuntimeError:
+            raise UnsupportedFormat(
+                said(
+                    "{file} is encrypted or uses unsupported compression. Extract the zip archive first.",
+                    file=self.path,
+                )
+            ) from None
+
+
+def _zip_time(about: zipfile.ZipInfo) -> float:
+    """Return the modification time. The standard field has no time zone, so the extended one is preferred."""
+    extra = about.extra
+    while len(extra) >= 9:
+        kind, size, flags, seconds = struct.unpack_from("<HHBI", extra)
+        if kind == _ZIP_UNIX_TIME and flags & 1:
+            return float(seconds)
+        extra = extra[4 + size :]
+    return time.mktime((*about.date_time, 0, 0, -1))
+
+
 def _path(name: str) -> str:
     """A path in the archive. Raises ValueError where it leads out of it."""
     path = PurePosixPath(_BEFORE_PATH.sub("", name))
@@ -132,19 +217,40 @@ def _path(name: str) -> str:
     return str(path)
 
 
-def members(archive: Archive | BufferedReader) -> Iterator[PackedFile]:
+def members(archive: Archive | BufferedReader) -> Iterator[PackedFile | ZipMember]:
     """What an archive has, one after another; it may be one that is being read, such as what a member holds.
 
     Raises one of NO_ARCHIVE, also where its own checksum is wrong.
     """
     unpacked = 0
+    with nullcontext(archive) if isinstance(archive, BufferedReader) else archive.open("rb") as file:
+        found: Iterator[PackedFile | ZipMember] = (_zip_members if file.peek(4).startswith(_ZIP) else _tar_members)(
+            file
+        )
+        for number, member in enumerate(found):
+            unpacked += member.size
+            if number > _MOST_MEMBERS or unpacked > _MOST_UNPACKED_BYTES:
+                limit = f"{_MOST_UNPACKED_BYTES >> 30} GiB and {_MOST_MEMBERS:,} files"
+                raise TooLarge(f"larger than any state directory at {member.path} (the limits are {limit})")
+            yield member
+
+
+def _zip_members(file: BufferedReader) -> Iterator[ZipMember]:
+    # A zip archive is read from its end, and a member of a compressed tar cannot seek backwards.
+    if isinstance(file, tarfile.ExFileObject):
+        file = BufferedReader(BytesIO(buffered(file)))
+    try:
+        with zipfile.ZipFile(file) as archive:
+            yield from (ZipMember(archive, about) for about in archive.infolist())
+    except NotImplementedError as problem:
+        raise zipfile.BadZipFile(problem) from None
+
+
+def _tar_members(archive: BufferedReader) -> Iterator[PackedFile]:
     with _opened(archive) as (stream, file):
-        for number, about in enumerate(file):
+        for about in file:
             # tarfile would keep every header, so that members can be looked up by name.
             file.members.clear()  # type: ignore[attr-defined]
-            unpacked += about.size
-            if number > _MOST_MEMBERS or unpacked > _MOST_UNPACKED_BYTES:
-                raise ValueError(f"it is larger than any state directory, at {about.name}")
             yield PackedFile(file, about)
         # The checksum comes after the end of the compressed data.
         behind = 0
@@ -172,13 +278,12 @@ class _Measured:
 
 
 @contextmanager
-def _opened(archive: Archive | BufferedReader) -> Iterator[tuple[BinaryIO, tarfile.TarFile]]:
+def _opened(file: BufferedReader) -> Iterator[tuple[BinaryIO, tarfile.TarFile]]:
     """The archive, and what it is unpacked from.
 
     Mode `r|*` is avoided: in that mode, tarfile 3.11 needs quadratic time to skip data.
     """
-    with nullcontext(archive) if isinstance(archive, BufferedReader) else archive.open("rb") as file:
-        beginning = file.peek(tarfile.BLOCKSIZE)
-        unpacked_by = next((by for magic, by in _UNPACKED_BY.items() if beginning.startswith(magic)), nullcontext)
-        with unpacked_by(file) as stream, tarfile.open(fileobj=_Measured(stream), mode="r:") as found:  # type: ignore[call-overload]
-            yield stream, found
+    beginning = file.peek(tarfile.BLOCKSIZE)
+    unpacked_by = next((by for magic, by in _UNPACKED_BY.items() if beginning.startswith(magic)), nullcontext)
+    with unpacked_by(file) as stream, tarfile.open(fileobj=_Measured(stream), mode="r:") as found:  # type: ignore[call-overload]
+        yield stream, found

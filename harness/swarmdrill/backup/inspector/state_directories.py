@@ -62,6 +62,15 @@ class StateDirectories:
         """For another archive of the same backup."""
         return StateDirectories(other, self._room)
 
+    @property
+    def roots(self) -> tuple[str, ...]:
+        """The paths of the directories in which state files were found."""
+        return tuple(self._roots)
+
+    def discard(self, prefixes: tuple[str, ...]) -> None:
+        """Forget the directories whose paths start with one of `prefixes`."""
+        self._roots = {root: state for root, state in self._roots.items() if not root.startswith(prefixes)}
+
     def is_part(self, path: str) -> bool:
         """Whether what lies there belongs to a state directory, by its name."""
         return self._part(path) is not None

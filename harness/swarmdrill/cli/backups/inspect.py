@@ -20,7 +20,7 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, quoted, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.backups import unlock, words
-from swarmdrill.cli.backups.reading import read_all
+from swarmdrill.cli.backups.reading import add_latest_option, read_all
 
 if TYPE_CHECKING:
     from swarmdrill.cli.backups.demands import Demands
@@ -35,6 +35,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=places.at_home,
         help=said("a copy of /var/lib/docker/swarm, or an archive of one; of several managers, one each or all in one"),
     )
+    add_latest_option(parser)
     unlock.add_arguments(parser)
     parser.add_argument(
         "--at", metavar="ENTRY", type=int, help=said("show the state at this entry of the log, not at the last")
@@ -58,7 +59,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     """Print what each backup is; one that cannot be restored, or is not what is demanded, is a failure."""
     now, keys = datetime.now(UTC), unlock.keys_in(unlock.read(arguments))
     not_kept = _demands(arguments)
-    files, unread = read_all(arguments.backups)
+    files, unread = read_all(arguments.backups, latest=getattr(arguments, "latest", False), keys=keys)
     if not files:
         raise unread[0]
     backups = [inspect(state, now, unlock_keys=keys) for state in files]
@@ -77,7 +78,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
         for number, backup in enumerate(shown):
             words.show(words.of_backup(backup, now, shown[:number]))
         if all_:
-            words.show(words.of_all(all_, sum(backup.is_good for backup in backups)))
+            words.show(words.of_all(all_, sum(backup.is_good for backup in backups), advise=good))
     if arguments.json or arguments.status or arguments.history:
         problems += [said("{backup}: {what}", backup=each.name, what=what) for each in backups for what in each.fatal]
     words.show((f"✗ {localized(problem)}" for problem in problems), sys.stderr)

@@ -8,15 +8,17 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from swarmdrill.backup.inspector.findings import Weight
+from swarmdrill.backup.inspector.formats import UnsupportedFormat
 from swarmdrill.backup.inspector.inspection import Inspection
 from swarmdrill.backup.inspector.policy import MOST_HOURS, Policy, breaches, read_policy
+from swarmdrill.backup.inspector.source import STDIN
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, of_error, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.ages import read_age
 from swarmdrill.cli.backups import unlock, words
-from swarmdrill.cli.backups.reading import read_all
+from swarmdrill.cli.backups.reading import add_latest_option, read_all
 from swarmdrill.verify.plan import (
     RestorePlan,
     Unrestorable,
@@ -40,6 +42,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=places.at_home,
         help=said("as for `swarmdrill inspect`: one, or one each"),
     )
+    add_latest_option(parser)
     unlock.add_arguments(parser)
     parser.add_argument("--offline", action="store_true", help=said("only look at the files, and boot nothing"))
     parser.add_argument("--images", metavar="DIR", type=places.at_home, help=said("archives of the services' images"))
@@ -85,9 +88,11 @@ def _verified(arguments: argparse.Namespace, settings: Settings, now: datetime) 
     keys = unlock.keys_in(given)
     for backup in arguments.backups:
         # A path can lead on into an archive.
-        if not backup.exists() and not any(map(Path.is_file, backup.parents)):
+        if backup != STDIN and not backup.exists() and not any(map(Path.is_file, backup.parents)):
             raise UsageProblem(said("there is no {path}", path=backup))
-    files, unread = read_all(arguments.backups)
+    files, unread = read_all(arguments.backups, latest=getattr(arguments, "latest", False), keys=keys)
+    if unread and all(isinstance(problem, UnsupportedFormat) for problem in unread):
+        raise unread[0]
     looked, problems = looked_into(files, now, keys), [*map(of_error, unread)]
     failed = Verification(BackupVerdict.FAILED, True, now, "", tuple(map(_described, looked)))
     try:

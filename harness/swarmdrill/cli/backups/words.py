@@ -155,13 +155,13 @@ def _names(names: Sequence[str]) -> str:
     return said("{each:,}", each=names) if names else ""
 
 
-def of_all(all_: BackupSet, number: int) -> Iterator[str]:
-    """What backups come to together; `number` is how many good ones there are."""
+def of_all(all_: BackupSet, number: int, *, advise: bool = True) -> Iterator[str]:
+    """Describe the backups as a set. `number` counts the good ones; `advise` adds how to restore them."""
     if not all_.of_one_swarm:
         yield said("✗ these are backups of different swarms")
         return
     if all_.twice:
-        yield said("✗ there are several backups of {twice:,}: nothing is said of all together", twice=all_.twice)
+        yield said("✗ there are several backups of {twice:,}: name one of each, or use --latest", twice=all_.twice)
         return
     if not all_.of_one_moment:
         yield said(
@@ -194,6 +194,8 @@ def of_all(all_: BackupSet, number: int) -> Iterator[str]:
             )
         else:
             yield said("! there is no good backup of {names:,}", names=all_.without_backup)
+    if not (advise and number):
+        return
     if not all_.elects:
         yield said(
             "    too few to elect a leader; one is enough to force a new cluster, which other machines then join:"

@@ -143,7 +143,7 @@ def look_into(copy: Copy) -> LookedInto:
         TemporaryDirectory(dir=copy.archive.parent) as scratch,
     ):
         with suppress(UsageProblem):  # nothing in it is a state directory as it stands
-            states += [inspect(each, datetime.now(UTC)) for each in read_backup(copy.archive)]
+            states += [inspect(each, datetime.now(UTC)) for each in read_backup(copy.archive, unread=[])]
         with tarfile.open(copy.archive) as kept:
             for member in kept:
                 # As `Shell` has it: what is no UTF-8 is replaced.

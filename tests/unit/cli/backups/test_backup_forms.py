@@ -1,0 +1,219 @@
+"""Backups as cron jobs and archivers leave them: failed nights, pipes, other formats and whole data roots."""
+
+import gzip
+import io
+import os
+import shutil
+import tarfile
+import threading
+import zipfile
+from pathlib import Path
+
+import pytest
+import zstandard
+
+from pretended.logs.written_backup import WrittenBackup, member
+from pretended.logs.written_log import message
+from swarmdrill.backup.inspector import archives
+from swarmdrill.backup.inspector.source import read_backup
+from swarmdrill.cli.main import main
+from swarmdrill.verify.packing import repacked
+
+DAY = 86400
+STATE = WrittenBackup(days=36500).all()
+
+
+def tar(files=STATE, day=1, prefix="swarm/"):
+    content = io.BytesIO()
+    with tarfile.open(fileobj=content, mode="w") as archive:
+        for name, data in files.items():
+            about = tarfile.TarInfo(prefix + name)
+            about.size, about.mtime = len(data), day * DAY
+            archive.addfile(about, io.BytesIO(data))
+    return content.getvalue()
+
+
+def zipped():
+    content = io.BytesIO()
+    with zipfile.ZipFile(content, "w") as archive:
+        for name, data in STATE.items():
+            archive.writestr(f"swarm/{name}", data)
+    return content.getvalue()
+
+
+def long_window(data):
+    parameters = zstandard.ZstdCompressionParameters(window_log=28)
+    compressor = zstandard.ZstdCompressor(compression_params=parameters).compressobj()
+    return compressor.compress(data) + compressor.flush()
+
+
+def save(name, content, day=1):
+    Path(name).parent.mkdir(parents=True, exist_ok=True)
+    Path(name).write_bytes(content)
+    os.utime(name, (day * DAY + 60,) * 2)
+
+
+@pytest.fixture(autouse=True)
+def run(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(tarfile, "pwd", None)
+    monkeypatch.setattr(tarfile, "grp", None)
+    Path("pytest.toml").write_text("[pytest]\n")
+    return lambda command: (main(command.split()), "".join(capsys.readouterr()))
+
+
+FAILED = {
+    "empty file": b"",
+    "empty tar": gzip.compress(tar({})),
+    "zeros": bytes(20000),
+    "error text": b"sudo: a password is required\n",
+    "truncated": gzip.compress(tar())[:-200],
+    "wrong directory": tar({"motd": b"hello"}),
+}
+FORMATS = {
+    "tar": tar(),
+    "gzip": gzip.compress(tar()),
+    "zip": zipped(),
+    "zip in tar.zst": zstandard.compress(tar({"m.zip": zipped()}, prefix="")),
+    "pzstd": b"\x50\x2a\x4d\x18\x04\0\0\0size" + zstandard.compress(tar()),
+    "zstd --long": long_window(tar()),
+}
+
+
+@pytest.mark.parametrize("kind", FAILED)
+def test_a_failed_night_fails_beside_a_good_one(run, kind):
+    save("b/01/m.tar.gz", tar())
+    save("b/02/m.tar.gz", FAILED[kind], day=2)
+    shutil.make_archive("all", "tar", "b")
+    for arguments in ("b", "b --latest", "all.tar"):
+        status, output = run(f"verify --offline {arguments}")
+        assert (status, "02/m.tar.gz" in output, "✓" in output) == (1, True, False), output
+    assert run("inspect b")[0] == 2
+
+
+def test_other_files_beside_a_backup_do_not_fail_it(run):
+    save("b/m.tar", tar())
+    for name in ("m.tar.sha256", "._m.tar", "m.tar.gpg"):
+        save(f"b/{name}", b"something else")
+    save("b/m.tar.log.gz", gzip.compress(b"done"))
+    save("b/database.tar", tar({"dump.sql": b"select"}))
+    status, output = run("verify --offline b")
+    assert (status, "without swarm state: b/database.tar" in output) == (0, True), output
+
+
+def test_latest_selects_by_time_and_names_older_failures(run):
+    for name, day in (("mon", 2), ("fri", 6), ("wed", 4)):
+        save(f"b/{name}.tar", tar(day=day), day)
+    assert "--latest" in run("verify --offline b")[1]
+    save("b/tue.tar", b"error", day=3)
+    save("b/retired.tar", tar(WrittenBackup("n2", days=36500).all()))
+    status, output = run("inspect --latest b")
+    assert (status, "✓ b/fri.tar" in output, "wed.tar" in output) == (0, True, False), output
+    assert "unusable backup: b/tue.tar" in output
+    assert "former manager: b/retired.tar" in output
+
+
+@pytest.mark.parametrize("missing", ["raft", "certificates"])
+def test_latest_does_not_fall_back_past_a_partial_backup(run, missing):
+    save("b/yesterday.tar", tar(day=5), day=5)
+    save("b/tonight.tar", tar({name: data for name, data in STATE.items() if missing not in name}), day=6)
+    status, output = run("verify --offline --latest b")
+    assert (status, "✗ b/tonight.tar" in output) == (1, True), output
+
+
+def test_latest_does_not_hide_a_split_cluster(run):
+    for node in ("n1", "n2"):
+        save(f"b/{node}.tar", tar(WrittenBackup(node, days=36500).all()))
+    assert run("verify --offline --latest b")[0] == 1
+
+
+def test_latest_keeps_an_older_failure_while_a_manager_has_no_backup(run):
+    backup = WrittenBackup(days=36500)
+    backup.write(message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
+    save("b/manager1.tar", tar(backup.all(), day=2), day=2)
+    save("b/manager2.tar", b"error")
+    status, output = run("verify --offline --latest b")
+    assert (status, "✗ b/manager2.tar" in output) == (1, True), output
+
+
+@pytest.mark.parametrize("kind", FORMATS)
+def test_files_and_standard_input_are_read_and_can_be_restored(run, monkeypatch, kind):
+    save("backup", FORMATS[kind])
+    monkeypatch.setattr("sys.stdin", stdin := io.TextIOWrapper(io.BytesIO(FORMATS[kind])))
+    for source in ("backup", "-"):
+        assert run(f"verify --offline {source}")[0] == 0
+        stdin.seek(0)
+        (state,) = read_backup(Path(source))
+        with tarfile.open(fileobj=io.BytesIO(repacked(state))) as archive:
+            assert {each.name: archive.extractfile(each).read() for each in archive} == STATE
+
+
+def test_named_pipe(run):
+    os.mkfifo("pipe")
+    threading.Thread(target=Path("pipe").write_bytes, args=[tar()], daemon=True).start()
+    assert run("inspect pipe")[0] == 0
+
+
+def test_a_pipe_has_a_size_limit(run, monkeypatch):
+    monkeypatch.setattr(archives, "_MOST_BUFFERED", 100)
+    monkeypatch.setattr("sys.stdin", io.TextIOWrapper(io.BytesIO(tar())))
+    status, output = run("verify --offline -")
+    assert (status, "limited to" in output) == (2, True)
+
+
+def test_a_corrupt_zip_fails(run):
+    save("m.zip", zipped().replace(b"LocalAddr", b"LocalAdds"))
+    status, output = run("verify --offline m.zip")
+    assert (status, "CRC" in output) == (1, True)
+
+
+@pytest.mark.parametrize(
+    ("name", "header", "command"),
+    [
+        ("m.tar.gz.gpg", b"\x8c\x0d\x04\x09", "gpg -d "),
+        ("m.tar.age", b"age-encryption.org/v1\n", "age -d -i KEY "),
+        ("m.tar.enc", b"Salted__", "-in "),
+        ("m.tar.lz4", b"\x04\x22\x4d\x18", "lz4 -dc "),
+        ("m.7z", b"7z\xbc\xaf\x27\x1c", "bsdtar -cf - @"),
+    ],
+)
+def test_an_unsupported_format_gets_a_command_and_no_verdict(run, name, header, command):
+    save("b/good.tar", tar())
+    save(f"b/{name}", header + b"x" * 600)
+    status, output = run("verify --offline b")
+    assert (status, f"{command}b/{name} | swarmdrill inspect -" in output) == (2, True), output
+
+
+def test_split_archive(run):
+    save("b/m.tar.gz.aa", FAILED["truncated"])
+    assert "cat b/m.tar.gz.* |" in run("inspect b")[1]
+
+
+def test_only_the_swarm_directory_of_a_data_root_is_checked(run):
+    for folder in ("docker/swarm", "docker/volumes/dind/_data/swarm", "outside"):
+        WrittenBackup(days=36500).put(Path(folder))
+    save("docker/overlay2/a/diff/upload.tar.gz", FAILED["truncated"])
+    for link in ("docker/overlay2/a/diff/run", "docker/tmp"):
+        Path(link).symlink_to(Path("outside").absolute())
+    shutil.make_archive("root", "gztar", ".", "docker")
+    for backup in ("docker", "root.tar.gz/docker/swarm", "root.tar.gz"):
+        status, output = run(f"verify --offline {backup}")
+        assert status == 0, output
+    assert "upload.tar.gz" in output
+    shutil.rmtree("docker/swarm/raft")
+    assert run("verify --offline docker")[0] == 1
+
+
+@pytest.mark.parametrize("compress", [bytes, gzip.compress, zstandard.compress])
+def test_a_data_root_that_ends_inside_an_ignored_archive_fails(run, compress):
+    files = {f"swarm/{name}": data for name, data in STATE.items()}
+    files["volumes/v/_data/a.tar"] = tar({"data": os.urandom(500_000)})
+    save("root", compress(tar(files, prefix=""))[:-100_000])
+    assert run("verify --offline root")[0] == 1
+
+
+def test_a_refused_backup_is_not_recommended(run):
+    WrittenBackup(days=-1).put(Path("expired"))
+    Path("expired/certificates/swarm-root-ca.crt").unlink()
+    status, output = run("inspect expired")
+    assert (status, "restore it alone" in output) == (1, False)
