@@ -1,7 +1,6 @@
 """What is stored as JSON or TOML, as models: strict, frozen, and what is wrong with a file said in one line."""
 
 import json
-import tomllib
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import fields, is_dataclass
 from pathlib import Path
@@ -9,6 +8,7 @@ from typing import Annotated, Any, TypeVar
 
 from pydantic import AfterValidator, ConfigDict, TypeAdapter, ValidationError, WrapValidator
 
+from swarmdrill.base.documents.text_file import load_toml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, from_record, said
 from swarmdrill.base.redaction import redact
@@ -51,11 +51,9 @@ def read_toml(path: Path, form: TypeAdapter[T]) -> T:
     """What stands in a TOML file of that form. Raises UsageProblem, in one line, where it is none."""
     try:
         # As JSON, since strict models take no plain mapping for one of their own.
-        return form.validate_json(json.dumps(tomllib.loads(path.read_text(encoding="utf-8"))))
+        return form.validate_json(json.dumps(load_toml(path), default=str))
     except ValidationError as wrong:
         raise UsageProblem(said("{path}: {problem}", path=path, problem=problem(wrong))) from None
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as wrong:
-        raise UsageProblem(said("{path}: {problem}", path=path, problem=wrong)) from None
 
 
 def problem(error: ValidationError) -> str:

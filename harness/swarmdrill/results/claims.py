@@ -3,7 +3,6 @@
 Read from `claims.toml` here, and from a file of the user's own, of the same schema, where one is named.
 """
 
-import tomllib
 from collections.abc import Mapping, Sequence
 from dataclasses import field
 from functools import cache
@@ -14,6 +13,7 @@ from pydantic import Field, ValidationError, model_validator
 from pydantic.dataclasses import dataclass
 
 from swarmdrill.base import places
+from swarmdrill.base.documents.text_file import load_toml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.messages import Message, as_message, quoted, said
@@ -150,13 +150,9 @@ def _all_claims(own: Path | None) -> dict[str, Claim]:
 def _tables(registry: Path) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
     """The sources and the claims of a file, by name; what stands in them is not looked at."""
     try:
-        file = _File(**tomllib.loads(registry.read_text(encoding="utf-8")))
+        file = _File(**load_toml(registry))
     except ValidationError as wrong:
         raise UsageProblem(said("{registry}: {problem}", registry=registry, problem=problem(wrong))) from None
-    except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError) as wrong:
-        raise UsageProblem(
-            said("{registry} cannot be read: {problem}", registry=registry, problem=" ".join(str(wrong).split()))
-        ) from None
     return file.source, file.claim
 
 

@@ -111,7 +111,7 @@ class TestYaml:
 
     def test_a_file_that_is_no_text_or_not_there_is_refused(self, tmp_path: Path) -> None:
         (tmp_path / "a.yaml").write_bytes(b"\xff\xfe\x00")
-        with pytest.raises(UsageProblem, match="no text in UTF-8"):
+        with pytest.raises(UsageProblem, match="invalid text encoding"):
             read_yaml(tmp_path / "a.yaml")
         with pytest.raises(UsageProblem, match="cannot be read: No such file"):
             read_yaml(tmp_path / "b.yaml")

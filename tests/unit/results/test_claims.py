@@ -225,7 +225,7 @@ class TestOwn:
             (
                 "[claim.OURS-1]",
                 "[claim.OURS-1",
-                "{file} cannot be read: Expected ']' at the end of a table declaration",
+                "{file}: invalid TOML: Expected ']' at the end of a table declaration",
             ),
             ("[claim.OURS-1]", "[claim.OURS-1", "(at line 6, column 14)"),
             ("[claim.OURS-1]", "[claims.OURS-1]", "{file}: claims: there is no such field"),

@@ -37,7 +37,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from=26.1.5 --to=28.5.2 --moves=follower3", "--moves 'follower3': a move is"),
         ("--from=26.1.5 --to=28.5.2 --moves=leader --order=random", "say --order or --moves, not both"),
         ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: 1 or more, with --order=random"),
-        ("--from=26.1.5 --to=28.5.2 --daemon-json={here}/none.json", "none.json: [Errno 2]"),
+        ("--from=26.1.5 --to=28.5.2 --daemon-json={here}/none.json", "none.json cannot be read"),
         ("--to=28.5.2 --api-client=traefik", "say its name and its API"),
         ("--to=28.5.2 --api-client=1.24 --max-failed=0", "without it nothing is drilled"),
         ("--api-client=traefik=1.24", "say --to=VERSION"),

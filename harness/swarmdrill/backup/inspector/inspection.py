@@ -128,7 +128,7 @@ def changes_of(files: StateFiles, *, unlock_keys: Sequence[bytes] = ()) -> Itera
 
 
 def _digest(files: StateFiles) -> str:
-    """Of every file by its name."""
+    """Return the fingerprint. Users store it, so any change needs a new `stored.SCHEMA`."""
     digest = hashlib.sha256()
     for path in sorted(files.contents):
         digest.update(f"{path}\0{files.digest(path)}\0".encode())

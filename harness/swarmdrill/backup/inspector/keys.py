@@ -5,7 +5,6 @@ The formats are SwarmKit's: manager/deks.go has the headers, manager/encryption 
 
 import re
 from base64 import b64decode, urlsafe_b64encode
-from binascii import Error as NoBase64
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -74,8 +73,7 @@ _secret_box = lru_cache(maxsize=8)(SecretBox)
 
 def in_text(text: str) -> tuple[str, ...]:
     """The unlock keys in a text, such as all that `docker swarm unlock-key` prints; each word where there are none."""
-    words = text.split()
-    return tuple(word for word in words if word.startswith(_PREFIX)) or tuple(words)
+    return tuple(re.findall(rf"{_PREFIX}[A-Za-z0-9+/=]*", text) or text.split())
 
 
 def unlocking(text: str) -> bytes:
@@ -87,7 +85,7 @@ def unlocking(text: str) -> bytes:
             key = b64decode(digits + "=" * (-len(digits) % 4), validate=True)
             if len(key) == SecretBox.KEY_SIZE:
                 return key
-    except NoBase64:
+    except ValueError:
         pass
     raise NoUnlockKey("this is no unlock key: one begins with SWMKEY-1- and has 43 signs more")
 

@@ -1,6 +1,5 @@
 """What somebody demands of a backup, from a file: for cron and CI, which look at the exit status alone."""
 
-import tomllib
 from collections.abc import Iterator, Sequence
 from datetime import datetime, timedelta
 from pathlib import Path
@@ -11,7 +10,7 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 from swarmdrill.backup.inspector.inspection import Inspection
 from swarmdrill.backup.inspector.objects import ObjectKind
 from swarmdrill.backup.inspector.several import BackupSet
-from swarmdrill.backup.inspector.source import unreadable
+from swarmdrill.base.documents.text_file import load_toml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 
@@ -27,7 +26,7 @@ def _with_dashes(name: str) -> str:
 
 
 class _Table(BaseModel):
-    model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=_with_dashes)
+    model_config = ConfigDict(frozen=True, extra="forbid", alias_generator=_with_dashes, populate_by_name=True)
 
 
 class Contents(_Table):
@@ -63,16 +62,12 @@ class Policy(_Table):
 def read_policy(file: Path) -> Policy:
     """The policy in a TOML file. Raises UsageProblem where it is none."""
     try:
-        return Policy.model_validate(tomllib.loads(file.read_text(encoding="utf-8")))
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as problem:
-        raise UsageProblem(said("{file} is no TOML: {problem}", file=file, problem=problem)) from problem
+        return Policy.model_validate(load_toml(file))
     except ValidationError as problem:
         wrong = [
             said("{place}: {why}", place=".".join(map(str, each["loc"])), why=each["msg"]) for each in problem.errors()
         ]
         raise UsageProblem(said("{file} is no policy: {wrong:;}", file=file, wrong=wrong)) from problem
-    except OSError as problem:
-        raise unreadable(problem, file) from problem
 
 
 def breaches(

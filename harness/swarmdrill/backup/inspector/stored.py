@@ -10,7 +10,7 @@ from pydantic import TypeAdapter, ValidationError
 from swarmdrill.backup.inspector.inspection import Inspection
 from swarmdrill.backup.inspector.replay import Change
 from swarmdrill.backup.inspector.several import BackupSet, ChangedObject
-from swarmdrill.backup.inspector.source import unreadable
+from swarmdrill.base.documents.text_file import parse_json, read_text
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.stored import problem
@@ -114,8 +114,8 @@ def statuses_as_json(backups: Sequence[Inspection]) -> str:
 
 def read_statuses(file: Path) -> tuple[Status, ...]:
     """What `swarmdrill inspect --status` printed. Raises UsageProblem where it is something else."""
+    stored = parse_json(read_text(file), file)
     try:
-        stored = json.loads(file.read_text(encoding="utf-8"))
         if not isinstance(stored, dict) or stored.get("schema") != SCHEMA:
             raise ValueError(f"it has not the schema {SCHEMA}")
         if "statuses" not in stored:
@@ -126,8 +126,6 @@ def read_statuses(file: Path) -> tuple[Status, ...]:
         raise UsageProblem(
             said("{file} is nothing that `swarmdrill inspect --status` printed: {why}", file=file, why=why)
         ) from error
-    except OSError as error:
-        raise unreadable(error, file) from error
 
 
 def changed_since(earlier: Sequence[Status], backups: Sequence[Inspection]) -> Iterator[Message]:

@@ -50,6 +50,12 @@ def _problem(error: dict[str, Any], where: Where, models: Sequence[type[BaseMode
             return said("{field}: {problem}", field=field, problem=what) if field else quoted(what)
         case "extra_forbidden":
             return _unknown(where, models)
+        case "bool_type":
+            return said("{field}: expected true or false", field=field)
+        case "list_type":
+            return said("{field}: expected a list, such as [a, b] or []", field=field)
+        case "model_type" | "dict_type" if field:
+            return said("{field}: expected fields in the form `name: value`", field=field)
         case "missing":
             return said("{field} is missing", field=field)
     return said("{field}: {problem}", field=field, problem=error["msg"])

@@ -9,14 +9,45 @@ from typing import Any
 import yaml
 from yaml.nodes import MappingNode, Node, ScalarNode, SequenceNode
 
+from swarmdrill.base.documents.text_file import MAX_DEPTH, read_text, too_deep
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, quoted, said
 
 Place = tuple[int, int]
+_KeyPath = tuple[str | int, ...]
+# Counted with aliases expanded.
+MAX_VALUES = 100_000
+_TOO_MANY = f"more than {MAX_VALUES:,} values, counting each use of an alias"
 
 
 class _Loader(yaml.SafeLoader):
     """PyYAML knows YAML 1.1, where `on` is a truth value and `22:22` a number; compose files are read as 1.2."""
+
+    _nodes = 0
+
+    def compose_node(self, parent: Node | None, index: int) -> Node | None:
+        """As Docker does, let an anchor be redefined and ignore Compose's merge tags."""
+        self._nodes += 1
+        if self._nodes > 2 * MAX_VALUES:  # keys are nodes too
+            raise ValueError(_TOO_MANY)
+        event = self.peek_event()  # type: ignore[no-untyped-call]
+        if not isinstance(event, yaml.AliasEvent):
+            self.anchors.pop(event.anchor, None)
+            if event.tag in ("!override", "!reset"):
+                event.tag = None
+        return super().compose_node(parent, index)
+
+    def scan_to_next_token(self) -> None:
+        """Accept tabs as white space, except as indentation."""
+        super().scan_to_next_token()
+        while self.buffer[self.pointer] == "\t":
+            end = self.pointer
+            while self.buffer[end] in " \t":
+                end += 1
+            if self.allow_simple_key and not self.flow_level and self.buffer[end] not in "#\n\0":
+                return
+            self.forward(end - self.pointer)
+            super().scan_to_next_token()
 
 
 # The core schema of YAML 1.2.2 (section 10.3.2); what it does not name is a text.
@@ -40,6 +71,12 @@ def _integer(loader: _Loader, node: ScalarNode) -> int:
 _Loader.add_constructor("tag:yaml.org,2002:int", _integer)
 
 
+class _Dumper(yaml.SafeDumper):
+    """Resolves scalars as the loader does, so that each is written back in its original spelling."""
+
+    yaml_implicit_resolvers = _Loader.yaml_implicit_resolvers
+
+
 @dataclass(frozen=True)
 class YamlFile:
     """What a file holds, and where: `places` has line and column, from 1, by the path of keys and positions.
@@ -51,6 +88,27 @@ class YamlFile:
     data: Any
     places: Mapping[tuple[str | int, ...], Place]
     texts: Mapping[tuple[str | int, ...], str] = field(default_factory=dict)
+    root: Node | None = field(default=None, repr=False, compare=False)
+
+    def rewritten(self, changes: Mapping[_KeyPath, object]) -> str:
+        """Return the document with new values at some paths. Other scalars keep their spelling and quotes."""
+
+        def represent(value: object) -> Node:
+            return yaml.representer.SafeRepresenter(sort_keys=False).represent_data(value)
+
+        def copy(node: Node, where: _KeyPath | None) -> Node:
+            if where is not None and where in changes:
+                return represent(changes[where])
+            if isinstance(node, ScalarNode):
+                return ScalarNode(node.tag, node.value, style=node.style)
+            parent = where or ()
+            if isinstance(node, SequenceNode):
+                return SequenceNode(node.tag, [copy(each, (*parent, at)) for at, each in enumerate(node.value)])
+            # Merged keys come first, so the mapping's own keys win.
+            pairs = {key.value: (copy(key, None), copy(each, (*parent, key.value))) for key, each in node.value}
+            return MappingNode(node.tag, list(pairs.values()))
+
+        return str(yaml.serialize(copy(self.root or represent(self.data), ()), Dumper=_Dumper, allow_unicode=True))
 
     def problem(self, where: Sequence[str | int], what: Message) -> UsageProblem:
         """The error for a path in the file, with file, line and column. A missing path gets its nearest parent's."""
@@ -69,26 +127,14 @@ def read_yaml(path: Path) -> YamlFile:
     Raises:
         UsageProblem: it cannot be read, is no YAML, or names a key twice; with line and column.
     """
+    text = read_text(path)
     try:
-        text = path.read_text(encoding="utf-8")
-    except OSError as problem:
-        reason = problem.strerror or str(problem)
-        raise UsageProblem(said("{file} cannot be read: {reason}", file=path, reason=reason)) from None
-    except UnicodeDecodeError:
-        raise UsageProblem(said("{file} is no text in UTF-8", file=path)) from None
-    loader = _Loader(text)
-    try:
-        root = loader.get_single_node()
-        if root is None:
-            return YamlFile(path, None, {})
-        file = YamlFile(path, None, places := {}, texts := {})
-        for where, node, twice in _walk(root):
-            places[where] = (node.start_mark.line + 1, node.start_mark.column + 1)
-            if isinstance(node, ScalarNode):
-                texts[where] = node.value
-            if twice:
-                raise file.problem(where, said("{key} is there twice", key=str(where[-1])))
-        return YamlFile(path, loader.construct_document(root), places, texts)
+        return _load(path, _Loader(text))
+    except yaml.reader.ReaderError as problem:
+        line, code = text.count("\n", 0, problem.position) + 1, f"{problem.character:04X}"
+        raise UsageProblem(
+            said("{file}:{line}: character U+{code} is not allowed in YAML", file=path, line=line, code=code)
+        ) from None
     except yaml.MarkedYAMLError as problem:
         mark = problem.problem_mark or problem.context_mark
         line, column = (mark.line + 1, mark.column + 1) if mark else (1, 1)
@@ -96,19 +142,45 @@ def read_yaml(path: Path) -> YamlFile:
         if problem.context:
             what = said("{context}: {problem}", context=problem.context, problem=what)
         raise YamlFile(path, None, {(): (line, column)}).problem((), what) from None
-    except (yaml.YAMLError, ValueError, RecursionError) as problem:
-        raise UsageProblem(said("{file} is no YAML: {problem}", file=path, problem=problem)) from None
-    finally:
-        loader.dispose()
+    except RecursionError:
+        raise too_deep(path) from None
+    # PyYAML raises the last two for a value that does not fit its tag, such as `!!bool maybe`.
+    except (yaml.YAMLError, ValueError, LookupError, AttributeError) as problem:
+        raise UsageProblem(
+            said("{file}: invalid {syntax}: {problem}", file=path, syntax="YAML", problem=problem)
+        ) from None
 
 
-def _walk(
-    node: Node, where: tuple[str | int, ...] = (), above: tuple[Node, ...] = ()
-) -> Iterator[tuple[tuple[str | int, ...], Node, bool]]:
-    """Every node with its path, and whether its key was there before. An alias of what is around it is not entered."""
-    yield where, node, False
+def _load(path: Path, loader: _Loader) -> YamlFile:
+    root = loader.get_node() if loader.check_node() else None
+    if root is None:
+        return YamlFile(path, None, {})
+    while loader.check_node():
+        if (extra := loader.get_node()) and extra.value != "":
+            raise yaml.MarkedYAMLError(problem="expected a single document", problem_mark=extra.start_mark)
+    for number, (where, node, twice) in enumerate(_walk(root)):
+        if number > MAX_VALUES:
+            raise ValueError(_TOO_MANY)
+        if len(where) > MAX_DEPTH:
+            raise too_deep(path)
+        if twice:
+            raise YamlFile(path, None, {(): _place(node)}).problem((), said("{key} is there twice", key=str(where[-1])))
+    data = loader.construct_document(root)
+    # Construction has resolved the merge keys, so inherited values are now found at their own paths.
+    nodes = {where: node for where, node, _ in _walk(root)}
+    texts = {where: node.value for where, node in nodes.items() if isinstance(node, ScalarNode)}
+    return YamlFile(path, data, {where: _place(node) for where, node in nodes.items()}, texts, root)
+
+
+def _place(node: Node) -> Place:
+    return node.start_mark.line + 1, node.start_mark.column + 1
+
+
+def _walk(node: Node, where: _KeyPath = (), above: tuple[Node, ...] = ()) -> Iterator[tuple[_KeyPath, Node, bool]]:
+    """Yield every node with its path, and whether its key is a duplicate."""
     if node in above:
-        return
+        raise yaml.MarkedYAMLError(problem="this value contains an alias of itself", problem_mark=node.start_mark)
+    yield where, node, False
     if isinstance(node, MappingNode):
         seen: set[str] = set()
         for key, value in node.value:

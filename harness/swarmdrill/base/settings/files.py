@@ -1,13 +1,13 @@
 """The settings in a project's files: the keys that pytest itself would read, for the commands that run without it."""
 
 import configparser
-import tomllib
 from collections.abc import Callable, Mapping
 from functools import partial
 from pathlib import Path
 from typing import Any
 
 from swarmdrill.base import places
+from swarmdrill.base.documents.text_file import load_toml, read_text
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 
@@ -56,7 +56,7 @@ def _keys(path: Path, tables: tuple[str, ...]) -> Mapping[str, Any] | None:
         return None
     try:
         found = next(filter(None, (_table(path, name) for name in tables)), None)
-    except (configparser.Error, tomllib.TOMLDecodeError) as problem:
+    except configparser.Error as problem:
         raise UsageProblem(
             said("{path} cannot be read: {problem}", path=path, problem=" ".join(str(problem).split()))
         ) from None
@@ -65,12 +65,11 @@ def _keys(path: Path, tables: tuple[str, ...]) -> Mapping[str, Any] | None:
 
 
 def _table(path: Path, name: str) -> Mapping[str, Any] | None:
-    text = path.read_text(encoding="utf-8")
     if path.suffix == ".toml":
-        found: Any = tomllib.loads(text)
+        found: Any = load_toml(path)
         for part in name.split("."):
             found = found.get(part) if isinstance(found, dict) else None
         return found if isinstance(found, dict) else None
     parser = configparser.ConfigParser(interpolation=None)
-    parser.read_string(text)
+    parser.read_string(read_text(path))
     return parser[name] if parser.has_section(name) else None

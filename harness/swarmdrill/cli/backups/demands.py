@@ -1,14 +1,16 @@
 """What files demand of backups: a policy, and that they are still what they were."""
 
+import sys
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
 
 from swarmdrill.backup.inspector.inspection import Inspection
-from swarmdrill.backup.inspector.policy import breaches, read_policy
+from swarmdrill.backup.inspector.policy import Policy, breaches, read_policy
 from swarmdrill.backup.inspector.several import BackupSet
 from swarmdrill.backup.inspector.stored import changed_since, read_statuses
-from swarmdrill.base.messages import Message
+from swarmdrill.base.messages import Message, said
+from swarmdrill.cli.backups import words
 
 Demands = Callable[[Sequence[Inspection], BackupSet | None, datetime], Iterator[Message]]
 
@@ -16,6 +18,8 @@ Demands = Callable[[Sequence[Inspection], BackupSet | None, datetime], Iterator[
 def read(policy_file: Path | None, status_file: Path | None) -> Demands:
     """Read the files that there are; the value says what of them is not kept. Raises UsageProblem for another file."""
     policy = read_policy(policy_file) if policy_file else None
+    if policy_file and policy == Policy():
+        words.show([said("! {file} has no rules, so the policy checks nothing", file=policy_file)], sys.stderr)
     earlier = read_statuses(status_file) if status_file else None
 
     def not_kept(backups: Sequence[Inspection], all_: BackupSet | None, now: datetime) -> Iterator[Message]:

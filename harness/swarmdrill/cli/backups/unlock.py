@@ -11,6 +11,7 @@ from swarmdrill.backup.inspector.identity import PRIVATE_KEY
 from swarmdrill.backup.inspector.keys import NoUnlockKey, in_text, read_keys, unlocking
 from swarmdrill.backup.inspector.state_files import StateFiles
 from swarmdrill.base import places
+from swarmdrill.base.documents.text_file import read_text
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 
@@ -58,7 +59,7 @@ def read(arguments: argparse.Namespace) -> str:
     """
     try:
         if arguments.unlock_key_file:
-            return Path(arguments.unlock_key_file).read_text(encoding="utf-8")
+            return read_text(Path(arguments.unlock_key_file))
         if arguments.ask_unlock_key:
             return getpass.getpass("unlock key: ", sys.stderr)
         return os.environ.get(VARIABLE, "")

@@ -10,14 +10,14 @@ from pathlib import Path
 from swarmdrill.backup.inspector.findings import Weight
 from swarmdrill.backup.inspector.formats import UnsupportedFormat
 from swarmdrill.backup.inspector.inspection import Inspection
-from swarmdrill.backup.inspector.policy import MOST_HOURS, Policy, breaches, read_policy
+from swarmdrill.backup.inspector.policy import MOST_HOURS, Policy, breaches
 from swarmdrill.backup.inspector.source import STDIN
 from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import Message, of_error, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli.ages import read_age
-from swarmdrill.cli.backups import unlock, words
+from swarmdrill.cli.backups import demands, unlock, words
 from swarmdrill.cli.backups.reading import add_latest_option, read_all
 from swarmdrill.verify.plan import (
     RestorePlan,
@@ -146,7 +146,7 @@ def _demanded(
     if all_ and not all_.of_one_moment and not chosen.forced:
         problems.append(said("the backups are not of one moment: what they lead to is not certain"))
     if arguments.policy:
-        problems += breaches(read_policy(Path(arguments.policy)), looked, all_, now)
+        problems += demands.read(Path(arguments.policy), None)(looked, all_, now)
     if arguments.max_age:
         hours = read_age(arguments.max_age, "mhd", "26h or 7d") / timedelta(hours=1)
         problems += breaches(Policy.model_validate({"max-age-hours": min(hours, MOST_HOURS)}), looked, all_, now)

@@ -1,7 +1,6 @@
 """The options of `swarmdrill upgrade`, and what they come to. Nothing boots here."""
 
 import argparse
-import json
 import re
 from collections.abc import Sequence
 from dataclasses import replace
@@ -16,6 +15,7 @@ import yaml
 from swarmdrill.backup.inspector.inspection import inspect
 from swarmdrill.backup.inspector.several import together
 from swarmdrill.base import places
+from swarmdrill.base.documents.text_file import parse_json, read_text
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
@@ -185,12 +185,9 @@ def _daemon_json(arguments: argparse.Namespace) -> str:
     """What the user's file says; empty without one. Raises UsageProblem where it is no JSON object."""
     if arguments.daemon_json is None:
         return ""
-    try:
-        text = Path(arguments.daemon_json).read_text(encoding="utf-8")
-        is_object = isinstance(json.loads(text), dict)
-    except (OSError, ValueError) as problem:
-        raise UsageProblem(said("{file}: {problem}", file=arguments.daemon_json, problem=problem)) from None
-    if not is_object:
+    file = Path(arguments.daemon_json)
+    text = read_text(file)
+    if not isinstance(parse_json(text, file), dict):
         raise UsageProblem(said("{file} is no JSON object", file=arguments.daemon_json))
     return text
 

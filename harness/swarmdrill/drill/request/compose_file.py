@@ -1,13 +1,10 @@
 """What a user's compose file says that a lab has to know: the files that it names, and the ports that it publishes."""
 
-import copy
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
-
-import yaml
 
 from swarmdrill.base.documents.yaml_file import YamlFile, read_yaml
 from swarmdrill.base.errors import UsageProblem
@@ -54,7 +51,7 @@ class ComposeFile:
         if isinstance(port, Mapping):
             published = self.filled(port.get("published", ""))
             first, _, last = published.partition("-")
-            if not first.isdigit():
+            if not (first.isdecimal() and (last or first).isdecimal()):
                 return None
             mesh, udp = port.get("mode", "ingress") != "host", port.get("protocol") == "udp"
             return PublishedPort(service, int(first), int(last or first), mesh, udp)
@@ -101,11 +98,13 @@ class ComposeFile:
 
     def in_host_mode(self) -> str:
         """The same file with every port published by the machine that runs the task alone, as YAML."""
-        data = copy.deepcopy(self.file.data)
-        for service in data["services"].values():
-            if service and service.get("ports"):
-                service["ports"] = [each for port in service["ports"] for each in self._in_host_mode(port)]
-        return yaml.safe_dump(data, sort_keys=False)
+        return self.file.rewritten(
+            {
+                ("services", str(name), "ports"): [new for port in service["ports"] for new in self._in_host_mode(port)]
+                for name, service in self.services.items()
+                if service and service.get("ports")
+            }
+        )
 
     def _in_host_mode(self, port: object) -> Iterator[object]:
         if isinstance(port, Mapping):
@@ -131,6 +130,9 @@ def read_compose(path: Path, variables: Mapping[str, str]) -> ComposeFile:
     for name, service in file.data["services"].items():
         if not isinstance(service, dict):
             raise file.problem(("services", name), said("service {name} is no mapping", name=name))
+        if not isinstance(service.get("ports") or [], list):
+            problem = said("{field}: expected a list, such as [a, b] or []", field="ports")
+            raise file.problem(("services", name, "ports"), problem)
     found = ComposeFile(file, variables)
     try:
         missing = next((each for each in found.named_files() if not each.is_file()), None)

@@ -14,7 +14,7 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 from swarmdrill.base.documents.form import as_form
 from swarmdrill.base.documents.yaml_file import YamlFile, read_yaml
 from swarmdrill.base.messages import said
-from swarmdrill.drill.request.fields import On, Seconds, Text, Where, is_address
+from swarmdrill.drill.request.fields import Duration, On, Seconds, Text, Where, is_address
 
 _NAME = r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?"
 
@@ -136,10 +136,10 @@ class JudgedBy(_Part):
 class Targets(_Part):
     """What may be missed at most; one that is not said is not judged."""
 
-    rto: Seconds | None = None
-    rpo: Seconds | None = None
-    management_outage: Seconds | None = None
-    service_outage: Seconds | None = None
+    rto: Duration | None = None
+    rpo: Duration | None = None
+    management_outage: Duration | None = None
+    service_outage: Duration | None = None
 
 
 class Drill(_Part):

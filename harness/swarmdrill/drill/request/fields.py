@@ -1,14 +1,14 @@
 """The kinds of values that a drill's file has: times, places, texts."""
 
 import re
-from datetime import timedelta
 from enum import StrEnum
 from typing import Annotated
 from urllib.parse import urlsplit
 
 from pydantic import BeforeValidator, WithJsonSchema
 
-_DURATION = re.compile(r"(?:(\d+)h)?(?:(\d+)m)?(?:(\d+(?:\.\d+)?)s)?")
+from swarmdrill.base.durations import parse_seconds
+
 # The machines of a lab have these names, and so have groups of them.
 MACHINE_NAME = re.compile(r"(?:manager|worker)[1-9]")
 
@@ -34,15 +34,18 @@ def is_address(text: str) -> bool:
         return False
 
 
-def _seconds(value: object) -> object:
-    """Seconds of `120s`, `2m`, `1h30m` or a number."""
-    if isinstance(value, int | float) and not isinstance(value, bool):
-        found = float(value)
-    elif isinstance(value, str) and (match := _DURATION.fullmatch(value)) and any(match.groups()):
-        hours, minutes, seconds = (float(each or 0) for each in match.groups())
-        found = timedelta(hours=hours, minutes=minutes, seconds=seconds).total_seconds()
-    else:
+def _duration(value: object) -> float:
+    """Return the seconds in a duration. A bare number means seconds."""
+    text = str(value).strip()
+    found = parse_seconds(f"{text}s" if re.fullmatch(r"[0-9.]+", text) else text)
+    if found is None:
         raise ValueError("a time is written as 90s, 2m or 1h30m")
+    return found
+
+
+def _seconds(value: object) -> float:
+    """Return the seconds of a timeout."""
+    found = _duration(value)
     if not 0 < found <= 86400:
         raise ValueError("a time is more than nothing and at most a day")
     return found
@@ -64,6 +67,7 @@ def _text(value: object) -> object:
 
 _TIME = {"type": ["string", "number"], "examples": ["120s", "2m", "1h30m"]}
 Seconds = Annotated[float, BeforeValidator(_seconds), WithJsonSchema(_TIME)]
+Duration = Annotated[float, BeforeValidator(_duration), WithJsonSchema(_TIME)]
 _PLACES = {"anyOf": [{"enum": list(On)}, {"pattern": f"^{MACHINE_NAME.pattern}$"}], "type": "string"}
 Where = Annotated[str, BeforeValidator(_where), WithJsonSchema(_PLACES)]
 Text = Annotated[str, BeforeValidator(_text), WithJsonSchema({"type": ["string", "number", "boolean"]})]

@@ -1,6 +1,7 @@
 """Which hosts drill: those of a file, or those whose addresses are named."""
 
 import re
+import shlex
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from pathlib import Path
@@ -76,7 +77,11 @@ def _read(file: Path) -> _File:
 
 
 def _of(name: str, entry: _Entry) -> RemoteHost:
-    return RemoteHost(name, tuple(entry.ssh.split()), entry.directory, entry.clusters)
+    try:
+        arguments = shlex.split(entry.ssh)
+    except ValueError as problem:
+        raise UsageProblem(said("host {name}: invalid ssh arguments: {problem}", name=name, problem=problem)) from None
+    return RemoteHost(name, tuple(arguments), entry.directory, entry.clusters)
 
 
 def _name(address: str) -> str:

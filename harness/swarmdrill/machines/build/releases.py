@@ -2,7 +2,6 @@
 
 import hashlib
 import re
-import tomllib
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache
@@ -10,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from swarmdrill.base import places
+from swarmdrill.base.documents.text_file import load_toml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 
@@ -98,10 +98,8 @@ def release(name: str) -> EngineRelease:
 
 def _read(file: Path) -> dict[str, EngineRelease]:
     try:
-        table = tomllib.loads(file.read_text(encoding="utf-8"))
+        table = load_toml(file)
         return {version: _release(file, version, entry) for version, entry in table["engine"].items()}
-    except (tomllib.TOMLDecodeError, UnicodeDecodeError) as problem:
-        raise UsageProblem(said("{file}: {problem}", file=file, problem=problem)) from None
     except (KeyError, AttributeError, TypeError):
         wanted = '[engine."28.1.1"]'
         raise UsageProblem(said("{file}: each engine is a table such as {table}", file=file, table=wanted)) from None

@@ -225,7 +225,7 @@ class TestPolicy:
 
     @pytest.mark.parametrize(
         ("text", "words"),
-        [("cold = ", "is no TOML"), ("colt = true", "colt: Extra inputs"), ("max-age-hours = 'a'", "valid number")],
+        [("cold = ", "invalid TOML"), ("colt = true", "colt: Extra inputs"), ("max-age-hours = 'a'", "valid number")],
     )
     def test_what_is_none_is_refused(self, tmp_path: Path, text: str, words: str) -> None:
         with pytest.raises(UsageProblem, match=words):

@@ -1,0 +1,124 @@
+"""Every reader of a user's text file accepts what editors save, and refuses the rest in one line."""
+
+from argparse import Namespace
+
+import pytest
+import yaml
+
+from pretended.logs.written_backup import UNLOCK, UNLOCK_KEY
+from swarmdrill.backup.inspector.policy import read_policy
+from swarmdrill.backup.inspector.stored import read_statuses
+from swarmdrill.base.documents.text_file import MAX_BYTES
+from swarmdrill.base.documents.yaml_file import read_yaml
+from swarmdrill.base.durations import parse_seconds
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.cli.ages import read_age
+from swarmdrill.cli.backups import demands, unlock
+from swarmdrill.drill.request.compose_file import read_compose
+from swarmdrill.drill.request.drill_file import Targets, read_drill
+from swarmdrill.fleet.batch import read_profile
+from swarmdrill.fleet.remote.listed import listed
+
+DRILL = "version: 1\nstack: file\nbackup: [&step {run: x, stdin: 0042}]\nrestore: [{<<: *step, run: y}]\n"
+# The reader, a file, and the expected result.
+READERS = {
+    "policy": (lambda file: read_policy(file).max_age_hours, "max_age_hours = 26\n", 26),
+    "hosts": (lambda file: listed(file, [])[0].ssh, "[hosts.a]\nssh = \"-i 'my key' a\"\n", ("-i", "my key", "a")),
+    "profile": (read_profile, 'jobs = ["shop"]\n', ("shop",)),
+    "status": (read_statuses, '{"schema": 1,\n"statuses": []}', ()),
+    "key": (lambda file: unlock.keys_in(unlock.read(Namespace(unlock_key_file=file))), f"{UNLOCK_KEY}\n", (UNLOCK,)),
+    "compose": (lambda file: read_compose(file, {}).ports()[0].first, "services:\n  a: {ports: ['81:80']}\n", 81),
+    "drill": (lambda file: read_drill(file).drill.restore[0].stdin, DRILL, "0042"),
+}
+ALIAS_BOMB = "a0: &a0 x\n" + "".join(f"a{n + 1}: &a{n + 1} [{f'*a{n}, ' * 9}]\n" for n in range(9))
+
+
+@pytest.fixture
+def saved(tmp_path):
+    def save(text, encoding="utf-8"):
+        (tmp_path / "file").write_bytes(text.encode(encoding))
+        return tmp_path / "file"
+
+    return save
+
+
+@pytest.mark.parametrize("kind", READERS)
+def test_encodings_and_size(saved, kind):
+    read, text, expected = READERS[kind]
+    for encoding in ("utf-8", "utf-8-sig", "utf-16"):
+        assert read(saved(text.replace("\n", "\r\n"), encoding)) == expected
+    with pytest.raises(UsageProblem, match="file:2: invalid text encoding"):
+        read(saved("\n# café\n", "latin-1"))
+    with pytest.raises(UsageProblem, match="size limit"):
+        read(saved(text + " " * MAX_BYTES))
+
+
+@pytest.mark.parametrize(
+    ("kind", "text", "error"),
+    [
+        ("policy", "a = " + "[" * 2000, "levels deep"),
+        ("hosts", "a." * 200 + "a = 1", "levels deep"),
+        ("status", "[" * 2000 + "]" * 2000, "levels deep"),
+        ("compose", "[" * 200 + "]" * 200, "levels deep"),
+        ("compose", ALIAS_BOMB, "100,000 values"),
+        ("compose", "services: {a: {ports: 8080}}", ":1:23: ports: expected a list"),
+        ("compose", "a: 1\n---\nb: 2", "single document"),
+        ("compose", "a:\n\tb: 2", "file:2:1"),
+        ("compose", "a: !!bool maybe", "invalid YAML"),
+        ("drill", "\nname: \x1b", r"file:2: character U\+001B"),
+        ("drill", "a: &a [*a]", "alias of itself"),
+        ("drill", DRILL + "lab: {autolock: yes}", "true or false"),
+        ("hosts", '[hosts.a]\nssh = "a"\nadded = 2026-01-01', "added: there is no such field"),
+        ("hosts", '[hosts.a]\nssh = "\'a"', "invalid ssh arguments"),
+        ("key", "SWMKEY-1-é", "no unlock key"),
+    ],
+    ids=lambda value: value[:20],
+)
+def test_bad_input_is_refused(saved, kind, text, error):
+    with pytest.raises(UsageProblem, match=error):
+        READERS[kind][0](saved(text))
+
+
+@pytest.mark.parametrize("form", ['"{}"', "KEY={}", "{}\u200b"])
+def test_a_key_is_found_in_other_text(form):
+    assert unlock.keys_in(form.format(UNLOCK_KEY)) == (UNLOCK,)
+
+
+@pytest.mark.parametrize(
+    "text", ["a: [1]\t\n", "a:\t[1]\t# note", "x: &n [0]\ny: &n [1]\na: *n", "a: [1]\n---\n", "a: !override [1]"]
+)
+def test_yaml_that_docker_accepts(saved, text):
+    assert read_yaml(saved(text)).data["a"] == [1]
+
+
+def test_host_mode_changes_only_ports(saved):
+    text = """
+x-base: &base {image: old, ports: ["81:80"], secrets: [{source: s, mode: 0440}]}
+services:
+  web: {<<: *base, image: new, environment: {A: "08", B: "12345e7", C: 1.10, D: }}
+"""
+    rewritten = read_compose(saved(text), {}).in_host_mode()
+    for line in ("mode: 0440", 'A: "08"', 'B: "12345e7"', "C: 1.10", "D:"):
+        assert f"{line}\n" in rewritten
+    expected = yaml.safe_load(text)
+    expected["services"]["web"]["ports"] = [{"published": 81, "target": 80, "protocol": "tcp", "mode": "host"}]
+    assert yaml.safe_load(rewritten) == expected
+
+
+def test_an_empty_policy_warns(saved, capsys):
+    demands.read(saved("cold = true"), None)
+    assert capsys.readouterr().err == ""
+    demands.read(saved("# later"), None)
+    assert "has no rules" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("text", "seconds"), [("2 min", 120), ("1m 30s", 90), ("1.5m", 90), ("1d2h", 93600), ("0s", 0)]
+)
+def test_files_and_options_share_durations(text, seconds):
+    assert Targets(rpo=text).rpo == read_age(text, "", "").total_seconds() == seconds
+
+
+@pytest.mark.parametrize("text", ["", "90", "1h30", "-1s", "1,5h", "1s1h", "1M", "2 months", "9" * 400 + "s"])
+def test_ambiguous_durations_are_refused(text):
+    assert parse_seconds(text) is None
