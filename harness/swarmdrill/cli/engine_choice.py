@@ -30,7 +30,7 @@ def named(word: str, base: str | None, settings: Settings) -> str:
     """The name of the engine that a word means: one of a catalogue, else the files there. Raises UsageProblem."""
     path = places.meant(word)
     is_path = word not in releases.known() and ("/" in word or (word and path.exists()))
-    return _adopted(path if is_path else word, base or "", settings)
+    return _adopted(path if is_path else releases.resolve(word), base or "", settings)
 
 
 def _adopted(engine: str | Path, base: str, settings: Settings) -> str:

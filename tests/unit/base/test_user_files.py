@@ -23,7 +23,7 @@ DRILL = "version: 1\nstack: file\nbackup: [&step {run: x, stdin: 0042}]\nrestore
 # The reader, a file, and the expected result.
 READERS = {
     "policy": (lambda file: read_policy(file).max_age_hours, "max_age_hours = 26\n", 26),
-    "hosts": (lambda file: listed(file, [])[0].ssh, "[hosts.a]\nssh = \"-i 'my key' a\"\n", ("-i", "my key", "a")),
+    "hosts": (lambda file: listed(file, [])[0].ssh, "[hosts.a]\nssh = \"-i 'key' a\"\n", ("-i", "key", "a")),
     "profile": (read_profile, 'jobs = ["shop"]\n', ("shop",)),
     "status": (read_statuses, '{"schema": 1,\n"statuses": []}', ()),
     "key": (lambda file: unlock.keys_in(unlock.read(Namespace(unlock_key_file=file))), f"{UNLOCK_KEY}\n", (UNLOCK,)),
@@ -70,6 +70,7 @@ def test_encodings_and_size(saved, kind):
         ("drill", DRILL + "lab: {autolock: yes}", "true or false"),
         ("hosts", '[hosts.a]\nssh = "a"\nadded = 2026-01-01', "added: there is no such field"),
         ("hosts", '[hosts.a]\nssh = "\'a"', "invalid ssh arguments"),
+        ("hosts", "[hosts.a]\nssh = \"-i 'my key' a\"", "contains a space"),
         ("key", "SWMKEY-1-é", "no unlock key"),
     ],
     ids=lambda value: value[:20],

@@ -115,7 +115,7 @@ def test_claims_of_its_own_are_checked_beside_swarmdrills(tmp_path: Path, claims
     ("old", "new", "said"),
     [
         ("text", "test", "claim 'OURS-1' in {file}: text: Field required"),
-        ("title = ", "title ", "{file} cannot be read: Expected '=' after a key in a key/value pair (at line 3,"),
+        ("title = ", "title ", "{file}: invalid TOML: Expected '=' after a key in a key/value pair (at line 3,"),
         ("OURS-1", "D5", "claim D5 in {file}: swarmdrill has that already; choose another name"),
     ],
 )

@@ -81,6 +81,11 @@ def _of(name: str, entry: _Entry) -> RemoteHost:
         arguments = shlex.split(entry.ssh)
     except ValueError as problem:
         raise UsageProblem(said("host {name}: invalid ssh arguments: {problem}", name=name, problem=problem)) from None
+    # execnet, which starts the workers, splits the arguments at spaces again.
+    if any(re.search(r"\s", argument) for argument in arguments):
+        raise UsageProblem(
+            said("host {name}: an ssh argument contains a space; move that option to ~/.ssh/config", name=name)
+        )
     return RemoteHost(name, tuple(arguments), entry.directory, entry.clusters)
 
 

@@ -85,6 +85,16 @@ def known() -> dict[str, EngineRelease]:
     return {**releases(), **own(), **given}
 
 
+def resolve(name: str) -> str:
+    """Return the catalogue's name for `28`, `v28.5.2` or a package version, if exactly one matches; else `name`."""
+    names = {**releases(), **own()}
+    spelled = re.fullmatch(r"(?:v|\d+:)?(\d+(?:\.\d+){0,2})(?:(?:\+dfsg|[-~]\d)\S*)?", name)
+    if name in names or not spelled:
+        return name
+    matches = [each for each in names if f"{each}.".startswith(f"{spelled[1]}.")]
+    return matches[0] if len(matches) == 1 else name
+
+
 def release(name: str) -> EngineRelease:
     """The release of that name, the user's own first. Raises UsageProblem that lists those there are."""
     file = adopted() / name / OWN

@@ -103,3 +103,13 @@ class TestOwn:
             releases.release("26.1.5")
         assert str(refused.value).startswith(str(written))
         assert problem in str(refused.value)
+
+
+@pytest.mark.parametrize("name", ["26", "26.1", "v26.1.5", "5:26.1.5-1~ubuntu.22.04~jammy", "26.1.5+dfsg1"])
+def test_an_unambiguous_version_is_resolved(name):
+    assert releases.resolve(name) == "26.1.5"
+
+
+@pytest.mark.parametrize("name", ["2", "20.10", "26.1.4", "26.1.5-rc.1", "26.1.5+0a1b2c"])
+def test_any_other_version_is_not_guessed(name):
+    assert releases.resolve(name) == name
