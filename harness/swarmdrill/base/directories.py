@@ -1,5 +1,6 @@
 """Directories in places where others may write: made, opened and removed so that nobody else's is taken for ours."""
 
+import fcntl
 import os
 import pwd
 import shlex
@@ -169,3 +170,22 @@ def owner(user: int) -> str:
         return pwd.getpwuid(user).pw_name
     except KeyError:
         return f"user {user}"
+
+
+def write_atomically(path: Path, text: str) -> None:
+    """Write a file so that a concurrent reader or writer never sees part of it."""
+    unfinished = path.with_name(f"{path.name}.{os.getpid()}.tmp")
+    try:
+        unfinished.write_text(text, encoding="utf-8")
+        unfinished.replace(path)
+    finally:
+        unfinished.unlink(missing_ok=True)
+
+
+@contextmanager
+def locked(directory: Path) -> Iterator[None]:
+    """Create the directory and hold its lock, for brief work. `locks.turn` adds progress and a timeout."""
+    directory.mkdir(parents=True, exist_ok=True)
+    with opened(directory.resolve()) as descriptor:
+        fcntl.flock(descriptor, fcntl.LOCK_EX)
+        yield

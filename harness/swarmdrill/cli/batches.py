@@ -31,7 +31,7 @@ WHOLE = {"shard": "all", "profile": places.NO_FILE}
 # Shards may differ in these alone. Every other option and setting is compared, so a new one is too.
 _MAY_DIFFER = {
     *("shard", "reports_dir", "batch_dir", "state_dir", "docker_host", "subnet", "side_by_side", "timeout_scale"),
-    *("key", "unlock_key_file", "ask_unlock_key", "lang", "keep", "export", "pause"),
+    *("key", "unlock_key_file", "ask_unlock_key", "lang", "keep", "export", "pause", "verbose"),
     *("command_line", "origin", "named"),  # how the options were given
 }
 

@@ -108,6 +108,8 @@ VERBS = {
     "release": Verb("vagrant.release"),
 }
 
+_LAUNCHED = ("certify", "verify", "upgrade")
+
 # Why a path that was asked for cannot be read or written: this host is well, and would say the same again.
 NO_SUCH_PLACE = frozenset(
     {
@@ -238,6 +240,8 @@ def _parser(chosen: str, module: ModuleType | None) -> argparse.ArgumentParser:
         if name == chosen:
             sub.formatter_class = HelpPage
             shared_options.add_language(sub)
+            if name in _LAUNCHED:
+                shared_options.add_verbose(sub)
             if verb.lab:
                 shared_options.add_lab(sub, boots=verb.boots)
             getattr(module, "add_arguments", _none)(sub)

@@ -61,3 +61,8 @@ def add_lab(parser: argparse.ArgumentParser, *, boots: bool) -> None:
             metavar="IMAGE",
             help=said("build the machines from an image of Debian (debian:13), without mmdebstrap"),
         )
+
+
+def add_verbose(parser: argparse.ArgumentParser) -> None:
+    """Add `-v` to a command that runs its labs through the launcher."""
+    parser.add_argument("-v", "--verbose", action="store_true", help=said("show pytest's output, with tracebacks"))

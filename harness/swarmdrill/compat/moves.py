@@ -72,4 +72,6 @@ MODULES = {
 
 # Released module -> {released name: "module:name"}, for names that were renamed or left their module.
 # A module that still exists at its released path needs `__getattr__ = released_names(__name__)`.
-NAMES: dict[str, dict[str, str]] = {}
+NAMES: dict[str, dict[str, str]] = {
+    "cli.procedures.certify": {"Outcomes": "compat.outcomes:Outcomes"},
+}

@@ -61,10 +61,10 @@ def make_key(private: Path) -> Path:
         raise UsageProblem(said("{file} is there already; give another name", file=there))
     key = Ed25519PrivateKey.generate()
     if not private.parent.exists():
-        private.parent.mkdir(parents=True)
+        private.parent.mkdir(parents=True, exist_ok=True)
         # It may lie in somebody's repository.
         (private.parent / ".gitignore").write_text("*\n", encoding="utf-8")
-    private.touch(mode=0o600)
+    private.touch(mode=0o600, exist_ok=False)
     private.write_bytes(key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
     public.write_bytes(key.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo))
     return public

@@ -21,6 +21,7 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.pytestplugin.brief import BriefOutput, is_brief
 from swarmdrill.pytestplugin.collecting import last_junit
 from swarmdrill.pytestplugin.items import name_of, title_of, trial_of
+from swarmdrill.pytestplugin.procedures.channel import is_quiet_job
 from swarmdrill.pytestplugin.record.notes import Notes, broke, record_of
 from swarmdrill.pytestplugin.record.secrets import sweep, without_secrets
 from swarmdrill.pytestplugin.run_file import RunFile
@@ -187,6 +188,8 @@ class Reporting:
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         """A headline per scenario."""
         self._began = True
+        if is_quiet_job(self._config):
+            return
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
         if reporter is not None and not self._worker and not self._controls_workers:
             reporter.write_line(f"\n{nodeid}")
@@ -227,7 +230,8 @@ class Reporting:
         """Show what broke, build the report, and print the summary."""
         if self._worker:
             return
-        without_tracebacks = self._brief and self._config.option.tbstyle == "no"
+        quiet = is_quiet_job(self._config)
+        without_tracebacks = (self._brief or quiet) and self._config.option.tbstyle == "no"
         for report in [] if without_tracebacks else terminalreporter.stats.get("broken", []):
             terminalreporter.write_sep(
                 "_", localized(said("broken in {when}: {nodeid}", when=report.when, nodeid=report.nodeid)), red=True
@@ -240,9 +244,9 @@ class Reporting:
         self._came_to_summary = True
         report = self._build_report()
         terminalreporter.write_line("")
-        if self._brief:
+        if self._brief and not quiet:
             terminalreporter.write(summary.as_brief_text(self.records, self._config.get_terminal_writer().fullwidth))
-        else:
+        elif not quiet:
             terminalreporter.write(summary.as_text(self.records, None))
         terminalreporter.write_line(f"  {localized(kept)}")
         for problem in self._too_little():

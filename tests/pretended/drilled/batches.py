@@ -48,7 +48,7 @@ def three_stacks(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
     monkeypatch.setattr("swarmdrill.certify.certificate.document.datetime", clock)
     monkeypatch.setattr(programs, "in_foreground", job)
     monkeypatch.setattr(facts, "source", lambda _: {"commit": "c0ffee", "clean": True})
-    monkeypatch.setattr("swarmdrill.cli.procedures.certify.pytest_arguments", lambda _, wanted, *__: list(wanted))
+    monkeypatch.setattr("swarmdrill.cli.launcher.pytest_arguments", lambda given, *_: given)
     monkeypatch.setattr("swarmdrill.report.allure.page.generate", lambda *_: Path("index.html"))
     return found
 

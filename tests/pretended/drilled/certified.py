@@ -5,7 +5,6 @@ from pathlib import Path
 from typing import Any
 
 from swarmdrill.drill.outcome import DrillOutcome, StoredReason
-from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.judge.reasons import DrillVerdict, Severity
 
 REASON = "no-leader: nobody leads"
@@ -23,11 +22,10 @@ def finding(verdict: DrillVerdict) -> Callable[..., int]:
     """What stands in for `pytest.main`. For UNKNOWN the lab breaks, and so there is no outcome."""
 
     def main(arguments: Sequence[str], plugins: Sequence[Any]) -> int:
-        for disaster in Disaster:
-            if verdict is not DrillVerdict.UNKNOWN and f"--swarmdrill-scenario=procedure[{disaster}]" in arguments:
-                reason = StoredReason("no-leader", Severity.FATAL, disaster, "", "nobody leads")
-                reasons = (reason,) if verdict is DrillVerdict.DOES_NOT else ()
-                plugins[0].outcomes.append(DrillOutcome(disaster, verdict, reasons))
+        job = plugins[-1]._asked
+        for disaster in getattr(job.request, "disasters", ()) if verdict is not DrillVerdict.UNKNOWN else ():
+            reason = StoredReason("no-leader", Severity.FATAL, disaster, "", "nobody leads")
+            job.results.append(DrillOutcome(disaster, verdict, (reason,) if verdict is DrillVerdict.DOES_NOT else ()))
         return 0 if verdict is DrillVerdict.RESTORES else 1
 
     return main

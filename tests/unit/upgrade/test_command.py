@@ -91,7 +91,7 @@ def test_a_check_that_is_an_error_decides_where_nothing_could_be_upgraded(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     def refuse(_: object, plugins: Sequence[Any]) -> int:
-        plugins[-1]._asked.done.refused = said("docker does not start")
+        plugins[-1]._asked.request.done.refused = said("docker does not start")
         return pytest.ExitCode.USAGE_ERROR
 
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))

@@ -13,11 +13,13 @@ import swarmdrill
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.statistics import wilson
 from swarmdrill.base.stored import Text
+from swarmdrill.drill.job import JobError
 from swarmdrill.drill.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep, StoredTimeline
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import Disaster, ReadDrill
 from swarmdrill.drill.signature import FORMAT
 from swarmdrill.judge.reasons import DrillVerdict, worst
+from swarmdrill.judge.results import BeforeAfter, NotChecked
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 PROVES = (
@@ -63,6 +65,7 @@ class DisasterResult:
 
     `restored` is in how many of them all came back. `phases`, `steps` and `artifacts` are of the last trial.
     `each_trial` is in the order of `measured`; older certificates do not have it.
+    `services` and `nodes` are from the trial with the worst verdict.
     """
 
     disaster: Disaster
@@ -76,6 +79,10 @@ class DisasterResult:
     artifacts: dict[str, str]
     restored: int = 0
     each_trial: Sequence[CertifiedTrial] = ()
+    services: Sequence[BeforeAfter] = ()
+    nodes: Sequence[BeforeAfter] = ()
+    not_checked: Sequence[NotChecked] = ()
+    unknown_causes: Sequence[Text] = ()
 
     @property
     def share(self) -> tuple[float, float]:
@@ -131,12 +138,13 @@ def certificate(
     trials: int,
     repeat: str,
     previous: str = "",
+    errors: Sequence[JobError] = (),
 ) -> Certificate:
     """Put together what the drills found; one of `disasters` without an outcome is unknown.
 
     `files` are those that were drilled, as `drilled_files` has them.
     """
-    results = [_result(disaster, outcomes, trials) for disaster in disasters]
+    results = [_result(disaster, outcomes, trials, errors) for disaster in disasters]
     verdict = worst(each.verdict for each in results)
     proven = (*PROVES, *([PROBED] if drill.drill.probes else [])) if verdict is DrillVerdict.RESTORES else ()
     unseen = () if drill.drill.judge.ids == "same" else UNSEEN
@@ -158,9 +166,15 @@ def certificate(
     )
 
 
-def _result(disaster: Disaster, outcomes: Sequence[DrillOutcome], trials: int) -> DisasterResult:
+def _result(
+    disaster: Disaster, outcomes: Sequence[DrillOutcome], trials: int, errors: Sequence[JobError]
+) -> DisasterResult:
     found = [each for each in outcomes if each.disaster is disaster]
-    last = found[-1] if found else DrillOutcome(disaster, DrillVerdict.UNKNOWN, remarks=(_NOT_DRILLED,))
+    last = found[-1] if found else DrillOutcome(disaster, DrillVerdict.UNKNOWN)
+    decisive = next((each for each in found if each.verdict is worst(one.verdict for one in found)), last)
+    causes = [cause for each in found for cause in each.unknown_causes]
+    if len(found) < trials:
+        causes += [each.message for each in errors if not each.test or disaster.value in each.test] or [_NOT_DRILLED]
     return DisasterResult(
         disaster,
         # A trial whose lab broke has no outcome.
@@ -170,17 +184,21 @@ def _result(disaster: Disaster, outcomes: Sequence[DrillOutcome], trials: int) -
         last.phases,
         last.steps,
         tuple(dict.fromkeys(line for each in found for line in each.docker)),
-        tuple(dict.fromkeys(line for each in (found or [last]) for line in each.remarks)),
+        tuple(dict.fromkeys(line for each in found for line in each.remarks)),
         last.artifacts or {},
         sum(each.verdict is DrillVerdict.RESTORES for each in found),
         tuple(
             CertifiedTrial(each.verdict, each.phases, each.artifacts or {}, each.images or {}, each.timeline)
             for each in found
         ),
+        decisive.services,
+        decisive.nodes,
+        tuple(dict.fromkeys(item for each in found for item in each.not_checked)),
+        tuple(dict.fromkeys(causes)),
     )
 
 
-_NOT_DRILLED: Message = said("the lab broke before anything was found: the report says why")
+_NOT_DRILLED: Message = said("the run ended before this disaster was tested")
 
 
 def _reasons(outcomes: Sequence[DrillOutcome]) -> Iterable[StoredReason]:

@@ -42,9 +42,16 @@ def signing_key(named: str | Path | None, state: Path) -> Path:
     if named is not None:
         signature.read_private_key(Path(named))
         return Path(named)
-    if not (state / KEY).exists():
-        signature.make_key(state / KEY)
-    return state / KEY
+    from swarmdrill.base import directories  # noqa: PLC0415  (POSIX only; reading certificates does not need it)
+
+    key = state / KEY
+    # Commands that start together in a new work directory must end up with the same, complete key pair.
+    with directories.locked(key.parent):
+        if not key.exists():
+            directories.hide_from_git(key.parent)
+            signature.make_key(key)
+    signature.read_private_key(key)
+    return key
 
 
 def write(found: Certificate, directory: Path, key: Path, language: str = "en") -> Path:

@@ -2,32 +2,23 @@
 
 import argparse
 import dataclasses
-import os
 import secrets
-import sys
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
 from pathlib import Path
 
-import pytest
-
-from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.base.settings import Settings
-from swarmdrill.cli import batches
+from swarmdrill.cli import launcher
 from swarmdrill.cli.backups import unlock
-from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
-from swarmdrill.cli.drills.drill import Ending
-from swarmdrill.cli.plugins import Registered
 from swarmdrill.cli.procedures.shape import require_whole
+from swarmdrill.drill.job import Job
 from swarmdrill.drill.request.image_archives import require_loadable
 from swarmdrill.machines import registry, subnets
 from swarmdrill.verify.plan import RestorePlan, crowded, unsettled
 from swarmdrill.verify.report import BackupVerdict, Verification
-from swarmdrill.verify.restore import ASKED, Asked, RestoredBackup
+from swarmdrill.verify.restore import Asked, RestoredBackup
 
-SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "restored.py"
+SCENARIO = launcher.SCENARIOS / "restored.py"
 
 
 def restore(
@@ -45,24 +36,26 @@ def restore(
         return _unknown(offline, said("the lab broke: {problem}", problem=first_line_of(problem))), ExitStatus.LAB_BROKE
     opening = {each.address: unlock.opening(keys, each.files) for each in chosen.members}
     asked = Asked(chosen, images, opening, unsettled(chosen, unlock.keys_in(keys)))
-    given = ["-n0", NOTHING_DRAWN, "--tb=line", batches.command_option(arguments), str(SCENARIO)]
-    told = pytest_arguments(given, {}, shape, SCENARIO)
-    ending = Ending()
-    with _output_to_stderr() if arguments.json else nullcontext():
-        status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))
-    if asked.refused:
-        raise asked.refused
-    if asked.found is None or status:
-        why = said("the lab broke before it was known: {reports} says why", reports=settings.reports_dir)
+    job = Job[Asked, RestoredBackup](asked)
+    status = launcher.run_job(job, SCENARIO, shape, arguments)
+    if refused := next((each for each in job.errors if each.bad_request), None):
+        raise UsageProblem(refused.message)
+    if not job.results or status:
+        why = launcher.why_no_result(job, shape)
         # The scenario returns what is wrong with a backup. Where it fails itself, nothing is known.
         is_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
         return _unknown(offline, why), ExitStatus.LAB_BROKE if is_verdict else status
-    found = _with_restored(offline, asked.found)
+    found = _with_restored(offline, job.results[0])
     return found, found.verdict.status
 
 
 def _unknown(found: Verification, why: Message) -> Verification:
-    return dataclasses.replace(found, verdict=BackupVerdict.UNKNOWN, problems=(*found.problems, why))
+    return dataclasses.replace(
+        found,
+        verdict=BackupVerdict.UNKNOWN,
+        problems=(*found.problems, why),
+        unknown_causes=(*found.unknown_causes, why),
+    )
 
 
 def _with_restored(offline: Verification, done: RestoredBackup) -> Verification:
@@ -74,6 +67,10 @@ def _with_restored(offline: Verification, done: RestoredBackup) -> Verification:
         problems=problems,
         notes=(*offline.notes, *done.notes),
         objects=tuple(done.objects),
+        not_checked=tuple(done.not_checked),
+        services=done.services,
+        nodes=done.nodes,
+        advice=done.advice,
         tried=tuple(sorted({address for each in done.traffic.tried.values() for address in each})),
         passed=sum(map(len, done.traffic.passed.values())),
     )
@@ -114,17 +111,3 @@ def _subnet(settings: Settings, chosen: RestorePlan) -> str:
     if not (left := [each for each in free if not crowded(each, addresses)]):
         raise UsageProblem(said("this host routes every network that a lab could have: name a free /24 with --subnet"))
     return secrets.choice(left)
-
-
-@contextmanager
-def _output_to_stderr() -> Iterator[None]:
-    """Redirect the file descriptor: progress lines are written to it, past `sys.stdout`."""
-    sys.stdout.flush()
-    kept = os.dup(1)
-    os.dup2(2, 1)
-    try:
-        yield
-    finally:
-        sys.stdout.flush()
-        os.dup2(kept, 1)
-        os.close(kept)

@@ -57,7 +57,7 @@ DIRECTORIES = {
 PROOF = {"pytest": "CACHEDIR.TAG", "tox": "CACHEDIR.TAG", "uv": "pyvenv.cfg"}
 FILES = re.compile(
     r"containers-[0-9a-f]{8}\.json|docker-hosts|acceleration\.(json|\d+)|history\.jsonl|swarmdrill\.pot|reaped\.log"
-    r"|history\.sqlite(-journal|-wal|-shm)?|upgrade\.drill\.yaml"
+    r"|history\.sqlite(-journal|-wal|-shm)?|upgrade(-[0-9a-f]+)?\.drill\.yaml"
     r"|(fresh|lab-tests)\.lock|privileged\.json"  # the last one from before containers ran systemd
 )
 # Signs certificates: without it, those that there are count for nothing any more.

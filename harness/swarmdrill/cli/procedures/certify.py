@@ -1,44 +1,38 @@
 """`swarmdrill certify`: does this procedure bring this swarm back? The answer is a certificate."""
 
 import argparse
-import json
 import os
 from collections.abc import Mapping, Sequence
-from functools import partial
 from pathlib import Path
 
-import pytest
-
 from swarmdrill.base import languages, places
-from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
+from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import quoted, said
-from swarmdrill.base.settings import Settings, variables
-from swarmdrill.base.stored import with_sentences
+from swarmdrill.base.released import released_names
+from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files
-from swarmdrill.certify.certificate.document import Certificate, certificate, drilled_files, private_files
-from swarmdrill.cli import batches
-from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
-from swarmdrill.cli.drills.drill import Ending
+from swarmdrill.certify.certificate.document import Certificate, certificate
+from swarmdrill.certify.job import CertifyRequest
+from swarmdrill.cli import batches, launcher
 from swarmdrill.cli.engine_choice import with_engine
 from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.dropped import report_dropped
+from swarmdrill.cli.procedures.inputs import check_inputs
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
-from swarmdrill.drill.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome
-from swarmdrill.drill.request.coded import coded_in, files_of, needs_of
+from swarmdrill.drill.job import Job
+from swarmdrill.drill.outcome import DrillOutcome
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import Disaster, ReadDrill, read_drill
 from swarmdrill.drill.request.fields import MACHINE_NAME, On
-from swarmdrill.drill.stage.logins import require_passwords
 from swarmdrill.fleet import batch, job_seconds
 from swarmdrill.judge.reasons import DrillVerdict
-from swarmdrill.machines import registry
-from swarmdrill.machines.capabilities import lacking
-from swarmdrill.procedures import loading
 from swarmdrill.report import summary
+
+__getattr__ = released_names(__name__)
 
 DRILL = "drill.yaml"
 # The scenario that carries out each disaster.
-SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "disaster.py"
+SCENARIO = launcher.SCENARIOS / "disaster.py"
 LEAST_MANAGERS = 3
 STATUSES = {
     DrillVerdict.RESTORES: ExitStatus.GOOD,
@@ -85,24 +79,23 @@ def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     files.remove(given.reports_dir)
     batch.forget(given.reports_dir)
     named = arguments.drills or [DRILL]
+    drills = {word: read_drill(places.at_home(word)) for word in named}
     if len(named) > 1 or given.shard or given.profile:
-        _require_own_names(named)
-        return batches.run([_job(word, arguments, given) for word in named], given)
-    return _certify(read_drill(places.at_home(named[0])), arguments)
+        _require_own_names(drills)
+        return batches.run([_job(word, drills[word], arguments, given) for word in named], given)
+    return _certify(drills[named[0]], arguments)
 
 
-def _require_own_names(named: Sequence[str]) -> None:
+def _require_own_names(drills: Mapping[str, ReadDrill]) -> None:
     """Certificates are told apart by their drill's name, so one stack would vouch for another. Raises UsageProblem."""
     first: dict[str, str] = {}
-    for word in named:
-        drill = read_drill(places.at_home(word))
+    for word, drill in drills.items():
         if (other := first.setdefault(drill.drill.name, word)) != word:
             raise drill.file.problem(("name",), said("{other} has this name too: give each its own", other=other))
 
 
-def _job(word: str, arguments: argparse.Namespace, given: Settings) -> batch.BatchJob:
-    """The job that certifies one of the named files. Raises UsageProblem where that is no drill."""
-    drill = read_drill(places.at_home(word))
+def _job(word: str, drill: ReadDrill, arguments: argparse.Namespace, given: Settings) -> batch.BatchJob:
+    """The job that certifies one of the named files."""
     lab = settings_of(drill, argparse.Namespace(**vars(arguments) | batches.WHOLE), repeat=arguments.trials)
     chosen = _chosen(arguments, drill)
     others = [each for each in batches.words_without(arguments.command_line)[1:] if each not in arguments.drills]
@@ -117,36 +110,29 @@ def _job(word: str, arguments: argparse.Namespace, given: Settings) -> batch.Bat
 def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
     settings = with_engine(settings_of(drill, arguments, repeat=arguments.trials), arguments)
     stacks = stacks_of(drill, settings, as_host=arguments.publish_as_host)
-    require_passwords(drill, variables())
-    chosen = _chosen(arguments, drill)
-    coded = coded_in(drill, loading.named)
-    if why := lacking(registry.asked_for(settings), needs_of(coded)):
-        raise drill.file.problem(("procedure",), said("it needs {what}", what=why))
+    inputs, chosen = check_inputs(drill, stacks, settings), _chosen(arguments, drill)
     _require_possible(drill, chosen, stacks, settings)
     key = files.signing_key(arguments.key, settings.state_dir)
     previous = files.digest_of_last(settings.reports_dir)
-    as_they_are = partial(drilled_files, drill, stacks, files_of(drill, coded))
-    drilled, private = tuple(as_they_are()), tuple(private_files(drill, stacks))
-    collector = Outcomes()
-    ending = Ending()
-    status = ending.status(pytest.main(_arguments(arguments, settings, drill, chosen), plugins=[collector, ending]))
+    job = Job[CertifyRequest, DrillOutcome](CertifyRequest(drill, stacks, chosen, arguments.publish_as_host))
+    workers = "0" if len(chosen) * arguments.trials == 1 else arguments.side_by_side
+    status = launcher.run_job(job, SCENARIO, settings, arguments, workers=workers)
     # Where one lab alone was too slow for the stack, the others have something to say.
-    if collector.outcomes and all(each.bad_request for each in collector.outcomes):
-        raise UsageProblem(quoted(collector.outcomes[0].bad_request))
+    if job.results and all(each.bad_request for each in job.results):
+        raise UsageProblem(quoted(job.results[0].bad_request))
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
         return status
-    if changed := {*drilled, *private} - {*as_they_are(), *private_files(drill, stacks)}:
-        names = sorted({each.name for each in changed})
-        raise LabBroken(said("{files:,} changed while it was drilled, so nobody knows what was", files=names))
+    inputs.require_unchanged()
     found = certificate(
         drill,
-        drilled,
+        inputs.signed,
         chosen,
-        collector.outcomes,
+        job.results,
         _lab(settings, as_host=arguments.publish_as_host),
         trials=arguments.trials,
         repeat=batches.shown(arguments.command_line),
         previous=previous,
+        errors=job.errors,
     )
     dropped = files.dropped([found], settings.reports_dir, *arguments.batch_dir).get(found.name, ())
     files.write(found, settings.reports_dir, key, languages.chosen(None))
@@ -154,20 +140,6 @@ def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
         report_dropped(dropped, settings)
     _tell(found, dropped, settings.reports_dir)
     return ExitStatus.FAILED if dropped and found.verdict is DrillVerdict.RESTORES else STATUSES[found.verdict]
-
-
-class Outcomes:
-    """A plugin that takes what each drill found from its report."""
-
-    def __init__(self) -> None:
-        self.outcomes: list[DrillOutcome] = []
-
-    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        """Called for each phase of each drill, wherever it ran."""
-        for name, value in report.user_properties if report.when == "call" else ():
-            if name == PROPERTY:
-                sentences = json.loads(str(dict(report.user_properties).get(SENTENCES, "[]")))
-                self.outcomes.append(STORED_OUTCOME.validate_python(with_sentences(json.loads(str(value)), sentences)))
 
 
 def _tell(found: Certificate, dropped: Sequence[Disaster], reports: Path) -> None:
@@ -185,7 +157,7 @@ def _chosen(arguments: argparse.Namespace, drill: ReadDrill) -> list[Disaster]:
     if unknown := [each for each in arguments.disaster if each not in known]:
         what = said("--disaster {name}: the drill has none of that name", name=unknown[0])
         raise drill.file.problem(("disasters",), what)
-    return [known[name] for name in arguments.disaster] or list(drill.drill.disasters)
+    return [known[name] for name in dict.fromkeys(arguments.disaster)] or list(drill.drill.disasters)
 
 
 def _require_possible(
@@ -206,18 +178,6 @@ def _require_possible(
     secrets = any(compose.file.data.get("secrets") for compose in stacks.values())
     if Disaster.SECRETS_REMOVED in chosen and not secrets and not drill.drill.prepare:
         raise drill.file.problem(("disasters",), said("secrets-removed needs a stack with secrets"))
-
-
-def _arguments(
-    arguments: argparse.Namespace, settings: Settings, drill: ReadDrill, disasters: Sequence[Disaster]
-) -> list[str]:
-    """What pytest is told."""
-    own = [f"-o=swarmdrill_drill_file={drill.file.path.resolve()}", batches.command_option(arguments)]
-    own += ["-o=swarmdrill_publish_as_host=yes"] if arguments.publish_as_host else []
-    alone = len(disasters) * arguments.trials == 1
-    wanted = {f"--swarmdrill-scenario=procedure[{each.value}]": "swarmdrill_scenario=--disaster" for each in disasters}
-    given = [*own, NOTHING_DRAWN, "-n0" if alone else f"-n{arguments.side_by_side}", str(SCENARIO)]
-    return pytest_arguments(given, wanted, settings, SCENARIO)
 
 
 def _lab(settings: Settings, *, as_host: bool) -> dict[str, str]:

@@ -64,7 +64,7 @@ def _details(found: Certificate, result: DisasterResult) -> Iterator[Message]:
             line = said("{what}: {why}", what=reason.id, why=text)
             yield said("warning: {reason}", reason=line) if reason.severity is Severity.WARNING else line
     yield from (said("{name}: {why}", name="docker", why=line) for line in result.docker)
-    yield from map(quoted, result.remarks)
+    yield from map(quoted, (*result.unknown_causes, *result.remarks))
     yield from sentences.of_trials(result)
     for measured in result.measured:
         yield from _of_costs(measured)

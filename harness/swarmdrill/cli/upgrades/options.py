@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
+from hashlib import sha256
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TypeVar
@@ -15,6 +16,7 @@ import yaml
 from swarmdrill.backup.inspector.inspection import inspect
 from swarmdrill.backup.inspector.several import together
 from swarmdrill.base import places
+from swarmdrill.base.directories import write_atomically
 from swarmdrill.base.documents.text_file import parse_json, read_text
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
@@ -214,8 +216,10 @@ def drill(arguments: argparse.Namespace, settings: Settings) -> ReadDrill:
 
 
 def _written(made: object, directory: Path) -> ReadDrill:
-    file = directory / "upgrade.drill.yaml"
-    file.write_text(yaml.safe_dump(made), encoding="utf-8")
+    # Named after its content: upgrades of different stacks can share a work directory.
+    text = yaml.safe_dump(made)
+    file = directory / f"upgrade-{sha256(text.encode()).hexdigest()[:8]}.drill.yaml"
+    write_atomically(file, text)
     return read_drill(file)
 
 

@@ -6,26 +6,21 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
-import pytest
-
-from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files
-from swarmdrill.certify.certificate.document import drilled_files
-from swarmdrill.cli import batches, engine_choice
-from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
-from swarmdrill.cli.drills.drill import Ending
-from swarmdrill.cli.plugins import Registered
+from swarmdrill.cli import batches, engine_choice, launcher
+from swarmdrill.cli.procedures.inputs import check_inputs
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
 from swarmdrill.cli.upgrades import matrix, options, trials
 from swarmdrill.cli.upgrades.trials import STATUSES
+from swarmdrill.drill.job import Job
 from swarmdrill.fleet import batch
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
-from swarmdrill.upgrade.asked import ASKED, AskedUpgrade
+from swarmdrill.upgrade.asked import AskedUpgrade
 from swarmdrill.upgrade.decision import Circumstances, decide, outcome
 from swarmdrill.upgrade.moves import Roster
 from swarmdrill.upgrade.outcome import StoredCheck
@@ -34,7 +29,7 @@ from swarmdrill.upgrade.report import page, plan
 from swarmdrill.upgrade.request import Depth
 from swarmdrill.upgrade.run import DrilledUpgrade
 
-SCENARIO = places.PACKAGE / "pytestplugin" / "procedures" / "upgraded.py"
+SCENARIO = launcher.SCENARIOS / "upgraded.py"
 add_arguments = options.add_arguments
 
 
@@ -74,19 +69,21 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
 
 def _drill(arguments: argparse.Namespace, asked: AskedUpgrade, shape: Settings, key: Path, previous: str) -> ExitStatus:
-    done, began, ending = asked.done, time.monotonic(), Ending()
-    digests = {each.name: each.sha256 for each in drilled_files(asked.drill, asked.stacks, {})}
-    given = ["-n0", NOTHING_DRAWN, "--tb=line", batches.command_option(arguments), str(SCENARIO)]
-    told = pytest_arguments(given, {}, shape, SCENARIO)
-    status = ending.status(pytest.main(told, plugins=[ending, Registered(ASKED, asked)]))
+    inputs, began = check_inputs(asked.drill, asked.stacks, shape), time.monotonic()
+    job = Job[AskedUpgrade, DrilledUpgrade](asked)
+    status = launcher.run_job(job, SCENARIO, shape, arguments)
+    # If no lab booted, the preflight checks are all that is known.
+    done = job.results[0] if job.results else asked.done
     # A check that is an error decides by itself, and may well say why nothing could be upgraded.
     if done.refused and not any(check.result is CheckResult.ERROR for check in done.checks):
         raise UsageProblem(done.refused)
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not done.refused:
         return status
+    inputs.require_unchanged()
+    digests = {each.name: each.sha256 for each in inputs.signed}
     # The scenario ends as the decision does, unless something went wrong beside it.
     is_whole = done.is_over and status == STATUSES[decide(done).verdict]
-    broke = UNSAID if is_whole else said("the lab broke: {reports} says why", reports=shape.reports_dir)
+    broke = UNSAID if is_whole else launcher.why_no_result(job, shape)
     broke = said("the lab broke: {problem}", problem=done.broke) if done.broke else done.refused or broke
     engines = {name: releases.release(name).source for name in done.request.versions}
     repeat = batches.shown(arguments.command_line)

@@ -57,8 +57,12 @@ def adopt(named: str | Path, base: str = "", base_id: str = "") -> str:
         name = f"{version}+{hashlib.sha256(json.dumps(went_in).encode()).hexdigest()[:12]}"
         lines = [f'[engine."{name}"]', *(f"{key} = {json.dumps(value)}" for key, value in entry.items())]
         (made / releases.OWN).write_text("\n".join([*lines, ""]), encoding="utf-8")
-        if not (releases.adopted() / name).exists():
+        try:
             made.rename(releases.adopted() / name)
+        except OSError:
+            # An earlier or concurrent run may have adopted the same files.
+            if not (releases.adopted() / name).is_dir():
+                raise
     return name
 
 

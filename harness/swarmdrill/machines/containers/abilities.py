@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from swarmdrill.base import places
+from swarmdrill.base.directories import write_atomically
 from swarmdrill.base.programs import CALL_SECONDS
 from swarmdrill.host.host import Host
 
@@ -49,7 +50,7 @@ def ask(image: str, host: Host) -> Abilities:
     disk = ("node-disk", VOLUME, str(PROBE_DISK_BYTES))
     found = Abilities("--privileged" in allowed, own_disk=_works(host, *allowed, f"--volume={VOLUME}", image, *disk))
     _file(host).parent.mkdir(parents=True, exist_ok=True)
-    _file(host).write_text(json.dumps({"boot": _boot(), "engine": engine, **asdict(found)}), encoding="utf-8")
+    write_atomically(_file(host), json.dumps({"boot": _boot(), "engine": engine, **asdict(found)}))
     return found
 
 

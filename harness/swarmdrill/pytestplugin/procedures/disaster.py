@@ -10,6 +10,7 @@ from swarmdrill.base.errors import ClaimRefuted, LabBroken, UsageProblem
 from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import variables
 from swarmdrill.base.stored import sentences_in
+from swarmdrill.certify.job import CertifyRequest
 from swarmdrill.certify.run import carry_out
 from swarmdrill.drill.course import Order
 from swarmdrill.drill.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome, StoredPhase, StoredTimeline
@@ -20,18 +21,25 @@ from swarmdrill.judge.reasons import DrillVerdict, Severity
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.pytestplugin.options import AS_HOST, DRILL_FILE
+from swarmdrill.pytestplugin.procedures.channel import job_of
 from swarmdrill.pytestplugin.record.onlooker import ONLOOKER, Onlooker
 from swarmdrill.swarm.cluster import Cluster
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
     """A scenario for each disaster."""
-    disasters = read_drill(_file(metafunc.config)).drill.disasters
+    disasters = _request(metafunc.config).disasters
     metafunc.parametrize("disaster", disasters, ids=[each.value for each in disasters])
 
 
-def _file(config: pytest.Config) -> Path:
-    return Path(config.getini(DRILL_FILE))
+def _request(config: pytest.Config) -> CertifyRequest:
+    """Return the command's request. A session that is started directly names its drill in ini options."""
+    if job := job_of(config):
+        request: CertifyRequest = job.request
+        return request
+    drill = read_drill(Path(config.getini(DRILL_FILE)))
+    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
+    return CertifyRequest(drill, stacks, drill.drill.disasters, as_host=config.getini(AS_HOST) == "yes")
 
 
 def _timeline(onlooker: Onlooker) -> StoredTimeline:
@@ -45,24 +53,26 @@ def test_disaster(
     cluster: Cluster, disaster: Disaster, pytestconfig: pytest.Config, request: pytest.FixtureRequest
 ) -> None:
     """Deploys the user's stack, runs his backup twice, lets the disaster happen, runs his restore, and judges."""
-    drill = read_drill(_file(pytestconfig))
-    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
+    asked = _request(pytestconfig)
     # Whatever a procedure does to a machine, the next one finds another.
     cluster.lab.use_up()
     assert cluster.outside is not None, "the lab was booted without a client"
-    coded = coded_in(drill, loading.named)
-    order = Order(drill, stacks, as_host=pytestconfig.getini(AS_HOST) == "yes", coded=coded, environment=variables())
+    coded = coded_in(asked.drill, loading.named)
+    order = Order(asked.drill, asked.stacks, as_host=asked.as_host, coded=coded, environment=variables())
     try:
         outcome = carry_out(order, disaster, cluster, cluster.outside)
     except UsageProblem as problem:
-        outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, remarks=(str(problem),), bad_request=str(problem))
+        outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, unknown_causes=(str(problem),), bad_request=str(problem))
     outcome = replace(outcome, timeline=_timeline(request.node.stash[ONLOOKER]))
-    request.node.user_properties.append((PROPERTY, STORED_OUTCOME.dump_json(outcome).decode()))
-    request.node.user_properties.append((SENTENCES, json.dumps(sentences_in(outcome))))
+    if job := job_of(pytestconfig):
+        job.results.append(outcome)
+    else:
+        request.node.user_properties.append((PROPERTY, STORED_OUTCOME.dump_json(outcome).decode()))
+        request.node.user_properties.append((SENTENCES, json.dumps(sentences_in(outcome))))
     if outcome.bad_request:
         raise UsageProblem(quoted(outcome.bad_request))
     if outcome.verdict is DrillVerdict.UNKNOWN:
-        raise LabBroken(said("{remarks:;}", remarks=outcome.remarks))
+        raise LabBroken(said("{remarks:;}", remarks=outcome.unknown_causes))
     if outcome.verdict is not DrillVerdict.RESTORES:
         blamed = [each for each in outcome.reasons if each.severity is not Severity.WARNING]
         reasons = [said("{id}: {text}", id=each.id, text=each.text) for each in blamed]

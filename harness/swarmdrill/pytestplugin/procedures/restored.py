@@ -4,7 +4,9 @@ import pytest
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
+from swarmdrill.drill.job import Job
 from swarmdrill.pytestplugin.markers import scenario
+from swarmdrill.pytestplugin.procedures.channel import job_of
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.verify.restore import ASKED, Asked, RestoredBackup
 
@@ -12,7 +14,8 @@ from swarmdrill.verify.restore import ASKED, Asked, RestoredBackup
 @scenario(id="backup", title=said("The backup brings its swarm back"), restarts=1)
 def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Puts the backup on machines with its names and addresses and no way out, and starts them."""
-    asked = pytestconfig.pluginmanager.get_plugin(ASKED)
+    job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(ASKED))
+    asked = job.request
     assert isinstance(asked, Asked)
     cluster.lab.use_up()
     restored = RestoredBackup(asked, cluster)
@@ -21,5 +24,6 @@ def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     except UsageProblem as problem:
         asked.refused = problem
         raise
-    # Not sooner: what is found is believed.
+    job.results.append(restored)
+    # A caller that starts pytest directly reads `found` and `refused`.
     asked.found = restored

@@ -6,9 +6,11 @@ from swarmdrill.base.errors import ClaimRefuted, LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import variables
 from swarmdrill.drill.course import Order
+from swarmdrill.drill.job import Job
 from swarmdrill.drill.request.coded import coded_in
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
+from swarmdrill.pytestplugin.procedures.channel import job_of
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.upgrade.asked import ASKED, AskedUpgrade
 from swarmdrill.upgrade.decision import decide
@@ -18,7 +20,8 @@ from swarmdrill.upgrade.outcome import Decision
 @scenario(id="upgrade", title=said("The swarm is upgraded, and taken back"), restarts=8)
 def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Deploys the stack, changes the engines turn after turn, and goes the way back."""
-    asked = pytestconfig.pluginmanager.get_plugin(ASKED)
+    job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(ASKED))
+    asked = job.request
     assert isinstance(asked, AskedUpgrade)
     cluster.lab.use_up()
     assert cluster.outside is not None, "the lab was booted without a client"
@@ -29,6 +32,8 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         coded=coded_in(asked.drill, loading.named),
         environment=variables(),
     )
+    # Returned first, so that the findings so far survive a lab failure.
+    job.results.append(asked.done)
     asked.done.carry_out(order, cluster, cluster.outside)
     decision = decide(asked.done)
     if decision.verdict is not Decision.GO:

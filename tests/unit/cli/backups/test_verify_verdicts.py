@@ -33,15 +33,16 @@ def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Lab:
     """Says how the scenario ends and what it finds; the value gets what it was asked."""
     monkeypatch.setenv("SWARMDRILL_REPORTS_DIR", str(tmp_path / "reports"))
     monkeypatch.setattr(restoring, "require_whole", lambda _: None)
-    monkeypatch.setattr(restoring, "Registered", lambda _, asked: asked)
+    monkeypatch.setattr("swarmdrill.cli.launcher.Registered", lambda _, asked: asked)
 
     def ends(status: pytest.ExitCode = pytest.ExitCode.OK, **found: Any) -> list[Asked]:
         got: list[Asked] = []
         nothing = {"problems": [], "notes": [], "objects": [], "traffic": Traffic({}, {})}
+        nothing |= {"not_checked": [], "services": (), "nodes": (), "advice": {}, "recording": ""}
 
         def run(_: list[str], plugins: list[Any]) -> int:
-            got.append(plugins[-1])
-            plugins[-1].found = None if status else SimpleNamespace(**(nothing | found))
+            got.append(plugins[-1].request)
+            plugins[-1].results = [] if status else [SimpleNamespace(**(nothing | found))]
             return status
 
         monkeypatch.setattr(pytest, "main", run)

@@ -18,7 +18,7 @@ from swarmdrill.setup import daemon
 # As drills on containers and virtual machines, `make lock`, `make catalogue`, `make bench BASE=` leave it.
 MADE = (
     *("acceleration.json", "acceleration.71", "containers-13c4025c.json", "docker-hosts", "history.jsonl"),
-    *("history.sqlite", "history.sqlite-journal", "upgrade.drill.yaml"),
+    *("history.sqlite", "history.sqlite-journal", "upgrade.drill.yaml", "upgrade-0a1b2c3d.drill.yaml"),
     *("SWARMDRILL.TAG", "fresh.lock", "lab-tests.lock", "swarmdrill.pot", "privileged.json"),
     *("allure/node_modules/allure/cli.js", "allure/package.json", "allure/package-lock.json", "allure/stamp"),
     *("bench/decbe5f/.git", "bench/decbe5f/Makefile", "bench/decbe5f/.swarmdrill/labs/identity"),

@@ -41,7 +41,7 @@ def certify(verdict: DrillVerdict, *options: str, meanwhile: Callable[[], object
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(pytest, "main", drill)
         # The real one looks for a repository above this directory.
-        patch.setattr("swarmdrill.cli.procedures.certify.pytest_arguments", lambda _, wanted, *__: list(wanted))
+        patch.setattr("swarmdrill.cli.launcher.pytest_arguments", lambda given, *_: given)
         main(["certify", "--key=ops.key", *options])
     return STORED.validate_json((REPORTS / files.NAME).read_bytes())
 
@@ -169,7 +169,7 @@ def test_a_secret_that_changes_in_a_drill_is_noticed_although_no_certificate_nam
     assert {each.name for each in certify(DrillVerdict.RESTORES).subjects} == {"drill.yaml", "compose.yaml"}
     with pytest.raises(FileNotFoundError):
         certify(DrillVerdict.RESTORES, meanwhile=lambda: Path("token").write_text("hunter3", encoding="utf-8"))
-    assert "token changed while it was drilled" in capsys.readouterr().err
+    assert "token changed during the run" in capsys.readouterr().err
 
 
 def test_a_class_that_needs_snapshots_boots_no_containers(capsys: pytest.CaptureFixture[str]) -> None:

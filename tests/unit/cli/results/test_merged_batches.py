@@ -115,7 +115,6 @@ def test_no_document_or_message_has_the_password_of_the_engine(
     words += ["--docker-host=ssh://anna:HUNTER2@127.0.0.1:1"]
     monkeypatch.setattr(sys, "argv", ["swarmdrill", *words])
     monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
-    monkeypatch.setattr(upgrade, "pytest_arguments", lambda *_: [])
     monkeypatch.setattr("swarmdrill.machines.registry.asked_for", lambda _: ABLE)
     monkeypatch.setattr(programs, "run", lambda *_, **__: SimpleNamespace(status=2, stderr=""))
     main(words)

@@ -1,0 +1,61 @@
+"""Runs the labs of `certify`, `verify` and `upgrade`: one parsed request in, results and errors out."""
+
+import argparse
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.settings import Settings
+from swarmdrill.cli import batches
+from swarmdrill.cli.drills.arguments import NOTHING_DRAWN, pytest_arguments
+from swarmdrill.cli.drills.drill import Ending
+from swarmdrill.cli.plugins import Registered
+from swarmdrill.drill.job import JOB, Job
+
+SCENARIOS = places.PACKAGE / "pytestplugin" / "procedures"
+_CHANNEL = "-pswarmdrill.pytestplugin.procedures.channel"
+_QUIET = ("-qq", "-rN", "--disable-warnings")
+
+
+def run_job(
+    job: Job[Any, Any], scenario: Path, settings: Settings, arguments: argparse.Namespace, *, workers: str = "0"
+) -> ExitStatus:
+    """Run a scenario for the job's request, fill in its results and errors, and return how the session ended.
+
+    `workers` is xdist's `-n`. With `--json`, progress goes to stderr.
+    """
+    output = ("-v",) if getattr(arguments, "verbose", False) else _QUIET
+    given = [_CHANNEL, NOTHING_DRAWN, f"-n{workers}", *output, batches.command_option(arguments), str(scenario)]
+    ending = Ending()
+    with _stdout_to_stderr() if getattr(arguments, "json", False) else nullcontext():
+        ended = pytest.main(pytest_arguments(given, {}, settings, scenario), plugins=[ending, Registered(JOB, job)])
+    return ending.status(ended)
+
+
+def why_no_result(job: Job[Any, Any], settings: Settings) -> Message:
+    """Name the cause of a job that did not finish."""
+    if job.errors:
+        return said("the lab broke: {problem}", problem=job.errors[0].message)
+    return said("the run ended without a result; see the transcript in {reports}", reports=settings.reports_dir)
+
+
+@contextmanager
+def _stdout_to_stderr() -> Iterator[None]:
+    """Redirect the file descriptor, because progress lines bypass `sys.stdout`."""
+    sys.stdout.flush()
+    saved = os.dup(1)
+    os.dup2(2, 1)
+    try:
+        yield
+    finally:
+        sys.stdout.flush()
+        os.dup2(saved, 1)
+        os.close(saved)

@@ -1,0 +1,22 @@
+"""The released collector of drill outcomes, for sessions that are started with `swarmdrill_drill_file`."""
+
+import json
+
+import pytest
+
+from swarmdrill.base.stored import with_sentences
+from swarmdrill.drill.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome
+
+
+class Outcomes:
+    """A plugin that takes what each drill found from its report."""
+
+    def __init__(self) -> None:
+        self.outcomes: list[DrillOutcome] = []
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        """Called for each phase of each drill, wherever it ran."""
+        for name, value in report.user_properties if report.when == "call" else ():
+            if name == PROPERTY:
+                sentences = json.loads(str(dict(report.user_properties).get(SENTENCES, "[]")))
+                self.outcomes.append(STORED_OUTCOME.validate_python(with_sentences(json.loads(str(value)), sentences)))

@@ -1,0 +1,100 @@
+"""The launcher of certify, verify and upgrade: its channel, its output, and what gets signed."""
+
+import hashlib
+import json
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from threading import Barrier
+
+import pytest
+
+from pretended.drilled.certified import write_drill
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.messages import said
+from swarmdrill.certify.certificate import files
+from swarmdrill.cli import launcher
+from swarmdrill.cli.main import main
+from swarmdrill.drill import signature
+from swarmdrill.drill.job import JobError
+
+SCENARIO = """
+from swarmdrill.pytestplugin.procedures.channel import job_of
+
+def test_result(pytestconfig):
+    job = job_of(pytestconfig)
+    job.results.append(job.request.drill.name)
+
+def test_error():
+    raise OSError("disk full")
+"""
+COMMAND = """
+import argparse, pathlib, sys
+from swarmdrill.base.settings import Settings
+from swarmdrill.cli.launcher import run_job
+from swarmdrill.drill.job import Job
+from swarmdrill.drill.request.drill_file import read_drill
+
+job = Job(read_drill(pathlib.Path("drill.yaml")))
+pathlib.Path("drill.yaml").unlink()
+arguments = argparse.Namespace(command_line=["certify"], verbose="-v" in sys.argv)
+run_job(job, pathlib.Path("lab.py").resolve(), Settings.read({}, lambda _: None), arguments, workers=sys.argv[1])
+print(job.results, [each.message for each in job.errors])
+"""
+PROCEDURE = "class Mine:\n    def backup(self, cluster): ...\n    def restore(self, cluster, backup): ...\n"
+UPGRADE = ["upgrade", "--from=26.1.5", "--to=28.5.2", "--drill=coded.yaml"]
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("pytest.toml").write_text("[pytest]\n")
+    write_drill(tmp_path)
+    Path("mine.py").write_text(PROCEDURE)
+    probes = "probes: [{http: 'http://manager1/'}]"
+    Path("coded.yaml").write_text(f"version: 1\nstack: compose.yaml\nprocedure: mine.py:Mine\n{probes}\n")
+
+
+def broken_lab(job, *_, **__):
+    job.errors.append(JobError("", said("no space left on device")))
+    return ExitStatus.LAB_BROKE
+
+
+@pytest.mark.parametrize("options", [["1"], ["0", "-v"]], ids=["worker", "verbose"])
+def test_results_and_errors_return_and_only_verbose_shows_pytest(options):
+    Path("lab.py").write_text(SCENARIO)
+    done = subprocess.run([sys.executable, "-c", COMMAND, *options], capture_output=True, text=True, check=False)
+    assert done.stdout.endswith("['tar'] ['OSError: disk full']\n"), done.stdout + done.stderr
+    for noise in ("test session starts", "raise OSError", "lab.py"):
+        assert (noise in done.stdout + done.stderr) == ("-v" in options)
+
+
+@pytest.mark.parametrize(("command", "document"), [(["certify", "coded.yaml"], "certificate"), (UPGRADE, "upgrade")])
+def test_the_document_has_the_cause_and_the_procedures_digest(command, document, monkeypatch, capsys):
+    monkeypatch.setattr(launcher, "run_job", broken_lab)
+    assert main(command) == ExitStatus.LAB_BROKE
+    signed = Path(f"reports/{document}.json").read_text()
+    assert json.loads(signed)["verdict"] == "unknown"
+    assert hashlib.sha256(PROCEDURE.encode()).hexdigest() in signed
+    for text in (signed, capsys.readouterr().out):
+        assert "no space left on device" in text
+
+
+def test_an_upgrade_whose_files_change_signs_nothing(monkeypatch, capsys):
+    monkeypatch.setattr(launcher, "run_job", lambda *_: Path("mine.py").write_text(""))
+    assert main(UPGRADE) == ExitStatus.LAB_BROKE
+    assert "mine.py:Mine changed during the run" in capsys.readouterr().err
+    assert not Path("reports/upgrade.json").exists()
+
+
+def test_commands_that_start_together_share_one_key(tmp_path):
+    start = Barrier(6)
+
+    def first_use(_):
+        start.wait()
+        return signature.key_id(signature.read_private_key(files.signing_key(None, tmp_path / "work")).public_key())
+
+    with ThreadPoolExecutor(start.parties) as pool:
+        ids = set(pool.map(first_use, range(start.parties)))
+    assert ids == {signature.key_id(signature.read_public_key(tmp_path / "work" / f"{files.KEY}.pub"))}
