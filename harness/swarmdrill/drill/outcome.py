@@ -65,6 +65,8 @@ class Outage:
     total: float
     longest: float
     ended: bool
+    not_observed: float = 0.0
+    """Seconds in which the nodes could not be sampled. They are not counted as an outage."""
 
 
 @dataclass(frozen=True, config=_STRICT)
@@ -77,7 +79,8 @@ class Costs:
         changes_lost: changes after the second backup that did not come back, of `changes`, made at known times.
         rpo: seconds from the last change that came back until the disaster.
         management: when nobody could manage the swarm, during both backups.
-        services: when a probe was no good, during both backups; None without probes.
+        services: degraded service (fewer nodes answer than before) during both backups; None without probes.
+        service_outage: when no node answered a probe, during both backups; None without probes.
         backup_bytes: the size of the files that the second backup wrote, on all machines; None without `keep`.
     """
 
@@ -89,6 +92,7 @@ class Costs:
     management: Outage | None = None
     services: Outage | None = None
     backup_bytes: int | None = None
+    service_outage: Outage | None = None
 
 
 @dataclass(frozen=True, config=_STRICT)

@@ -12,6 +12,7 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.stored import Text
 from swarmdrill.judge.results import BeforeAfter, NotChecked
+from swarmdrill.judge.wording import advice_lines, not_checked_lines
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
@@ -173,7 +174,7 @@ def lines(found: Verification) -> Iterator[str]:
     yield from (f"  {localized(line)}" for each in found.backups for line in each.describe())
     if found.engine:
         yield (
-            said("Docker {engine}, where it is restored", engine=found.engine)
+            said("a restore would use Docker {engine}", engine=found.engine)
             if found.offline
             else f"Docker {found.engine}"
         )
@@ -183,16 +184,18 @@ def lines(found: Verification) -> Iterator[str]:
             kinds.setdefault(each.kind, []).append(
                 f"{each.name} ({localized(each.problem)})" if each.problem else each.name
             )
-        yield said("what came back:")
+        yield said("restored objects:")
         yield from (f"  {kind:8} {', '.join(names)}" for kind, names in kinds.items())
     if idle := [each for each in found.objects if each.runs is False]:
-        yield said("what came back and cannot run here:")
+        yield said("restored, but cannot run in this lab:")
         yield from (f"  {each.name}: {lack.kind}: {localized(lack.what)}" for each in idle for lack in each.lacks)
     if not found.offline:
         left = said("packets that left the lab: {passed}", passed=found.passed)
         yield said("{left}; tried: {tried:,}", left=left, tried=found.tried) if found.tried else left
     yield from (said("· {note}", note=note) for note in found.notes)
-    yield from (f"✗ {localized(problem)}" for problem in found.problems)
+    yield from (said("· {note}", note=line) for line in not_checked_lines(found.not_checked))
+    yield from (f"{'?' if each in found.unknown_causes else '✗'} {localized(each)}" for each in found.problems)
+    yield from (f"  {localized(line)}" for line in advice_lines(found.advice))
     if found.good:
         yield (
             said("✓ the files are good; without --offline they are restored too")

@@ -77,7 +77,7 @@ def test_the_document_has_the_cause_and_the_procedures_digest(command, document,
     signed = Path(f"reports/{document}.json").read_text()
     assert json.loads(signed)["verdict"] == "unknown"
     assert hashlib.sha256(PROCEDURE.encode()).hexdigest() in signed
-    for text in (signed, capsys.readouterr().out):
+    for text in (signed, capsys.readouterr().out, Path(f"reports/{document}.html").read_text()):
         assert "no space left on device" in text
 
 

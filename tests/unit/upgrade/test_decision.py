@@ -210,9 +210,9 @@ def test_what_nobody_tried_is_not_covered() -> None:
 @pytest.mark.parametrize(
     ("works", "words"),
     [
-        ({1: (True, True), 2: (False, True)}, "There is a way back after every step."),
-        ({2: (True, True)}, "There is a way back after step 2; no other was tried."),
-        ({2: (False, False), 1: (True, False)}, "Point of no return: step 2 (manager2 to 28.5.2). After"),
+        ({1: (True, True), 2: (False, True)}, "Rollback works after every step."),
+        ({2: (True, True)}, "Rollback works after step 2; other steps were not tested."),
+        ({2: (False, False), 1: (True, False)}, "Point of no return: step 2 (manager2 to 28.5.2). No tested"),
         ({2: (False, False)}, "Point of no return: step 2 (manager2 to 28.5.2) or earlier, which was not tried."),
     ],
 )
@@ -232,7 +232,7 @@ def test_it_is_signed(changed: str | None, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("through", "words"),
-    [(["manager1", "manager2"], "by managers of either version"), (["manager1"], "there was no other")],
+    [(["manager1", "manager2"], "by managers of either version"), (["manager1"], "none had the old version")],
 )
 def test_versions_are_mixed_only_where_there_were_two(tmp_path: Path, through: list[str], words: str) -> None:
     calls = [Call("deploy", each) for each in through]
@@ -245,8 +245,8 @@ def test_a_page_claims_nothing_that_was_not_done(tmp_path: Path) -> None:
     assert found.verdict is Decision.UNKNOWN
     write(found, tmp_path)
     html = (tmp_path / page.HTML).read_text(encoding="utf-8")
-    assert "It was not compared with before." in html
-    assert "Nothing was tried." in html
+    assert "Not compared with the baseline." in html
+    assert "Not tested." in html
     assert "not compared" in (tmp_path / page.MARKDOWN).read_text(encoding="utf-8")
 
 
@@ -268,7 +268,7 @@ def test_the_decision_is_written_for_people_and_programs(tmp_path: Path) -> None
     assert "rpc error: &lt;unknown&gt;" in html
     said_ = "\n".join(page.lines(found, tmp_path))
     assert "✗ after step 1: scale, by manager1: rpc error" in said_
-    assert "another leader after 12 s, no management for 11.5 s, 12 of 900 requests failed" in said_
+    assert "new leader after 12 s, management outage 11.5 s, 12 of 900 requests failed" in said_
     page.remove(tmp_path)
     assert not [*tmp_path.iterdir()]
 

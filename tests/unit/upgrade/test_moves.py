@@ -75,7 +75,7 @@ def test_the_plan_names_versions_and_elections() -> None:
     assert "follower1 to 26.1.5: an election if it leads by then;" in text
     assert "worker1 to 26.1.5: no election;" in text
     assert "leader to 28.5.2: one election;" in text
-    assert "the engines back to 20.10.24" in text
+    assert "downgrade to 20.10.24" in text
 
 
 def test_what_moved_and_what_is_crowded() -> None:

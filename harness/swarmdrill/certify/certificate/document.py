@@ -23,23 +23,19 @@ from swarmdrill.judge.results import BeforeAfter, NotChecked
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 PROVES = (
-    said(
-        "this procedure, with these files, brought this stack back in a lab of that shape, as is said for each disaster"
-    ),
-    said("what was compared is every object with its content, the members, and whether tasks find each other"),
+    said("The procedure restored this stack after each listed disaster, in a lab of this size."),
+    said("Swarm objects, nodes, tasks and networks match the baseline, except for items listed as not checked."),
 )
-PROBED = said("your probes were good before it, and are good again, from as many machines")
+PROBED = said("Your probes pass on as many nodes as before.")
 UNSEEN = (
-    said("what is in secrets that no container uses: they were made anew, and nobody can read them"),
-    said("the subnets of networks, the addresses of services, and join tokens: they are handed out anew"),
+    said("The contents of recreated secrets that no container uses."),
+    said("Network subnets, service addresses and join tokens, which are allocated again."),
 )
 DOES_NOT_PROVE = (
-    said(
-        "that your backups are made every night, or can be read when they are needed: `swarmdrill verify` looks at one"
-    ),
-    said("anything of data in volumes: a swarm's state has none"),
-    said("that cluster volumes (CSI) come back: they are not compared"),
-    said("the times of your own machines and network: these are the lab's"),
+    said("Whether your real backups run and are readable. Test one with `swarmdrill verify`."),
+    said("Data in volumes, which is not part of the swarm state."),
+    said("Cluster volumes (CSI)."),
+    said("Timings on your own hardware and network. These were measured in the lab."),
 )
 
 

@@ -4,7 +4,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
 
 from swarmdrill.base.events import Span, Timed
-from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import Message, quoted, recalled, said
 from swarmdrill.certify.certificate import sentences
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
@@ -15,46 +14,22 @@ from swarmdrill.report import templates, timeline
 from swarmdrill.report.chronicle import lanes
 from swarmdrill.report.chronicle.scenes import Chronicle
 
-# The template has no words of its own: the catalogue is made from Python's sources.
-_LABELS = {
-    "reason": said("Reason"),
-    "machine": said("Machine"),
-    "seen": said("What was seen"),
-    "warning": said("(a warning)"),
-    "docker": said("Docker itself failed:"),
-    "trial": said("Trial"),
-    "verdict": said("Verdict"),
-    "served": said("Served again"),
-    "lost": said("Changes lost"),
-    "management": said("No management during backups"),
-    "services": said("No service during backups"),
-    "wrote": said("The second backup wrote"),
-    "artifacts": said("What the backup left (SHA-256)"),
-    "images": said("Images that ran"),
-    "proves": said("What this proves"),
-    "does_not_prove": said("What it does not prove"),
-    "repeat": said("Repeat it"),
-    "drilled": said("What was drilled"),
-    "previous": said("the certificate before"),
-}
 _NOTHING = "\N{EN DASH}"
 
 
 def render(found: Certificate, language: str = "en") -> str:
     """The page. A certificate that was read from its file has lost the keys of its reasons: those stay English."""
-    environment = templates.environment("swarmdrill.certify.certificate", "page")
-    say = partial(translated, language=language)
+    environment = templates.environment("swarmdrill.certify.certificate", "page", language)
     return environment.get_template("certificate.html").render(
         found=found,
-        language=language,
-        say=say,
-        stored=lambda text: say(recalled(text)),
-        labels={name: say(label) for name, label in _LABELS.items()},
-        signs={verdict: say(sign) for verdict, sign in sentences.VERDICTS.items()},
+        signs=sentences.VERDICTS,
+        findings=sentences.findings,
+        with_machine=sentences.with_machine,
         heading=_heading(found),
         cells=_cells,
         of_trials=sentences.of_trials,
-        pictures=partial(_pictures, language=language),
+        phases=partial(_phases, language=language),
+        timelines=partial(_timelines, language=language),
         artifacts=_artifacts,
         images=_images,
         style=environment.get_template("style.css"),
@@ -87,7 +62,7 @@ def _heading(found: Certificate) -> Iterator[Message]:
     )
     if found.left_out:
         names = [each.value for each in found.left_out]
-        yield said("Not drilled this time, so nothing is known of: {disasters:,}.", disasters=names)
+        yield said("Not tested in this run: {disasters:,}.", disasters=names)
 
 
 def _cells(costs: Costs) -> Iterator[str]:
@@ -96,14 +71,14 @@ def _cells(costs: Costs) -> Iterator[str]:
     yield rto.in_words if rto else _NOTHING
     lost = said("{lost} of {changes} changes", lost=costs.changes_lost, changes=costs.changes)
     yield said("{lost}; RPO {rpo}", lost=lost, rpo=rpo.in_words) if rpo else lost
-    for outage in map(figures.longest, (costs.management, costs.services)):
+    for outage in map(figures.longest, (costs.management, costs.service_outage, costs.services)):
         yield outage.in_words if outage else _NOTHING
     size = costs.backup_bytes
     yield _NOTHING if size is None else said("{megabytes:.1f} MB", megabytes=size / 1_000_000)
 
 
-def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
-    """The phases of each trial's recovery, if it came to a restore, and the timeline of its machines; as SVG."""
+def _phases(result: DisasterResult, language: str) -> Iterator[str]:
+    """The phases of each trial's recovery, as SVG."""
     # An older certificate has those of the last trial alone.
     trials: Mapping[int, Sequence[StoredPhase]] = {
         number: each.phases for number, each in enumerate(result.each_trial, 1)
@@ -113,6 +88,10 @@ def _pictures(result: DisasterResult, language: str) -> Iterator[str]:
         if spans:
             title = _of_trial(said("from the first step of the restore"), number, result)
             yield timeline.svg(Timed(at=0, step=0, title=title, spans=spans), language)
+
+
+def _timelines(result: DisasterResult, language: str) -> Iterator[str]:
+    """The state of the nodes over each trial, as SVG."""
     for number, trial in enumerate(result.each_trial, 1):
         if (stored := trial.timeline) and stored.looks:
             chronicle = Chronicle([stored.began, *stored.looks])

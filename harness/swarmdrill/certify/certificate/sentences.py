@@ -4,9 +4,10 @@ from collections.abc import Iterator
 
 from swarmdrill.base.messages import Message, said
 from swarmdrill.certify.certificate import spread
-from swarmdrill.certify.certificate.document import DisasterResult
+from swarmdrill.certify.certificate.document import Certificate, DisasterResult
 from swarmdrill.drill.figures import longest, rpo, rto
-from swarmdrill.judge.reasons import DrillVerdict
+from swarmdrill.drill.outcome import StoredReason
+from swarmdrill.judge.reasons import DrillVerdict, Severity
 
 VERDICTS = {
     DrillVerdict.RESTORES: said("✓ restores"),
@@ -22,7 +23,7 @@ def of_trials(result: DisasterResult) -> Iterator[Message]:
         return
     low, high = (100 * end for end in result.share)
     yield said(
-        "all came back in {restored} of {trials} trials (95 %: {low:.0f} to {high:.0f} %)",
+        "restored in {restored} of {trials} trials (95% confidence interval: {low:.0f} to {high:.0f}%)",
         restored=result.restored,
         trials=result.trials,
         low=low,
@@ -34,9 +35,10 @@ def of_trials(result: DisasterResult) -> Iterator[Message]:
     served = said("until users were served again (RTO)") if has_probes else said("until services ran again (RTO)")
     for name, figures in (
         (served, [rto(each) for each in measured]),
-        (said("age of the last change that came back (RPO)"), [rpo(each) for each in measured]),
-        (said("no management during backups"), [longest(each.management) for each in measured]),
-        (said("no service during backups"), [longest(each.services) for each in measured]),
+        (said("age of the last restored change (RPO)"), [rpo(each) for each in measured]),
+        (said("management outage during backups"), [longest(each.management) for each in measured]),
+        (said("service outage during backups"), [longest(each.service_outage) for each in measured]),
+        (said("degraded service during backups"), [longest(each.services) for each in measured]),
     ):
         if found := spread.spread(figures, result.trials):
             yield said(
@@ -46,3 +48,19 @@ def of_trials(result: DisasterResult) -> Iterator[Message]:
                 lowest=found.lowest.in_words,
                 highest=found.highest.in_words,
             )
+
+
+def findings(found: Certificate, result: DisasterResult) -> list[list[StoredReason]]:
+    """Group a disaster's reasons by id, with failures before warnings."""
+    groups: dict[tuple[str, Severity], list[StoredReason]] = {}
+    for reason in sorted(found.reasons, key=lambda each: each.severity is Severity.WARNING):
+        if reason.disaster is result.disaster:
+            groups.setdefault((reason.id, reason.severity), []).append(reason)
+    return list(groups.values())
+
+
+def with_machine(reason: StoredReason) -> str:
+    """Return the reason's text, prefixed with its node unless it already starts with that."""
+    if reason.text.startswith(reason.machine):
+        return reason.text
+    return said("{machine}: {line}", machine=reason.machine, line=reason.text)

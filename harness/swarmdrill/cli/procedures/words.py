@@ -11,6 +11,7 @@ from swarmdrill.drill import figures
 from swarmdrill.drill.outcome import Costs
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.judge.reasons import DrillVerdict, Severity
+from swarmdrill.judge.wording import advice_lines, not_checked_lines
 
 _MARKS = {
     DrillVerdict.RESTORES: "✓",
@@ -33,7 +34,7 @@ def of_certificate(found: Certificate, directory: Path, language: str = "en") ->
     left_out = [said("{disaster}: not drilled this time", disaster=each.value) for each in found.left_out]
     lines += [f"  - {shown(each)}" for each in left_out]
     signed = said("signed: {file}", file=directory / files.ENVELOPE)
-    page = said("to read and print: {file}", file=directory / files.PAGE)
+    page = said("certificate: {file}", file=directory / files.PAGE)
     return "\n".join(
         [*lines, f"{_MARKS[found.verdict]} {found.verdict.value}", f"  {shown(signed)}", f"  {shown(page)}"]
     )
@@ -42,7 +43,8 @@ def of_certificate(found: Certificate, directory: Path, language: str = "en") ->
 def why_dropped(disasters: Sequence[Disaster]) -> Message:
     """Why a run is red whose certificate is good: it says less than the last one, and nobody may have noticed."""
     return said(
-        "the drill had {disasters:,} at its last good certificate, and has not now; the next good one says it no more",
+        "the drill had {disasters:,} in its last passing certificate but no longer does. If that is "
+        "intended, run it again.",
         disasters=[each.value for each in disasters],
     )
 
@@ -57,14 +59,15 @@ def as_markdown(found: Certificate, told: str, language: str = "en") -> str:
 
 
 def _details(found: Certificate, result: DisasterResult) -> Iterator[Message]:
-    for reason in found.reasons:
-        if reason.disaster is result.disaster:
-            named = said("{machine}: {line}", machine=reason.machine, line=reason.text)
-            text = reason.text if reason.text.startswith(reason.machine) else named
-            line = said("{what}: {why}", what=reason.id, why=text)
+    yield from (said("cause: {why}", why=cause) for cause in result.unknown_causes)
+    for reasons in sentences.findings(found, result):
+        for reason in reasons:
+            line = said("{what}: {why}", what=reason.id, why=sentences.with_machine(reason))
             yield said("warning: {reason}", reason=line) if reason.severity is Severity.WARNING else line
+        yield from advice_lines({reasons[0].id: reasons[0].advice})
+    yield from not_checked_lines(result.not_checked)
     yield from (said("{name}: {why}", name="docker", why=line) for line in result.docker)
-    yield from map(quoted, (*result.unknown_causes, *result.remarks))
+    yield from map(quoted, result.remarks)
     yield from sentences.of_trials(result)
     for measured in result.measured:
         yield from _of_costs(measured)
@@ -81,8 +84,10 @@ def _of_costs(measured: Costs) -> Iterator[Message]:
     elif measured.more_than is not None:
         yield said("services were not running again within {seconds:.0f} s", seconds=measured.more_than)
     if found := figures.longest(measured.management):
-        yield said("during the backups nobody could manage the swarm for {longest} at a time", longest=found.in_words)
+        yield said("longest management outage during backups: {longest}", longest=found.in_words)
+    if found := figures.longest(measured.service_outage):
+        yield said("longest service outage during backups: {longest}", longest=found.in_words)
     if found := figures.longest(measured.services):
-        yield said("and its services did not answer for {longest} at a time", longest=found.in_words)
+        yield said("longest period of degraded service during backups: {longest}", longest=found.in_words)
     if measured.backup_bytes is not None:
         yield said("the second backup wrote {megabytes:.1f} MB", megabytes=measured.backup_bytes / 1_000_000)

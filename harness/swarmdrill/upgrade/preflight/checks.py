@@ -65,7 +65,7 @@ def checks(facts: SwarmFacts, *wanted: str) -> Iterator[Check]:
     found = [_quorum(facts), _alike(facts), _available(facts), _subnets(facts, wanted), _single(facts)]
     if facts.backups:
         found += [_backups(facts), _certificates_of(facts)]
-        unread = said("a backup is not read for that: --check-context")
+        unread = said("not checked in backups; use --check-context")
         found += [Check(name, CheckResult.UNKNOWN, unread) for name in ("constraints", "updates")]
     else:
         found += [_bound(facts), _updating(facts)]
@@ -88,16 +88,14 @@ def other_versions(facts: SwarmFacts, drilled: str) -> Iterator[Check]:
 def no_backup() -> Check:
     """What is known of the user's own backups where he names none."""
     advice = said("name it with --backup, and restore it with `swarmdrill verify`")
-    return Check(
-        "backup", CheckResult.UNKNOWN, said("nobody looked at a backup of your own swarm"), advice, said("your swarm")
-    )
+    return Check("backup", CheckResult.UNKNOWN, said("no backup of your swarm was checked"), advice, said("your swarm"))
 
 
 def _backups(facts: SwarmFacts) -> Check:
     if bad := [said("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in facts.backups if each.fatal]:
-        return Check("backup", CheckResult.ERROR, in_turn(bad), said("make a new one: it is the way back"))
+        return Check("backup", CheckResult.ERROR, in_turn(bad), said("take a new backup: a rollback depends on it"))
     if not facts.agree:
-        found = said("they are not of one moment of one swarm")
+        found = said("the backups are from different times or swarms")
         return Check("backup", CheckResult.WARNING, found, said("`swarmdrill inspect` says what a restore leads to"))
     if closed := [each.name for each in facts.backups if not each.state]:
         return Check("backup", CheckResult.UNKNOWN, said("what the backup holds cannot be read: {why:;}", why=closed))
@@ -108,7 +106,7 @@ def _backups(facts: SwarmFacts) -> Check:
         hours=age / timedelta(hours=1),
     )
     if age > FRESH:
-        return Check("backup", CheckResult.WARNING, found, said("make a new one: it is the way back"))
+        return Check("backup", CheckResult.WARNING, found, said("take a new backup: a rollback depends on it"))
     return Check("backup", CheckResult.PASSING, found)
 
 
@@ -118,10 +116,10 @@ def _certificates_of(facts: SwarmFacts) -> Check:
         return _certificates()
     until, node = min(ends)
     left = until - datetime.now(UTC)
-    found = said("that of {node} is the first to end, on {day}", node=node, day=f"{until:%Y-%m-%d}")
+    found = said("the certificate of {node} expires first, on {day}", node=node, day=f"{until:%Y-%m-%d}")
     if left > SOON:
         return Check("certificates", CheckResult.PASSING, said("{found}, in {days} days", found=found, days=left.days))
-    advice = said("a manager does not start on one that has ended: have it renewed, and make a new backup")
+    advice = said("a manager cannot start with an expired certificate: renew it, then take a new backup")
     return Check("certificates", CheckResult.WARNING if left > timedelta(0) else CheckResult.ERROR, found, advice)
 
 
@@ -135,9 +133,14 @@ def _known(facts: SwarmFacts, wanted: str) -> Check:
         unknown += [f"volume/{name}" for name in facts.volumes]
     if unknown:
         found = said("Docker {version} does not know {things:,}", version=wanted, things=unknown)
-        return Check("known", CheckResult.ERROR, found, said("remove that first (moby#38014)"))
+        return Check(
+            "known",
+            CheckResult.ERROR,
+            found,
+            said("choose a version that supports these features; an older engine discards them (moby#38014)"),
+        )
     if later and facts.backups:
-        return Check("known", CheckResult.UNKNOWN, said("a backup is not read for that: --check-context"))
+        return Check("known", CheckResult.UNKNOWN, said("not checked in backups; use --check-context"))
     return Check(
         "known", CheckResult.PASSING, said("nothing that is newer than Docker {version} is used", version=wanted)
     )
@@ -192,7 +195,7 @@ def _takes_tasks(node: Mapping[str, Any]) -> bool:
 def _certificates() -> Check:
     file = f"{SWARM_DIR}/{identity.CERTIFICATE}"
     advice = said("on each machine: openssl x509 -enddate -noout -in {file}", file=file)
-    return Check("certificates", CheckResult.UNKNOWN, said("no manager tells when they end"), advice)
+    return Check("certificates", CheckResult.UNKNOWN, said("the Docker API does not report expiry dates"), advice)
 
 
 def _live_restore(asked: Mapping[str, Any]) -> Check:
@@ -213,11 +216,12 @@ def _subnets(facts: SwarmFacts, wanted: Sequence[str]) -> Check:
                 odd.append(said("{name} ({subnet})", name=network["Name"], subnet=subnet))
     if odd:
         advice = said(
-            "use the network's own address: from Docker 25 on none is made so, and 25.0.0 to 25.0.3 run no task on one"
+            "use the network address: Docker 25 rejects new subnets with host bits, and 25.0.0 to 25.0.3 run "
+            "no tasks on existing ones"
         )
         is_refused = any(each.partition("+")[0] in _STRICT_SUBNETS for each in wanted)
         return Check("subnets", CheckResult.ERROR if is_refused else CheckResult.WARNING, in_turn(odd), advice)
-    return Check("subnets", CheckResult.PASSING, said("every subnet begins with its own address"))
+    return Check("subnets", CheckResult.PASSING, said("no subnet has host bits set"))
 
 
 def _single(facts: SwarmFacts) -> Check:
@@ -227,8 +231,12 @@ def _single(facts: SwarmFacts) -> Check:
         if (each["Spec"]["Mode"].get("Replicated") or {}).get("Replicas") == 1
     ]
     if not alone:
-        return Check("replicas", CheckResult.PASSING, said("no service hangs on one task"))
-    advice = said("each is out while its machine is upgraded: drain that first, or give it a second task")
+        return Check("replicas", CheckResult.PASSING, said("no service has only one replica"))
+    advice = said(
+        "Plan for downtime while each service's node is upgraded. If a service keeps data in a local "
+        "volume or bind mount, back up the data and pin the service to its current node first: on another"
+        " node it starts without that data. Add replicas only to stateless services."
+    )
     return Check("replicas", CheckResult.WARNING, said("one task only: {names:,}", names=alone), advice)
 
 
@@ -259,7 +267,7 @@ def _updating(facts: SwarmFacts) -> Check:
     ]
     if not under_way:
         return Check("updates", CheckResult.PASSING, said("no update is under way"))
-    advice = said("let it end first: who leads next goes on with it, perhaps in another version")
+    advice = said("let the update finish first, or a leader with a different version may continue it")
     return Check("updates", CheckResult.WARNING, said("under way: {names:,}", names=under_way), advice)
 
 

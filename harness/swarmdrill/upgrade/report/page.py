@@ -8,6 +8,7 @@ from pathlib import Path
 from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import said
 from swarmdrill.drill import signature
+from swarmdrill.judge.wording import advice_lines, not_checked_lines
 from swarmdrill.report import last_run, templates
 from swarmdrill.upgrade.outcome import STORED, Decision, StoredCheck, UpgradeOutcome, UpgradeStep, Way
 from swarmdrill.upgrade.preflight.checks import CheckResult
@@ -22,9 +23,9 @@ RESULTS = {
     CheckResult.UNKNOWN: said("UNKNOWN"),
 }
 WAYS = {
-    Way.ENGINES: said("the old engines alone, installed while docker is stopped"),
-    Way.BACKUP: said("the old engines and the backup of before"),
-    Way.LATER_BACKUP: said("the old engines and a backup of that moment"),
+    Way.ENGINES: said("downgrade only"),
+    Way.BACKUP: said("downgrade and restore the pre-upgrade backup"),
+    Way.LATER_BACKUP: said("downgrade and restore a backup taken after that step"),
 }
 
 
@@ -79,31 +80,31 @@ def no_return(found: UpgradeOutcome) -> str:
         )
         is_known = all(any(each.after == earlier for each in found.way_back) for earlier in range(1, number))
         when = step if is_known else said("{step} or earlier, which was not tried", step=step)
-        return said("Point of no return: {when}. After it no way back works that was tried.", when=when)
+        return said("Point of no return: {when}. No tested rollback works after it.", when=when)
     steps = sorted({each.after for each in found.way_back if each.works})
     if len(steps) < len(found.steps):
         others = (
-            said("no other was tried")
+            said("other steps were not tested")
             if {each.after for each in found.way_back} == {*steps}
-            else said("no other is known")
+            else said("none is known to work after other steps")
         )
-        return said("There is a way back after step {steps:,}; {others}.", steps=steps, others=others) if steps else ""
-    return said("There is a way back after every step.") if steps else ""
+        return said("Rollback works after step {steps:,}; {others}.", steps=steps, others=others) if steps else ""
+    return said("Rollback works after every step.") if steps else ""
 
 
 def costs(step: UpgradeStep) -> str:
     """What a step cost, in one line."""
     parts = [
         said("{seconds:.0f} s", seconds=step.seconds),
-        said("machine exchanged") if step.exchanged else said("packages replaced"),
+        said("node replaced") if step.exchanged else said("packages replaced"),
     ]
     parts.append(
         said("no election")
         if step.leaderless is None
-        else said("another leader after {leaderless:.0f} s", leaderless=step.leaderless)
+        else said("new leader after {leaderless:.0f} s", leaderless=step.leaderless)
     )
     if step.unmanaged:
-        parts.append(said("no management for {unmanaged:.1f} s", unmanaged=step.unmanaged))
+        parts.append(said("management outage {unmanaged:.1f} s", unmanaged=step.unmanaged))
     failed = said("{failed} of {sent} requests failed", failed=step.requests.failed, sent=step.requests.sent)
     elsewhere = step.requests.elsewhere
     parts.append(
@@ -112,7 +113,7 @@ def costs(step: UpgradeStep) -> str:
         else failed
     )
     if step.requests.longest:
-        parts.append(said("no answer from anybody for {longest:.1f} s", longest=step.requests.longest))
+        parts.append(said("service outage {longest:.1f} s", longest=step.requests.longest))
     if step.moved:
         parts.append(said("tasks moved: {number}", number=sum(step.moved.values())))
     return said("{each:,}", each=parts)
@@ -135,7 +136,7 @@ def _calls(found: UpgradeOutcome) -> Iterator[str]:
         by = (
             said("managers of either version")
             if found.mixed
-            else said("a manager that had the new version: there was no other")
+            else said("an upgraded manager (none had the old version)")
         )
         yield said("{tried} calls by {by}; {refused} refused", tried=found.tried, by=by, refused=len(found.refused))
     yield from _refused(found)
@@ -160,12 +161,16 @@ def _afterwards(found: UpgradeOutcome) -> Iterator[str]:
     yield from (f"✗ {localized(each)}" for each in found.changes)
     if not found.changes:
         yield (
-            said("✓ every object and member is as before")
+            said("✓ all objects and nodes match the baseline")
             if found.compared
-            else said("? it was not compared with before")
+            else said("? not compared with the baseline")
         )
     yield from (
-        said("! {name} runs on fewer machines: `docker service update --force {name}`", name=name)
+        said(
+            "! {name} runs on fewer nodes. If it keeps no local data, rebalance it: `docker service update "
+            "--force {name}`",
+            name=name,
+        )
         for name in found.crowded
     )
     yield from (said("! Docker itself failed: {line}", line=line) for line in found.docker)
@@ -175,7 +180,7 @@ def _ways(found: UpgradeOutcome) -> Iterator[str]:
     for each in sorted(found.way_back, key=lambda each: each.after):
         seen = said("{seconds:.0f} s", seconds=each.seconds) if each.works else each.found
         yield said(
-            "{mark} back from step {after}, {way}: {seen}",
+            "{mark} rollback after step {after}, {way}: {seen}",
             mark="✓" if each.works else "✗",
             after=each.after,
             way=WAYS[each.way],
@@ -206,6 +211,7 @@ def lines(found: UpgradeOutcome, directory: Path) -> Iterator[str]:
     yield from (f"  {checked(each)}" for each in found.checks if each.result is not CheckResult.PASSING)
     for part in (_steps, _refused, _afterwards, _ways, _interruptions):
         yield from (f"  {localized(line)}" for line in part(found))
+    yield from (f"  {localized(line)}" for line in not_checked_lines(found.not_checked))
     yield said("  not covered:")
     yield from (f"    {localized(each)}" for each in found.not_covered)
     yield SIGNS[found.verdict]
@@ -213,6 +219,7 @@ def lines(found: UpgradeOutcome, directory: Path) -> Iterator[str]:
         f"  {localized(each)}"
         for each in (*found.reasons, *([no_return(found)] if found.no_return is not None else []))
     )
+    yield from (f"  {localized(line)}" for line in advice_lines(found.advice))
     yield said("  the page: {page}; for a change ticket: {ticket}", page=directory / HTML, ticket=directory / MARKDOWN)
 
 
@@ -220,6 +227,7 @@ def _markdown(found: UpgradeOutcome) -> Iterator[str]:
     yield "<!-- made by swarmdrill -->"
     yield f"# {localized(SIGNS[found.verdict])}: {localized(found.name)}\n"
     yield from (f"- **{localized(each)}**" for each in found.reasons)
+    yield from (f"- {localized(line)}" for line in advice_lines(found.advice))
     lab = ", ".join(f"{name} {value}" for name, value in found.lab.items())
     yield said(
         "\nDrilled on {issued}, {order}, {lab}.",
@@ -228,16 +236,16 @@ def _markdown(found: UpgradeOutcome) -> Iterator[str]:
         lab=lab,
     )
     parts = {
-        said("Before"): map(checked, found.checks),
-        said("What it costs"): _steps(found),
+        said("Preflight checks"): map(checked, found.checks),
+        said("Impact of each step"): _steps(found),
         said("While versions are mixed"): _calls(found),
-        said("After it"): _afterwards(found),
-        said("The way back"): [*_ways(found), *filter(None, [no_return(found)])],
+        said("After the upgrade"): _afterwards(found),
+        said("Rollback"): [*_ways(found), *filter(None, [no_return(found)])],
         said("Interrupted"): _interruptions(found),
-        said("Not covered"): found.not_covered,
+        said("Not covered"): [*not_checked_lines(found.not_checked), *found.not_covered],
         said("Engines"): [f"{name}: {source}" for name, source in found.engines.items()],
     }
     for title, texts in parts.items():
         yield f"\n## {localized(title)}\n"
-        yield from [f"- {localized(each)}" for each in texts] or [said("Nothing was tried.")]
+        yield from [f"- {localized(each)}" for each in texts] or [said("Not tested.")]
     yield said("\nRepeat it: `{repeat}`", repeat=found.repeat)

@@ -22,19 +22,19 @@ def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iter
     """What will be done, the `pages` that will be asked for, and the elections to expect."""
     first, is_full = request.versions[0], request.depth is Depth.FULL
     back = [
-        said("the engines back to {version}, with what they hold", version=first),
-        said("the backup of before, restored on {version}", version=first),
-        *([said("a backup of afterwards, restored on {version}", version=first)] if is_full else []),
+        said("downgrade to {version}, keeping the state", version=first),
+        said("restore the pre-upgrade backup on {version}", version=first),
+        *([said("restore a post-upgrade backup on {version}", version=first)] if is_full else []),
     ]
     parts: list[tuple[Message, Sequence[Message]]] = [
         (said("the stack has to serve {pages:,}", pages=pages), ()),
-        (said("checks, and a backup"), ()),
+        (said("run preflight checks and take a backup"), ()),
         (
-            said("the moves, under requests from outside; after each: discovery, every probe"),
+            said("upgrade under load, checking the swarm after each step"),
             [*_moves(request, roster)],
         ),
-        (said("every object as before, and every change that was acknowledged"), ()),
-        (said("the ways back, from every step") if is_full else said("the ways back, from the last step"), back),
+        (said("compare all objects and acknowledged writes with the baseline"), ()),
+        (said("test rollback from every step") if is_full else said("test rollback from the last step"), back),
     ]
     if is_full:
         parts.append((said("an upgrade that is interrupted"), _INTERRUPTIONS))
@@ -62,7 +62,7 @@ def _moves(request: UpgradeRequest, roster: Roster) -> Iterator[Message]:
         leader_is_known |= len(set(at.values())) == 1
         after = [
             _elections(move, roster, leader_is_known=leader_is_known),
-            *([said("then administrators work")] if move.mixed else []),
+            *([said("then test management commands")] if move.mixed else []),
             *([said("a pause of {seconds} s", seconds=move.pause)] if move.pause else []),
         ]
         version = request.versions[number]

@@ -17,6 +17,7 @@ from swarmdrill.drill.figures import Figure
 from swarmdrill.drill.outcome import Costs, DrillOutcome, Outage, StoredPhase, StoredReason
 from swarmdrill.drill.request.drill_file import Disaster, read_drill
 from swarmdrill.judge.reasons import DrillVerdict, Severity
+from swarmdrill.judge.results import BeforeAfter, NotChecked
 
 DISASTER = Disaster.STACK_REMOVED
 REASON = StoredReason("hot-copy", Severity.WARNING, DISASTER, "manager1", "docker ran", ("tar: <wal> changed", "twice"))
@@ -79,8 +80,8 @@ def test_each_trial_has_its_picture_its_verdict_and_its_digests(certify: Certify
     [
         "until users were served again (RTO): median more than 50.0 s, lowest 10.0 s, highest more than 90.0 s",
         "(RPO): median 3.0 s, lowest 2.0 s, highest 4.0 s",
-        "no management during backups: median 7.0 s, lowest 5.0 s, highest 9.0 s",
-        "no service during backups: median more than 8.0 s, lowest 7.0 s, highest more than 9.0 s",
+        "management outage during backups: median 7.0 s, lowest 5.0 s, highest 9.0 s",
+        "degraded service during backups: median more than 8.0 s, lowest 7.0 s, highest more than 9.0 s",
     ],
 )
 def test_every_figure_has_median_and_range(certify: Certify, line: str) -> None:
@@ -109,6 +110,8 @@ def test_a_trial_of_which_no_change_came_back_is_not_left_out(certify: Certify) 
 def test_an_older_certificate_is_read_and_shown(certify: Certify) -> None:
     stored = json.loads(STORED.dump_json(certify(FIRST)))
     del stored["disasters"][0]["each_trial"], stored["reasons"][0]["evidence"]
+    for added in ("services", "nodes", "not_checked", "unknown_causes"):
+        del stored["disasters"][0][added]
     shown = page.render(STORED.validate_python(stored))
     assert shown.count("<svg") == 1
     assert "a" * 64 in shown
@@ -124,3 +127,20 @@ def test_no_english_of_its_own_is_left_in_japanese(certify: Certify) -> None:
         assert english(page.render(found, "ja")) == []
         assert english(words.of_certificate(found, Path(), "ja")) == []
     assert '<html lang="ja">' in page.render(found, "ja")
+
+
+def test_advice_gaps_and_causes_are_in_every_output(certify: Certify) -> None:
+    reasons = [replace(REASON, machine=name, advice="Stop Docker first") for name in ("manager1", "manager2")]
+    gaps = [NotChecked("Ingress", "no IPVS")]
+    found = certify(DrillOutcome(DISASTER, DrillVerdict.UNKNOWN, reasons, not_checked=gaps, unknown_causes=["no RAM"]))
+    for text in ("Stop Docker first", "no IPVS", "no RAM"):
+        assert page.render(found).count(text) == words.of_certificate(found, Path()).count(text) == 1
+        assert text in STORED.dump_json(found).decode()
+
+
+def test_the_page_opens_with_the_worst_trials_services_and_folds_evidence(certify: Certify) -> None:
+    bad = replace(SECOND, services=[BeforeAfter("<web>", "3/3", "2/3", ok=False)])
+    good = replace(FIRST, services=[BeforeAfter("<web>", "3/3", "3/3", ok=True)])
+    unfolded = page.render(certify(good, bad, good)).partition("<details>")[0]
+    assert "<td>&lt;web&gt;</td><td>3/3</td><td>✗ 2/3</td>" in unfolded
+    assert "<pre>" not in unfolded

@@ -87,14 +87,14 @@ def test_all_say_the_same(
 def test_a_packet_that_left_is_named(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
     lab(traffic=Traffic({}, {"manager1": ["192.0.2.1"]}))
     main(["verify", FREE, backup])
-    assert capsys.readouterr().out.splitlines()[-1] == "✗ the lab broke: packets left it, from manager1 to 192.0.2.1"
+    assert capsys.readouterr().out.splitlines()[-1] == "? the lab broke: packets left it, from manager1 to 192.0.2.1"
 
 
 def test_what_cannot_run_here_fails_nothing(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
     lacks = [Lack(LackKind.STAND_IN, "it ended")]
     lab(objects=[Restored("service", "web", "s1", RestoredAs.SAME, runs=False, lacks=lacks)])
     assert main(["verify", FREE, backup]) == ExitStatus.GOOD
-    assert "what came back and cannot run here:\n  web: stand-in: it ended\n" in capsys.readouterr().out
+    assert "restored, but cannot run in this lab:\n  web: stand-in: it ended\n" in capsys.readouterr().out
 
 
 def test_the_lab_s_network_holds_no_manager(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:

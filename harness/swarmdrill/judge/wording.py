@@ -1,0 +1,16 @@
+"""Lines that the terminal output of `certify`, `verify` and `upgrade` has in common."""
+
+from collections.abc import Iterable, Iterator, Mapping
+
+from swarmdrill.base.messages import Message, recalled, said
+from swarmdrill.judge.results import NotChecked
+
+
+def advice_lines(advice: Mapping[str, str]) -> Iterator[Message]:
+    """Yield one line of advice per reason id."""
+    return (said("advice for {id}: {advice}", id=id_, advice=recalled(text)) for id_, text in advice.items() if text)
+
+
+def not_checked_lines(items: Iterable[NotChecked]) -> Iterator[Message]:
+    """Yield one line per item, with the reason why it was not checked."""
+    return (said("not checked: {what}: {why}", what=recalled(each.what), why=recalled(each.why)) for each in items)
