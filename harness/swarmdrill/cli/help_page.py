@@ -1,7 +1,8 @@
 """`--help` and argparse's complaints in the language that is spoken, in lines as wide as a terminal draws them."""
 
 import argparse
-from collections.abc import Iterator
+import shutil
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any
 
@@ -71,3 +72,21 @@ class HelpPage(argparse.HelpFormatter):
 
 def _localized(text: str | None) -> str | None:
     return text and localized(text)
+
+
+class HelpParser(argparse.ArgumentParser):
+    """A parser whose help ends with `sections`: each a title and rows of a term and its description."""
+
+    sections: Sequence[tuple[str, Sequence[tuple[str, str]]]] = ()
+
+    def format_help(self) -> str:
+        """Return argparse's help followed by the sections."""
+        indent = 4 + max((len(term) for _, rows in self.sections for term, text in rows if text), default=0)
+        width = max(shutil.get_terminal_size().columns - 2 - indent, 20)
+        lines = []
+        for title, rows in self.sections:
+            lines += ["", f"{localized(title)}:"]
+            for term, text in rows:
+                description = f"\n{'':{indent}}".join(wrapped(localized(text), width)) if text else ""
+                lines.append(f"  {term:{indent - 2}}{description}".rstrip())
+        return super().format_help() + "".join(f"{line}\n" for line in lines)

@@ -17,8 +17,8 @@ from swarmdrill.base.languages import localized, speaking, spoken
 from swarmdrill.base.messages import UNSAID, Message, of_error, said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings, ini_file
-from swarmdrill.cli import attempted, shared_options
-from swarmdrill.cli.help_page import HelpPage, argparse_translated
+from swarmdrill.cli import attempted, shared_options, usage
+from swarmdrill.cli.help_page import HelpPage, HelpParser, argparse_translated
 
 
 @dataclass(frozen=True)
@@ -41,66 +41,50 @@ class Verb:
 
 
 VERBS = {
-    "setup": Verb("host.setup", said("get what is missing on this machine; changes nothing when all is there")),
-    "doctor": Verb("host.doctor", said("say what is there, what is missing, and what each provider can do here")),
+    "setup": Verb("host.setup", said("Install missing requirements on this host")),
+    "doctor": Verb("host.doctor", said("Check this host's requirements and providers")),
     "drill": Verb(
         "drills.drill",
-        said("run the scenarios and make the report; other options go to pytest"),
+        said("Run the built-in scenarios (accepts pytest options)"),
         passes_on=True,
         boots=True,
     ),
-    "certify": Verb(
-        "procedures.certify", said("prove that your own backup procedure brings your own stack back"), boots=True
-    ),
-    "upgrade": Verb(
-        "upgrades.upgrade", said("drill an upgrade of Docker: go or no-go, what it costs, and the way back"), boots=True
-    ),
-    "init": Verb("procedures.init", said("write a drill.yaml to begin with"), looks=True, lab=False),
-    "keygen": Verb("procedures.keygen", said("make a key that signs certificates"), looks=True, lab=False),
+    "certify": Verb("procedures.certify", said("Test your backup procedure on your stack"), boots=True),
+    "upgrade": Verb("upgrades.upgrade", said("Rehearse a Docker upgrade and its rollback"), boots=True),
+    "init": Verb("procedures.init", said("Create a drill.yaml for your stack"), looks=True, lab=False),
+    "keygen": Verb("procedures.keygen", said("Generate a key pair for signing certificates"), looks=True, lab=False),
     "verify-certificate": Verb(
-        "procedures.verify_certificate", said("say whether a certificate is as it was signed"), looks=True, lab=False
+        "procedures.verify_certificate", said("Verify a certificate's signature"), looks=True, lab=False
     ),
     "certificates": Verb(
-        "procedures.certificates", said("list the certificates of earlier drills"), looks=True, lab=False
+        "procedures.certificates", said("List the certificates of earlier drills"), looks=True, lab=False
     ),
-    "up": Verb("labs.up", said("boot a lab and leave it running"), boots=True),
-    "status": Verb("labs.status", said("show what every manager itself says of the cluster")),
-    "watch": Verb("labs.watch", said("show a lab to a room: each manager's part, its log, its backups"), looks=True),
-    "ssh": Verb("labs.ssh", said("open a shell on a machine of the lab, or run a command there"), runs=True),
-    "down": Verb("labs.down", said("take the labs down that were left running here")),
-    "report": Verb("results.report", said("build the HTML report from the results of the last run")),
-    "history": Verb("results.history", said("show what each stored run found, side by side, and what changed")),
-    "export": Verb("results.export", said("put all that is known of each failed scenario into an archive"), looks=True),
-    "merge": Verb("results.merge", said("put the results of all shards of a run together, as one report")),
-    "demo": Verb("drills.demo", said("tell a scenario as a story, while it runs or from a recording"), looks=True),
-    "challenge": Verb("drills.challenge", said("break a swarm for a trainee to mend, and say whether it is mended")),
-    "gameday": Verb(
-        "drills.gameday", said("break a swarm at a hidden moment, for a team to mend, and tell what happened")
-    ),
-    "class": Verb(
-        "drills.classroom", said("give each trainee of a class a lab and a login, and show who has solved what")
-    ),
-    "claims": Verb(
-        "results.claims", said("say of each claim what all stored runs found: a page, and JSON"), looks=True
-    ),
+    "up": Verb("labs.up", said("Start a lab and leave it running"), boots=True),
+    "status": Verb("labs.status", said("Show each manager's view of the swarm")),
+    "watch": Verb("labs.watch", said("Show managers' roles, logs and backups live"), looks=True),
+    "ssh": Verb("labs.ssh", said("Open a shell or run a command on a lab node"), runs=True),
+    "down": Verb("labs.down", said("Remove the labs that were left running")),
+    "report": Verb("results.report", said("Build the HTML report of the last run")),
+    "history": Verb("results.history", said("Compare the results of stored runs")),
+    "export": Verb("results.export", said("Archive the evidence of failed scenarios"), looks=True),
+    "merge": Verb("results.merge", said("Merge the results of shards into one report")),
+    "demo": Verb("drills.demo", said("Present a scenario, live or from a recording"), looks=True),
+    "challenge": Verb("drills.challenge", said("Practise repairing a broken swarm")),
+    "gameday": Verb("drills.gameday", said("Run a team exercise with a surprise failure")),
+    "class": Verb("drills.classroom", said("Run a class with one lab per trainee")),
+    "claims": Verb("results.claims", said("Report the evidence for each claim"), looks=True),
     "inspect": Verb(
         "backups.inspect",
-        said("say what backups of managers are worth: whose, how new, what they hold"),
+        said("Check manager backups offline"),
         looks=True,
         lab=False,
     ),
-    "diff": Verb(
-        "backups.diff", said("say what the swarm held in one backup and not in another"), looks=True, lab=False
-    ),
-    "verify": Verb(
-        "backups.verify", said("restore a backup where nobody can reach it, and say what came back"), boots=True
-    ),
-    "bundle": Verb(
-        "host.bundle", said("pack all that set-up would download into one file, for a room without a network")
-    ),
-    "engines": Verb("host.engines", said("list the versions of Docker that machines can have here"), looks=True),
-    "clean": Verb("host.clean", said("remove everything this product made on this machine")),
-    "hosts": Verb("host.others", said("have other hosts ready that drill for this one, look at them, or clean them")),
+    "diff": Verb("backups.diff", said("Compare the objects in two backups"), looks=True, lab=False),
+    "verify": Verb("backups.verify", said("Test-restore a backup in an isolated lab"), boots=True),
+    "bundle": Verb("host.bundle", said("Create a bundle for offline installation")),
+    "engines": Verb("host.engines", said("List the available Docker versions"), looks=True),
+    "clean": Verb("host.clean", said("Remove labs, node images and the work directory")),
+    "hosts": Verb("host.others", said("Set up, check or clean remote drill hosts")),
     "desk": Verb("drills.desk", runs=True),
     "reap": Verb("host.reap"),
     "plan": Verb("vagrant.plan"),
@@ -169,7 +153,7 @@ def _status_of(words: list[str]) -> int:
         import traceback  # noqa: PLC0415  (it is never wanted)
 
         print(redact(traceback.format_exc()), file=sys.stderr, end="")
-        return _complain(said("a mistake of its own: {problem}", problem=repr(problem)), ExitStatus.LAB_BROKE)
+        return _complain(said("internal error: {problem}", problem=repr(problem)), ExitStatus.LAB_BROKE)
 
 
 def _run(words: list[str]) -> int:
@@ -189,7 +173,7 @@ def _run(words: list[str]) -> int:
         parsed, rest = _parser(name, module).parse_known_args(words)
     if rest and not (verb and verb.passes_on):
         raise UsageProblem(
-            said("unknown: {words}; `swarmdrill {name} --help` says what there is", words=" ".join(rest), name=name)
+            said("unrecognized arguments: {words}; see `swarmdrill {name} --help`", words=" ".join(rest), name=name)
         )
     parsed.rest, parsed.command, parsed.lang = rest, command, spoken()
     parsed.command_line = words
@@ -228,23 +212,26 @@ def _parser(chosen: str, module: ModuleType | None) -> argparse.ArgumentParser:
     about = said(
         "A fire drill for Docker Swarm backups: break a real cluster, restore it, report what really happened."
     )
-    parser = argparse.ArgumentParser("swarmdrill", description=about, allow_abbrev=False, formatter_class=HelpPage)
+    synopsis = said("{synopsis} [options]", synopsis="swarmdrill COMMAND")
+    parser = HelpParser("swarmdrill", synopsis, about, allow_abbrev=False, formatter_class=HelpPage)
+    parser.sections = [(title, [(name, VERBS[name].help) for name in names]) for title, names in usage.GROUPS.items()]
     shared_options.add_language(parser)
-    parser.add_argument("--version", action=_ShowVersion, nargs=0, help=said("print the version and end"))
-    verbs = parser.add_subparsers(required=True, metavar="COMMAND")
+    parser.add_argument("--version", action=_ShowVersion, nargs=0, help=said("print the version and exit"))
+    verbs = parser.add_subparsers(required=True, metavar="COMMAND", prog=parser.prog, help=argparse.SUPPRESS)
     for name, verb in VERBS.items():
-        if verb.help:
-            sub = verbs.add_parser(name, allow_abbrev=False, description=verb.help, help=verb.help)
-        else:  # argparse lists what has any help, also an empty one
-            sub = verbs.add_parser(name, allow_abbrev=False)
-        if name == chosen:
-            sub.formatter_class = HelpPage
-            shared_options.add_language(sub)
-            if name in _LAUNCHED:
-                shared_options.add_verbose(sub)
-            if verb.lab:
-                shared_options.add_lab(sub, boots=verb.boots)
-            getattr(module, "add_arguments", _none)(sub)
+        sub = verbs.add_parser(name, allow_abbrev=False, description=verb.help or None, formatter_class=HelpPage)
+        if name != chosen:
+            continue
+        getattr(module, "add_arguments", _none)(sub)
+        if name in _LAUNCHED:
+            shared_options.add_verbose(sub)
+        shared_options.add_language(sub)
+        documented = usage.USAGES.get(name)
+        if verb.lab:
+            shared_options.add_lab(sub, boots=verb.boots, shown=documented.settings if documented else None)
+        if documented:
+            example = f"{sub.prog} {documented.example}"
+            sub.sections = [(said("example"), [(example, "")]), (said("exit codes"), [*usage.exit_codes(name)])]
     return parser
 
 

@@ -1,7 +1,7 @@
 """The options that commands share: the language, and those of a lab."""
 
 import argparse
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.languages import LANGUAGES, VARIABLE, chosen
@@ -15,7 +15,7 @@ def add_language(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--lang",
         help=said(
-            "the language: {languages:,} (default: {variable}, else the locale's)",
+            "output language: {languages:,} (default: {variable}, then the locale)",
             languages=LANGUAGES,
             variable=VARIABLE,
         ),
@@ -39,21 +39,28 @@ def take_language(words: Sequence[str]) -> tuple[str, list[str]]:
     return chosen(parsed.lang), [*others, *words[end:]]
 
 
-def add_lab(parser: argparse.ArgumentParser, *, boots: bool) -> None:
-    """The settings of a lab; a command that `boots` one can take its engine from files."""
-    group = parser.add_argument_group(said("lab"))
+def add_lab(parser: argparse.ArgumentParser, *, boots: bool, shown: Collection[str] | None = None) -> None:
+    """Accept every setting, and list those in `shown` (default: all). A command that `boots` takes engine files too."""
+
+    def help_for(setting: str, text: str) -> str:
+        return text if shown is None or setting in shown else argparse.SUPPRESS
+
+    group = parser.add_argument_group(said("settings"))
     for option in OPTIONS:
         if option.is_flag:
-            group.add_argument(option.flag, action="store_true", default=None, help=option.help)
+            group.add_argument(option.flag, action="store_true", default=None, help=help_for(option.name, option.help))
         else:
-            group.add_argument(option.flag, metavar=option.name.upper(), help=option.described())
+            group.add_argument(option.flag, metavar=option.name.upper(), help=help_for(option.name, option.described()))
     if boots:
-        group = parser.add_argument_group(said("an engine that is in no catalogue"))
+        group = parser.add_argument_group(said("custom engine"))
         group.add_argument(
             "--engine-from",
             metavar="PATH",
-            help=said(
-                "take the engine from a directory of .deb files, or from a directory or archive of static binaries"
+            help=help_for(
+                "engine",
+                said(
+                    "take the engine from a directory of .deb files, or from a directory or archive of static binaries"
+                ),
             ),
         )
         group.add_argument(

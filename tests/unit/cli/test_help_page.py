@@ -10,9 +10,11 @@ import pytest
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import VARIABLE
 from swarmdrill.base.messages import Message, said
+from swarmdrill.base.settings import OPTIONS
 from swarmdrill.base.text import columns
 from swarmdrill.cli.help_page import ARGPARSE_WORDS, HelpPage
 from swarmdrill.cli.main import VERBS, _parser, main
+from swarmdrill.cli.usage import USAGES
 
 LISTED = [name for name, verb in VERBS.items() if verb.help]
 
@@ -106,3 +108,22 @@ def test_an_unknown_language_is_one_line(
     monkeypatch.setenv(VARIABLE, "de")
     assert main(words.split()) == ExitStatus.BAD_REQUEST
     assert capsys.readouterr().err == f"swarmdrill: {named}: choose en, ja\n"
+
+
+@pytest.mark.parametrize("name", LISTED)
+def test_the_help_has_exit_codes_and_an_example_that_parses(name: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        main([name, "--help"])
+    example, _, codes = capsys.readouterr().out.partition("\nexample:\n")[2].partition("exit codes:")
+    parser = _parser(name, import_module(f"swarmdrill.cli.{VERBS[name].module}"))
+    assert parser.parse_known_args(example.partition(" -- ")[0].split()[1:])[1] == []
+    assert "0  success" in codes
+    assert USAGES[name].settings <= {each.name for each in OPTIONS}
+
+
+def test_an_irrelevant_option_is_hidden_but_accepted(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit):
+        main(["report", "--help"])
+    shown = capsys.readouterr().out
+    assert ("--reports-dir" in shown, "--managers" in shown) == (True, False)
+    assert _parser("report", None).parse_args(["report", "--managers=5"]).managers == "5"

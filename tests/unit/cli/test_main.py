@@ -95,7 +95,7 @@ def test_a_mistake_of_its_own_is_no_verdict(
     assert main(["certify"]) == ExitStatus.LAB_BROKE
     shown = capsys.readouterr().err
     assert "in wrong" in shown, "where it was, for whoever reports it"
-    assert shown.endswith("swarmdrill: a mistake of its own: RuntimeError('never thought of')\n")
+    assert shown.endswith("swarmdrill: internal error: RuntimeError('never thought of')\n")
 
 
 @pytest.mark.parametrize("verb", VERBS)
@@ -106,13 +106,13 @@ def test_what_is_asked_badly_is_refused_before_anything_is_done(
     monkeypatch.setattr(module, "run", lambda *_: pytest.fail("it was done all the same"))
     assert main([verb, *OPERANDS.get(verb, []), "--managers", "0"]) == ExitStatus.BAD_REQUEST
     # What needs no lab has none of its options.
-    unknown = f"unknown: --managers 0; `swarmdrill {verb} --help` says what there is"
+    unknown = f"unrecognized arguments: --managers 0; see `swarmdrill {verb} --help`"
     reason = "--managers '0': a swarm here has 1, 3, 5 or 7 managers" if VERBS[verb].lab else unknown
     assert capsys.readouterr().err == f"swarmdrill: {reason}\n"
     if not VERBS[verb].passes_on:
         assert main([verb, *OPERANDS.get(verb, []), "--no-such-option"]) == ExitStatus.BAD_REQUEST
         said = capsys.readouterr().err
-        assert said == f"swarmdrill: unknown: --no-such-option; `swarmdrill {verb} --help` says what there is\n"
+        assert said == f"swarmdrill: unrecognized arguments: --no-such-option; see `swarmdrill {verb} --help`\n"
 
 
 @pytest.mark.parametrize("words", [[], ["--no-such-option"]])
@@ -165,13 +165,13 @@ def test_what_stands_behind_two_dashes_is_run_there(
 
 def test_a_command_needs_two_dashes(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["ssh", "manager2", "uname"]) == ExitStatus.BAD_REQUEST
-    assert "unknown: uname" in capsys.readouterr().err
+    assert "unrecognized arguments: uname" in capsys.readouterr().err
 
 
 def test_help_lists_what_users_call_and_not_what_vagrant_calls(tmp_path: Path) -> None:
     said = ask("--help", cwd=tmp_path)
-    listed = {line.split()[0] for line in said.splitlines() if line.startswith("    ") and not line.startswith("     ")}
-    assert listed - {"COMMAND"} == {name for name, verb in VERBS.items() if verb.help}
+    listed = {line.split()[0] for line in said.splitlines() if line.startswith("  ") and line[2].isalpha()}
+    assert listed == {name for name, verb in VERBS.items() if verb.help}
     assert {name for name, verb in VERBS.items() if not verb.help} == {"desk", "reap", "plan", "form", "release"}
     assert "--machine" not in said
 

@@ -212,3 +212,10 @@ def test_backups_are_judged_alone_and_together(
                 file.write_bytes(content)
     main.main(["upgrade", *(f"--backup={tmp_path / each}" for each in copies)])
     assert f"{mark} backup, " in capsys.readouterr().out
+
+
+def test_the_advice_for_a_single_replica_protects_local_data() -> None:
+    facts = SwarmFacts(**GOOD | {"services": [service({"Replicated": {"Replicas": 1}})]})
+    (advice,) = (each.advice for each in checks(facts) if each.id == "replicas")
+    assert "drain" not in advice
+    assert "pin the service to its current node" in advice

@@ -263,12 +263,14 @@ def test_the_decision_is_written_for_people_and_programs(tmp_path: Path) -> None
     html, markdown = ((tmp_path / name).read_text(encoding="utf-8") for name in (page.HTML, page.MARKDOWN))
     for text in (html, markdown):
         assert "✗ NO-GO" in text
+        assert found.advice["changed"] in unescape(text)
         assert all(each in unescape(text) for each in found.not_covered)
     assert "a &lt;b&gt; is lost" in html
     assert "rpc error: &lt;unknown&gt;" in html
     said_ = "\n".join(page.lines(found, tmp_path))
     assert "✗ after step 1: scale, by manager1: rpc error" in said_
     assert "new leader after 12 s, management outage 11.5 s, 12 of 900 requests failed" in said_
+    assert found.advice["changed"] in said_
     page.remove(tmp_path)
     assert not [*tmp_path.iterdir()]
 

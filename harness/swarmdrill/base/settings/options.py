@@ -66,13 +66,13 @@ class Option:
 
 
 OPTIONS: tuple[Option, ...] = (
-    Option("provider", "docker", said("what the machines are"), PROVIDERS, added=plugins.PROVIDERS),
+    Option("provider", "docker", said("Vagrant provider for the nodes"), PROVIDERS, added=plugins.PROVIDERS),
     Option(
         "docker_host",
         "auto",
         said(
-            "address of the Docker Engine that containers are made on, as DOCKER_HOST has it; auto: a lab that "
-            "is there keeps its own, a new one is on that of DOCKER_HOST, else of the client's context"
+            "Docker Engine that runs the node containers, in DOCKER_HOST format; auto uses the existing lab's"
+            " engine, then DOCKER_HOST, then the current context"
         ),
     ),
     Option("engine", "26.1.5", said("Docker Engine version on the machines, as `swarmdrill doctor` lists them")),
@@ -82,56 +82,48 @@ OPTIONS: tuple[Option, ...] = (
         "client",
         "no",
         said(
-            "a machine outside of the swarm too, from which that is managed: no, yes, or the Debian packages "
-            "that it has beside its own, as ansible-core,git"
+            "add a client machine outside the swarm: no, yes, or a list of extra Debian packages such as "
+            "ansible-core,git"
         ),
     ),
-    Option("even_managers", "no", said("allow an even number of managers (it tolerates no more loss)"), is_flag=True),
+    Option("even_managers", "no", said("allow an even number of managers (adds no fault tolerance)"), is_flag=True),
     Option("subnet", "auto", said("subnet of the lab's network, a /24 such as 10.213.7.0/24, or auto")),
-    Option("registry", "no", said("let nodes pull nginx from a registry instead of bringing one"), is_flag=True),
+    Option("registry", "no", said("let nodes pull images from a registry"), is_flag=True),
     Option("keep", "never", said("leave the lab running after the session"), KEEP),
-    Option(
-        "export", "never", said("write an archive of each scenario that failed or broke, to look at elsewhere"), KEEP
-    ),
+    Option("export", "never", said("when to archive a scenario's evidence"), KEEP),
     Option(
         "pause",
         "never",
-        said(
-            "let the lab of a scenario that failed or broke wait for a look into it: failed waits for Enter, "
-            "30 minutes at most, failed:5 as many minutes"
-        ),
+        said("pause for debugging after a failure: failed waits up to 30 minutes for Enter, failed:5 up to 5"),
     ),
     Option("reuse", "no", said("use the lab that `swarmdrill up` made, and leave it running"), is_flag=True),
     Option(
         "record_states",
         "no",
-        said("read what each manager holds all the while, for the timeline; it slows steps"),
+        said("sample each manager's state continuously for the timeline (slower)"),
         is_flag=True,
     ),
     Option("repeat", "1", said("run every scenario this often, 1 to 1000 times")),
-    Option("examples", "1", said("random sequences that the scenario of that name plays, 1 to 1000")),
+    Option("examples", "1", said("number of random sequences to test, 1 to 1000")),
     Option("timeout_scale", "1", said("multiply every time-out by this, for slow machines")),
     Option("reports_dir", "reports", said("where results and the report are written")),
-    Option("state_dir", places.STATE_NAME, said("where labs and what set-up makes are kept")),
+    Option("state_dir", places.STATE_NAME, said("work directory for labs, keys and installed tools")),
     Option(
         "procedure",
         PROCEDURES[0],
-        said("the way to back up and restore that scenarios drill"),
+        said("backup procedure that the scenarios test"),
         PROCEDURES,
         added=plugins.PROCEDURES,
     ),
-    Option("claims", places.NO_FILE, said("file of claims of your own, which are checked beside swarmdrill's")),
+    Option("claims", places.NO_FILE, said("file with additional claims to check")),
     Option(
         "shard",
         "all",
-        said("drill one part of several, as 2/5; every part is as long, and `swarmdrill merge` adds their results up"),
+        said("run one shard, such as 2/5; combine the results with `swarmdrill merge`"),
     ),
     Option(
         "profile",
         places.NO_FILE,
-        said(
-            "file that names scenarios, and how many of each have to run: only those are drilled, and fewer "
-            "are an error; for certify and upgrade it names the jobs that must be there"
-        ),
+        said("file that selects scenarios and their required counts; for certify and upgrade, the required jobs"),
     ),
 )

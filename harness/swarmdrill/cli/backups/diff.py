@@ -20,9 +20,7 @@ from swarmdrill.cli.backups import unlock, words
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """The two backups."""
     parser.add_argument("before", metavar="OLDER", type=places.at_home, help=said("the backup of one manager"))
-    parser.add_argument(
-        "after", metavar="NEWER", type=places.at_home, help=said("another one, of the same or another manager")
-    )
+    parser.add_argument("after", metavar="NEWER", type=places.at_home, help=said("a second backup, from any manager"))
     parser.add_argument("--json", action="store_true", help=said("print the objects that differ as JSON"))
     unlock.add_arguments(parser)
 

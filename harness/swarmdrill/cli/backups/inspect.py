@@ -33,7 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="BACKUP",
         nargs="+",
         type=places.at_home,
-        help=said("a copy of /var/lib/docker/swarm, or an archive of one; of several managers, one each or all in one"),
+        help=said("copies or archives of /var/lib/docker/swarm, from one or more managers"),
     )
     add_latest_option(parser)
     unlock.add_arguments(parser)
@@ -41,17 +41,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--at", metavar="ENTRY", type=int, help=said("show the state at this entry of the log, not at the last")
     )
     parser.add_argument(
-        "--policy", metavar="FILE", type=places.at_home, help=said("what is demanded of the backups, as TOML")
+        "--policy", metavar="FILE", type=places.at_home, help=said("TOML file with requirements for the backups")
     )
     parser.add_argument(
         "--compare",
         metavar="FILE",
         type=places.at_home,
-        help=said("say whether they are still what --status printed then"),
+        help=said("compare the backups with saved --status output"),
     )
-    parser.add_argument("--json", action="store_true", help=said("print everything that is known of them, as JSON"))
+    parser.add_argument("--json", action="store_true", help=said("print all details as JSON"))
     shown = parser.add_mutually_exclusive_group()
-    shown.add_argument("--status", action="store_true", help=said("print by what they are known again, for --compare"))
+    shown.add_argument("--status", action="store_true", help=said("print fingerprints for a later --compare"))
     shown.add_argument("--history", action="store_true", help=said("list every change that their logs still hold"))
 
 

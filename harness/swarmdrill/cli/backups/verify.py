@@ -40,22 +40,22 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="BACKUP",
         nargs="+",
         type=places.at_home,
-        help=said("as for `swarmdrill inspect`: one, or one each"),
+        help=said("backups of one or more managers, as for `swarmdrill inspect`"),
     )
     add_latest_option(parser)
     unlock.add_arguments(parser)
     parser.add_argument("--offline", action="store_true", help=said("only look at the files, and boot nothing"))
     parser.add_argument("--images", metavar="DIR", type=places.at_home, help=said("archives of the services' images"))
-    parser.add_argument("--max-age", metavar="TIME", help=said("fail where one is older than that: 26h, 7d"))
+    parser.add_argument("--max-age", metavar="TIME", help=said("fail if a backup is older than this: 26h, 7d"))
     parser.add_argument(
         "--expect",
         metavar="KIND=NAME",
         action="append",
         default=[],
-        help=said("fail without it: stack=web, secret=tls"),
+        help=said("fail if this object is missing: stack=web, secret=tls"),
     )
     parser.add_argument(
-        "--policy", metavar="FILE", type=places.at_home, help=said("what is demanded, as for `inspect`")
+        "--policy", metavar="FILE", type=places.at_home, help=said("TOML file with requirements for the backups")
     )
     parser.add_argument("--json", action="store_true", help=said("print what was found as JSON, and nothing else"))
     parser.add_argument("--metrics", metavar="FILE", type=places.at_home, help=said("write the verdict for Prometheus"))

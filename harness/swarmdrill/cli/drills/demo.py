@@ -41,12 +41,21 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add = parser.add_argument
     parser.usage = said("{command} [SCENARIO] [--replay RUN] [options]", command=parser.prog)
     add("scenario", nargs="?", help=said("a scenario by its id, which runs in a lab; without one, all are listed"))
-    add("--replay", metavar="RUN", help=said("tell a run again: `list`, a name of that list, or a reports directory"))
+    add(
+        "--replay",
+        metavar="RUN",
+        help=said("replay a recording by name or from a reports directory; `list` shows the names"),
+    )
     pace = parser.add_mutually_exclusive_group().add_argument
     pace("--pace", action="store_true", help=said("wait for Enter after each page (default on a terminal)"))
-    pace("--auto", metavar="SECONDS", type=float, help=said("go on by itself after so many; 0 for no pause"))
-    add("--from", dest="first", metavar="N", type=int, default=0, help=said("begin to tell at the step marked [sN]"))
-    add("--view", action="store_true", help=said("on a screen with a column for each machine, if there is a terminal"))
+    pace(
+        "--auto",
+        metavar="SECONDS",
+        type=float,
+        help=said("advance automatically after this many seconds; 0 for no pause"),
+    )
+    add("--from", dest="first", metavar="N", type=int, default=0, help=said("start at the step marked [sN]"))
+    add("--view", action="store_true", help=said("use a full-screen view with one column per node"))
     screens.add_serve(parser)
     for option, (ending, text) in _WRITTEN.items():
         add(f"--{option}", metavar=f"FILE{ending}", type=places.at_home, help=text)

@@ -34,11 +34,11 @@ MOST_SEED = 10**6
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """How long, and which fault."""
-    parser.add_argument("--seed", type=int, help=said("the same fault at the same moment as another day had"))
+    parser.add_argument("--seed", type=int, help=said("repeat the fault and timing of an earlier game day"))
     parser.add_argument(
         "--minutes", type=float, default=MINUTES, help=said("how long it lasts (default {minutes:g})", minutes=MINUTES)
     )
-    parser.add_argument("--debrief", metavar="DIR", help=said("tell a day again from its events, without a lab"))
+    parser.add_argument("--debrief", metavar="DIR", help=said("show the debrief of a recorded game day"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

@@ -24,9 +24,13 @@ from swarmdrill.setup import engine as host_engine, libvirt
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What `clean` can be told."""
-    parser.add_argument("--labs", action="store_true", help=said("only labs: keep the node images and the engine"))
-    parser.add_argument("--everybody", action="store_true", help=said("labs that other checkouts keep, too"))
-    parser.add_argument("--lab", metavar="ID", help=said("only what says that it is of this lab, and no directory"))
+    parser.add_argument(
+        "--labs", action="store_true", help=said("remove only labs; keep the node images and the engine")
+    )
+    parser.add_argument("--everybody", action="store_true", help=said("also remove labs kept by other checkouts"))
+    parser.add_argument(
+        "--lab", metavar="ID", help=said("remove only resources labelled with this lab, and no directories")
+    )
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

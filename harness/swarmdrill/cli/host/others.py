@@ -20,7 +20,7 @@ def add_hosts(parser: argparse.ArgumentParser) -> None:
         "--hosts", metavar="FILE", type=places.at_home, help=said("the file of the hosts: see docs/many-runs.md")
     )
     parser.add_argument(
-        "--host", metavar="ADDRESS", action="append", default=[], help=said("one more, as ssh knows it: user@host")
+        "--host", metavar="ADDRESS", action="append", default=[], help=said("additional SSH host: user@host")
     )
 
 
@@ -29,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "action",
         choices=("setup", "doctor", "clean"),
-        help=said("setup: install there what drills need; doctor: say whether all is there; clean: remove it again"),
+        help=said("setup installs the requirements, doctor checks them, clean removes them"),
     )
     add_hosts(parser)
 

@@ -17,7 +17,7 @@ from swarmdrill.setup.requirements import Requirement
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """The options that only this verb has."""
     parser.add_argument("--check", action="store_true", help=said("change nothing; only say what is missing"))
-    parser.add_argument("--bundle", metavar="FILE", help=said("take all from this bundle, and ask no network"))
+    parser.add_argument("--bundle", metavar="FILE", help=said("install from this bundle, without network access"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

@@ -13,7 +13,7 @@ from swarmdrill.training import shells
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Which machine, and what to run there."""
     parser.usage = said("{prog} [options] [MACHINE] [-- COMMAND ...]", prog=parser.prog)
-    parser.add_argument("machine", nargs="?", default="manager1", help=said("which one (default manager1)"))
+    parser.add_argument("machine", nargs="?", default="manager1", help=said("node name (default manager1)"))
 
 
 def run(arguments: argparse.Namespace, _: Settings) -> None:

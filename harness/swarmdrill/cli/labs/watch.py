@@ -29,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="SECONDS",
         type=float,
         default=SECONDS,
-        help=said("between two looks (default {seconds:g})", seconds=SECONDS),
+        help=said("refresh interval (default {seconds:g})", seconds=SECONDS),
     )
     screens.add_serve(parser)
 

@@ -22,9 +22,9 @@ from swarmdrill.report import attempts
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What is demanded of them."""
-    parser.add_argument("--reports-dir", metavar="DIR", help=said("where `certify` wrote them (default reports)"))
+    parser.add_argument("--reports-dir", metavar="DIR", help=said("reports directory of `certify` (default reports)"))
     parser.add_argument(
-        "--max-age", metavar="TIME", help=said("fail where the last good drill is older than that: 26h, 7d, 2w")
+        "--max-age", metavar="TIME", help=said("fail if the last passing drill is older than this: 26h, 7d, 2w")
     )
     parser.add_argument(
         "--require-latest",
@@ -35,11 +35,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--key",
         metavar="FILE",
         type=places.at_home,
-        help=said("the public key (default: that of this directory's own key)"),
+        help=said("public key (default: the one in the work directory)"),
     )
-    parser.add_argument(
-        "--metrics", metavar="FILE", help=said("write them for the textfile collector of Prometheus's node exporter")
-    )
+    parser.add_argument("--metrics", metavar="FILE", help=said("write metrics for the Prometheus textfile collector"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:

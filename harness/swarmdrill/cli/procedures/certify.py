@@ -49,26 +49,24 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "drills",
         nargs="*",
         metavar="drill",
-        help=said("the drill (default {drill}); several get a certificate each", drill=DRILL),
+        help=said("drill files (default {drill}); each gets its own certificate", drill=DRILL),
     )
     parser.add_argument(
-        "--disaster", metavar="NAME", action="append", default=[], help=said("only this one; may be repeated")
+        "--disaster", metavar="NAME", action="append", default=[], help=said("test only this disaster; may be repeated")
     )
     parser.add_argument(
-        "--trials", metavar="N", type=int, default=1, help=said("drill each disaster this often (default 1)")
+        "--trials", metavar="N", type=int, default=1, help=said("number of trials per disaster (default 1)")
     )
     parser.add_argument(
-        "--side-by-side", metavar="N", default="auto", help=said("labs at the same time (default: auto)")
+        "--side-by-side", metavar="N", default="auto", help=said("number of labs to run in parallel (default: auto)")
     )
     parser.add_argument(
         "--publish-as-host",
         action="store_true",
-        help=said("publish every port of the stack in host mode, where machines have no ingress mesh"),
+        help=said("publish all ports in host mode, for labs without an ingress mesh"),
     )
 
-    parser.add_argument(
-        "--key", metavar="FILE", type=places.at_home, help=said("the private key that signs (see `keygen`)")
-    )
+    parser.add_argument("--key", metavar="FILE", type=places.at_home, help=said("private signing key (see `keygen`)"))
     # A batch gives its own reports directory to each job: single runs of the same drill kept their certificates there.
     parser.add_argument("--batch-dir", type=Path, action="append", default=[], help=argparse.SUPPRESS)
 

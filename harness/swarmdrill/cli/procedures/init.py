@@ -79,7 +79,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--from-context",
         metavar="NAME",
-        help=said("make the lab like the swarm of this docker context: it is asked, and nothing on it is changed"),
+        help=said("model the lab on the swarm of this Docker context (read-only)"),
     )
     parser.add_argument(
         "compose", nargs="?", type=places.at_home, help=said("the compose file (default: {names:,})", names=NAMES)

@@ -18,7 +18,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "file",
         nargs="?",
         type=places.at_home,
-        help=said("the private key (default: {key} in the state directory, which `certify` signs with)", key=files.KEY),
+        help=said("private key to create (default: {key} in the work directory, which `certify` uses)", key=files.KEY),
     )
 
 

@@ -15,7 +15,7 @@ from swarmdrill.drill import signature
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Which certificate, and whose key."""
-    parser.add_argument("--reports-dir", metavar="DIR", help=said("where `certify` wrote them (default reports)"))
+    parser.add_argument("--reports-dir", metavar="DIR", help=said("reports directory of `certify` (default reports)"))
     parser.add_argument(
         "envelope",
         nargs="?",
@@ -29,7 +29,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--key",
         metavar="FILE",
         type=places.at_home,
-        help=said("the public key (default: that of this directory's own key)"),
+        help=said("public key (default: the one in the work directory)"),
     )
 
 

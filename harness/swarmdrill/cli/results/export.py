@@ -14,7 +14,7 @@ from swarmdrill.report.export import archives
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """The options that only this verb has."""
-    parser.add_argument("--all", action="store_true", help=said("also of those that passed"))
+    parser.add_argument("--all", action="store_true", help=said("include scenarios that passed"))
     parser.add_argument(
         "--out",
         metavar="DIR",

@@ -27,7 +27,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help=said("directory of stored runs, may be repeated (default results in the reports directory)"),
     )
     parser.add_argument(
-        "--last", metavar="N", type=int, default=30, help=said("how many runs, the newest (default 30)")
+        "--last", metavar="N", type=int, default=30, help=said("number of recent runs to show (default 30)")
     )
     parser.add_argument(
         "--out",

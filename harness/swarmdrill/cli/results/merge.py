@@ -30,7 +30,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--max-age",
         metavar="TIME",
         default="20h",
-        help=said("a part that began longer ago counts as missing: 26h, 7d, 2w (default: 20h)"),
+        help=said("treat shards older than this as missing: 26h, 7d, 2w (default: 20h)"),
     )
 
 

@@ -49,27 +49,33 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--from",
         dest="before",
         metavar="ENGINE",
-        help=said("the Docker that is there: a version, or the path of its files"),
+        help=said("current Docker version, or the path to its packages"),
     )
-    add("--to", dest="after", metavar="ENGINE", help=said("the one that is wanted"))
-    add("--via", metavar="ENGINE", action="append", default=[], help=said("one between; may be repeated"))
-    add("--pair", metavar="FROM,TO", action="append", default=[], help=said("one upgrade of several; may be repeated"))
+    add("--to", dest="after", metavar="ENGINE", help=said("target Docker version"))
+    add("--via", metavar="ENGINE", action="append", default=[], help=said("intermediate version; may be repeated"))
+    add(
+        "--pair",
+        metavar="FROM,TO",
+        action="append",
+        default=[],
+        help=said("version pair of an upgrade matrix; may be repeated"),
+    )
     add_file("--stack", help=said("your compose file"))
     add(
         "--http-port",
         metavar="PORT",
         type=int,
         action="append",
-        help=said("one that has a page (default: every TCP port)"),
+        help=said("port of --stack to probe with HTTP (default: every TCP port)"),
     )
     add_file("--drill", help=said("your drill.yaml: its stack, probes, backup and restore"))
-    add_file("--daemon-json", help=said("your configuration of the engines"))
+    add_file("--daemon-json", help=said("daemon.json to use on the nodes"))
     add(
         "--publish-as-host",
         action="store_true",
-        help=said("publish every port in host mode, where machines have no mesh"),
+        help=said("publish all ports in host mode, for labs without an ingress mesh"),
     )
-    add_file("--key", help=said("the private key that signs (see `keygen`)"))
+    add_file("--key", help=said("private signing key (see `keygen`)"))
     add = parser.add_argument_group(said("the plan")).add_argument
     add(
         "--order",
@@ -77,30 +83,26 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             "{orders:,} (default {default})", orders=map(str, MemberOrder), default=MemberOrder.FOLLOWERS_FIRST.value
         ),
     )
-    add("--seed", type=int, default=0, metavar="N", help=said("draws the moves of --order=random"))
-    add(
-        "--trials", type=int, metavar="N", help=said("drill so many seeds from that one on, and shrink the first no-go")
-    )
-    add("--moves", help=said("the moves themselves, as a plan names them"))
+    add("--seed", type=int, default=0, metavar="N", help=said("seed for --order=random"))
+    add("--trials", type=int, metavar="N", help=said("test N consecutive seeds and minimize the first NO-GO"))
+    add("--moves", help=said("explicit upgrade steps, as printed by --plan"))
     add(
         "--depth",
         default=Depth.QUICK.value,
-        help=said("quick, or full: every way back from every step, and interruptions"),
+        help=said("quick, or full to also test interruptions and rollback from every step"),
     )
-    add("--plan", action="store_true", help=said("print what will be done, and do nothing"))
-    add("--max-outage", metavar="TIME", help=said("no-go where nobody answers for longer: 5s"))
-    add("--max-failed", metavar="N", type=int, help=said("no-go where more requests fail"))
-    add = parser.add_argument_group(said("checks of your own swarm; without --from nothing else is done")).add_argument
-    add("--check-context", metavar="NAME", help=said("look at the swarm of this docker context, which changes nothing"))
-    add(
-        "--backup", metavar="PATH", action="append", default=[], type=places.at_home, help=said("look into this backup")
-    )
+    add("--plan", action="store_true", help=said("print the plan and exit"))
+    add("--max-outage", metavar="TIME", help=said("NO-GO if a service outage lasts longer than this: 5s"))
+    add("--max-failed", metavar="N", type=int, help=said("NO-GO if more than N requests fail"))
+    add = parser.add_argument_group(said("preflight checks (without --from, only these run)")).add_argument
+    add("--check-context", metavar="NAME", help=said("check the swarm of this Docker context (read-only)"))
+    add("--backup", metavar="PATH", action="append", default=[], type=places.at_home, help=said("check this backup"))
     add(
         "--api-client",
         metavar="NAME=API",
         action="append",
         default=[],
-        help=said("a client that you use: traefik=1.24"),
+        help=said("check a client's API version: traefik=1.24"),
     )
     unlock.add_arguments(parser)
 
@@ -110,12 +112,14 @@ def engines(arguments: argparse.Namespace, settings: Settings) -> tuple[str, ...
     words = (arguments.before, *arguments.via, arguments.after)
     if None in words or arguments.engine or arguments.engine_from:
         there = releases.known()
-        raise UsageProblem(said("say --from=VERSION and --to=VERSION; there are {versions:,}", versions=there))
+        raise UsageProblem(
+            said("specify --from=VERSION and --to=VERSION; available versions: {versions:,}", versions=there)
+        )
     # Files are copied when they get their name: not for a request that is refused anyway.
     differ = len(set(words)) == len(words)
     names = tuple(engine_choice.named(word, arguments.base, settings) for word in words) if differ else words
     if len(set(names)) < len(names):
-        raise UsageProblem(said("{versions:,}: an upgrade leads to another version", versions=names))
+        raise UsageProblem(said("{versions:,}: the versions must be different", versions=names))
     return names
 
 
@@ -128,7 +132,7 @@ def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roste
         longest = read_time("--max-outage", arguments.max_outage, "sm", "5s or 1m").total_seconds()
     order = _one_of(MemberOrder, "--order", arguments.order or MemberOrder.FOLLOWERS_FIRST)
     if arguments.moves is not None and arguments.order:
-        raise UsageProblem(said("say --order or --moves, not both"))
+        raise UsageProblem(said("use --order or --moves, not both"))
     if arguments.trials is not None and (order is not MemberOrder.RANDOM or arguments.trials < 1):
         raise UsageProblem(said("--trials {number}: 1 or more, with --order=random", number=arguments.trials))
     given = arguments.moves is not None
@@ -147,7 +151,7 @@ def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roste
 def require_own(arguments: argparse.Namespace) -> None:
     """Raise UsageProblem where the user's clients are miswritten, or his backups are not there."""
     if wrong := [each for each in arguments.api_client if not _CLIENT.fullmatch(each)]:
-        raise UsageProblem(said("--api-client {word}: say its name and its API, as traefik=1.24", word=wrong[0]))
+        raise UsageProblem(said("--api-client {word}: expected NAME=API, such as traefik=1.24", word=wrong[0]))
     if missing := [each for each in arguments.backup if not each.exists()]:
         raise UsageProblem(said("--backup {path}: there is no such file or directory", path=missing[0]))
 
@@ -166,7 +170,7 @@ def own_checks(
         found += [*checks(swarm, *wanted), *(other_versions(swarm, first) if first else ())]
     if (configuration := _daemon_json(arguments)) or arguments.api_client:
         if not wanted:
-            raise UsageProblem(said("say --to=VERSION: that is who is asked of your configuration and your clients"))
+            raise UsageProblem(said("--daemon-json and --api-client require --to=VERSION"))
         containers = Containers(registry.asked_for(settings).host)
         for name in wanted:
             found += of_engine.checks(releases.release(name), containers, configuration, arguments.api_client)
@@ -197,7 +201,7 @@ def _daemon_json(arguments: argparse.Namespace) -> str:
 def drill(arguments: argparse.Namespace, settings: Settings) -> ReadDrill:
     """The user's drill, a drill made from the user's compose file, or the default drill. Raises UsageProblem."""
     if arguments.drill and arguments.stack:
-        raise UsageProblem(said("say --drill or --stack, not both: a drill names its stack"))
+        raise UsageProblem(said("use --drill or --stack, not both"))
     if arguments.http_port and not arguments.stack:
         raise UsageProblem(said("--http-port is a port of --stack: a drill names its probes"))
     if not arguments.stack:

@@ -53,7 +53,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     done = DrilledUpgrade(options.request(arguments, names, roster), roster)
     stacks = stacks_of(drill, shape, as_host=arguments.publish_as_host)
     if not (pages := [probe.http for probe in drill.drill.probes if probe.http]):
-        raise drill.file.problem((), said("an upgrade needs a page to ask for: a probe with http"))
+        raise drill.file.problem((), said("an upgrade drill needs at least one http probe"))
     if arguments.trials and not arguments.plan:
         words = [*arguments.command_line, f"--lang={arguments.lang}"]
         return trials.run(words, roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
@@ -104,7 +104,7 @@ def _check(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print what can be known without a lab."""
     of_a_drill = ("via", "stack", "http_port", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
     if arguments.depth != Depth.QUICK or any(vars(arguments)[each] for each in of_a_drill) or arguments.max_failed == 0:
-        raise UsageProblem(said("say --from=VERSION: without it nothing is drilled"))
+        raise UsageProblem(said("these options require --from=VERSION; without it only the preflight checks run"))
     wanted = [engine_choice.named(arguments.after, arguments.base, settings)] if arguments.after else []
     found = options.own_checks(arguments, settings, wanted)
     print(*(page.checked(StoredCheck.stored(each)) for each in found), sep="\n")

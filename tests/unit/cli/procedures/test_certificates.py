@@ -105,7 +105,7 @@ def test_only_a_whole_good_drill_of_late_counts(found: tuple[Certificate, ...], 
 def test_what_was_not_drilled_is_said_where_the_verdict_is() -> None:
     found = certificate(0, disasters=BOTH[:1], left_out=BOTH[1:])
     assert "all-managers-lost: not drilled this time" in words.of_certificate(found, Path())
-    assert "nothing is known of: all-managers-lost." in page.render(found)
+    assert "Not tested in this run: all-managers-lost." in page.render(found)
     assert "restores (1 of 2 drilled), " in page.badge(found)
     assert "drilled)" not in page.badge(certificate(0))
 
@@ -116,12 +116,12 @@ def test_trials_are_told_together() -> None:
 
     def told(trials: int) -> str:
         found = replace(certificate(0), disasters=(replace(once, trials=trials, restored=3, measured=costs),))
-        assert f"all came back in 3 of {trials} trials" in page.render(found)
+        assert f"restored in 3 of {trials} trials" in page.render(found)
         return words.of_certificate(found, Path())
 
-    assert "all came back in 3 of 3 trials (95 %: 44 to 100 %)" in told(3)
+    assert "restored in 3 of 3 trials (95% confidence interval: 44 to 100%)" in told(3)
     assert "until services ran again (RTO): median 12.0 s, lowest 10.0 s, highest 31.0 s" in told(3)
-    assert "all came back in 3 of 4 trials" in told(4)
+    assert "restored in 3 of 4 trials" in told(4)
     assert "median" not in told(4), "nothing is known of one"
 
 

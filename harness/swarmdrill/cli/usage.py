@@ -1,0 +1,105 @@
+"""What `--help` shows beyond a command's own arguments: its group, example, exit codes and relevant settings."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+
+from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.base.settings import OPTIONS
+
+
+@dataclass(frozen=True)
+class Usage:
+    """The arguments of an `example`, the `settings` that affect the command, and what exit code 1 means."""
+
+    example: str = ""
+    settings: frozenset[str] = frozenset()
+    failure: Message = UNSAID
+
+
+_WORK = frozenset({"state_dir"})
+_REPORTS = _WORK | {"reports_dir"}
+_ENGINE_HOST = _WORK | {"docker_host"}
+_RUNNING = _ENGINE_HOST | {"timeout_scale"}
+_HOST = _ENGINE_HOST | {"provider"}
+_BOOT = _HOST | {"engine", "subnet", "timeout_scale"}
+_SIZE = frozenset({"managers", "workers", "even_managers"})
+_LAB = _BOOT | _SIZE | {"client", "registry"}
+_RECORDED = _REPORTS | {"export", "record_states"}
+_JOB = _LAB | _RECORDED | {"pause", "shard", "profile"}
+_MISSING = said("a requirement is missing or could not be installed")
+_SCENARIO_FAILED = said("a scenario or job failed")
+_LEFT = said("something could not be removed")
+
+GROUPS: Mapping[Message, Mapping[str, Usage]] = {
+    said("Get started"): {
+        "drill": Usage("--quick", frozenset(each.name for each in OPTIONS), _SCENARIO_FAILED),
+        "setup": Usage("--provider=libvirt", _HOST | {"engine"}, _MISSING),
+        "doctor": Usage("", _HOST, _MISSING),
+    },
+    said("Check your backups"): {
+        "inspect": Usage("manager1.tar.gz", failure=said("a backup is unusable or does not meet your requirements")),
+        "diff": Usage("monday.tar.gz tuesday.tar.gz", failure=said("the backups differ")),
+        "verify": Usage(
+            "--max-age=26h manager1.tar.gz",
+            _BOOT | _RECORDED,
+            said("a backup is unusable or does not meet your requirements"),
+        ),
+    },
+    said("Test your procedure or an upgrade"): {
+        "init": Usage("compose.yaml"),
+        "certify": Usage("drill.yaml", _JOB | {"keep"}, said("the procedure did not fully restore the swarm")),
+        "upgrade": Usage(
+            "--from=26.1.5 --to=28.5.2 --stack=compose.yaml",
+            _JOB - {"engine"},
+            said("NO-GO, or a preflight check failed"),
+        ),
+        "certificates": Usage(
+            "--max-age=7d --require-latest",
+            failure=said("a certificate was altered or removed, or --max-age or --require-latest is not met"),
+        ),
+        "verify-certificate": Usage(
+            "--key=ops.key.pub reports", failure=said("the document was altered or signed with another key")
+        ),
+        "keygen": Usage("ops.key"),
+    },
+    said("Work with a lab"): {
+        "up": Usage("--managers=3 --workers=2", _LAB),
+        "status": Usage("", _RUNNING, said("the swarm is not healthy")),
+        "watch": Usage("--every=2", _RUNNING),
+        "ssh": Usage("manager2 -- docker node ls", _WORK),
+        "down": Usage("", _RUNNING, _LEFT),
+    },
+    said("Read results"): {
+        "report": Usage("", _REPORTS),
+        "history": Usage("--last=10", _REPORTS),
+        "claims": Usage("--out=claims", _REPORTS | {"claims", "procedure"}),
+        "export": Usage("--all", _REPORTS),
+        "merge": Usage("shard-1 shard-2", _REPORTS, _SCENARIO_FAILED),
+    },
+    said("Teach and practise"): {
+        "demo": Usage("--replay list", _LAB | _REPORTS | {"procedure", "keep", "reuse"}, _SCENARIO_FAILED),
+        "challenge": Usage("start one-restored", _BOOT, said("the challenge is not solved")),
+        "gameday": Usage("--minutes=30", _BOOT | _REPORTS, said("the challenge is not solved")),
+        "class": Usage("up --labs=4", (_BOOT - {"subnet"}) | _SIZE | _REPORTS),
+    },
+    said("Manage hosts"): {
+        "engines": Usage("", _HOST),
+        "bundle": Usage("--also=28.5.2", _HOST | {"engine"}),
+        "hosts": Usage("doctor --host=me@alpha", _WORK | {"provider", "engine"}, _MISSING),
+        "clean": Usage("--labs", _ENGINE_HOST, _LEFT),
+    },
+}
+USAGES = {name: usage for commands in GROUPS.values() for name, usage in commands.items()}
+
+
+def exit_codes(command: str) -> Iterator[tuple[str, Message]]:
+    """Yield a command's exit codes with their meanings."""
+    yield "0", said("success")
+    if failure := USAGES[command].failure:
+        yield "1", failure
+    yield "2", said("invalid arguments or input")
+    yield "3", said("no result, for example because the lab or this host failed")
+    if command in ("challenge", "gameday"):
+        yield "4", said("the swarm is still recovering")
+    if command == "ssh":
+        yield "N", said("the exit code of the remote command")
