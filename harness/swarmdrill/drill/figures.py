@@ -40,7 +40,7 @@ def rpo(costs: Costs) -> Figure | None:
 
 def longest(outage: Outage | None) -> Figure | None:
     """The longest time without an answer."""
-    return Figure(outage.longest, is_exceeded=not outage.ended) if outage else None
+    return Figure(outage.longest, is_exceeded=not outage.ended or outage.not_observed > 0) if outage else None
 
 
 def by_target(costs: Costs) -> dict[str, Figure]:

@@ -4,13 +4,15 @@ import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from swarmdrill.base import trace
+from swarmdrill.base.events import Span
 from swarmdrill.base.messages import Message, said
 from swarmdrill.drill.backups.kept import TakenBackup
 from swarmdrill.drill.figures import by_target
 from swarmdrill.drill.judging.way_back import WayBack, last_change
 from swarmdrill.drill.outcome import Costs, Outage
 from swarmdrill.drill.request.drill_file import Targets
-from swarmdrill.drill.watch.pulse import Pulse, Sample, outages
+from swarmdrill.drill.watch import availability
+from swarmdrill.drill.watch.pulse import Pulse, Sample, Samples, outages
 from swarmdrill.drill.watch.serving import together
 from swarmdrill.judge.reasons import Cause, Reason
 
@@ -35,12 +37,11 @@ def measured(
     served = together(pulse.samples(), expected) if expected else []
     before = together(pulse.until(struck), expected) if expected else []
     after = [sample for sample in served if sample.at >= recovery.began]
-    ended = max([span.ended for span in recovery.spans] or [recovery.began])
+    ended = next((span.ended for span in recovery.spans if span.what == "services run"), recovery.began)
     late = _DECIDING & recovery.problems.keys()
     # Without probes, somebody has to have asked whether services run.
     asked = bool(expected) or any(str(span.what) == "services run" for span in recovery.spans)
     whole = asked and not late
-    # Discovery is whole later than users of published ports notice, and is a phase of its own.
     rto = (last_change(after) if after else ended) - recovery.began
     since = taken[-1].began
     later = [each for each in pulse.marks if since <= each.asked < struck]
@@ -54,6 +55,7 @@ def measured(
         rpo=_rpo(later, lost, restored, struck),
         management=_outage(pulse.management, taken, struck),
         services=_outage(before, taken, struck) if expected else None,
+        service_outage=_service_outage(pulse.until(struck), expected, taken, struck) if expected else None,
         backup_bytes=_size(taken[-1]),
     )
 
@@ -73,11 +75,32 @@ def _size(taken: TakenBackup) -> int | None:
 def _outage(samples: Sequence[Sample], taken: Sequence[TakenBackup], struck: float) -> Outage:
     """When answers were no good from the first step of each backup until the next one, or the disaster."""
     found = []
-    for each, end in zip(taken, [*(each.began for each in taken[1:]), struck], strict=True):
-        found += outages(samples, each.began, end)
+    for since, until in _windows(taken, struck):
+        found += outages(samples, since, until)
     lengths = [end - began for began, end in found]
     ended = all(any(sample.good and sample.at >= end for sample in samples) for _, end in found)
-    return Outage(round(sum(lengths), 1), round(max(lengths, default=0.0), 1), ended)
+    unseen = sum(end - began for began, end in availability.not_observed(samples, taken[0].began, struck))
+    return Outage(round(sum(lengths), 1), round(max(lengths, default=0.0), 1), ended, round(unseen, 1))
+
+
+def _service_outage(samples: Samples, probes: Collection[str], taken: Sequence[TakenBackup], struck: float) -> Outage:
+    """When no node answered one of the probes, over the same time as `_outage`."""
+    periods = [
+        period
+        for probe in probes
+        for since, until in _windows(taken, struck)
+        for period in availability.service_outages(samples, probe, since, until)
+    ]
+    total = sum(end - began for began, end in availability.merged(periods))
+    longest = max((end - began for began, end in periods), default=0.0)
+    ended = all(last.good for last in together(samples, dict.fromkeys(probes, 1))[-1:])
+    return Outage(round(total, 1), round(longest, 1), ended)
+
+
+def _windows(taken: Sequence[TakenBackup], struck: float) -> list[availability.Period]:
+    """From the start of each backup to the next one, or to the disaster."""
+    starts = [each.began for each in taken]
+    return list(zip(starts, [*starts[1:], struck], strict=True))
 
 
 def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
@@ -86,6 +109,8 @@ def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
         target, words = getattr(targets, name), figure.in_words
         if target is not None and figure.seconds > target:
             text = said("{target} is {seconds}, {wanted:g} s are wanted", target=name, seconds=words, wanted=target)
+            if name == "service_outage":
+                text = said("{missed} (this target also counts degraded service)", missed=text)
             yield Reason(Cause.TARGET_MISSED, text)
 
 
@@ -96,4 +121,42 @@ def undecided(found: Costs, targets: Targets) -> Iterator[Message]:
         if (figure := known.get(name)) is None:
             yield said("{target} was not measured", target=name)
         elif figure.is_exceeded:
-            yield said("{target} is {seconds} and had no end, so nobody knows it", target=name, seconds=figure.in_words)
+            yield said(
+                "{target} is {seconds} and was not observed in full, so its target cannot be checked",
+                target=name,
+                seconds=figure.in_words,
+            )
+
+
+def sampled_phases(pulse: Pulse, confirmed: Sequence[Span], began: float, expected: Mapping[str, int]) -> list[Span]:
+    """Time the phases of a recovery from the continuous samples, in the order in which they ended.
+
+    The recovery wait has `confirmed` them, but it starts only after the last restore step. Its time is kept for a
+    phase whose samples do not show the recovery.
+    """
+    series = {
+        "leader": pulse.management,
+        "nodes ready": sorted([*pulse.readiness, *(one for one in pulse.management if not one.good)], key=_time),
+        "users served": together(pulse.samples(), expected) if expected else [],
+    }
+    ends = {}
+    for span in confirmed:
+        samples = [each for each in series.get(span.what, ()) if each.at >= began and each.observed]
+        if span.what == "services run":
+            ends[span.what] = _tasks_running_since(pulse.tasks, began, span.ended)
+        else:
+            ends[span.what] = last_change(samples) if samples and samples[-1].good else span.ended
+    phases: list[Span] = []
+    for name in sorted(ends, key=ends.__getitem__):
+        phases.append(Span(name, phases[-1].ended if phases else began, ends[name]))
+    return phases
+
+
+def _time(sample: Sample) -> float:
+    return sample.at
+
+
+def _tasks_running_since(tasks: Sequence[tuple[float, frozenset[str]]], began: float, confirmed: float) -> float:
+    """Return when the tasks that ran at `confirmed` were first seen running together."""
+    final = next((running for at, running in tasks if at >= confirmed), None)
+    return next((at for at, running in tasks if began <= at < confirmed and final and final <= running), confirmed)

@@ -7,8 +7,8 @@ from itertools import pairwise
 from hdrh.histogram import HdrHistogram  # type: ignore[import-untyped]
 
 from swarmdrill.base.messages import said
+from swarmdrill.drill.watch import availability
 from swarmdrill.drill.watch.pulse import ON, Pulse, Sample, Samples, outages
-from swarmdrill.drill.watch.serving import together
 from swarmdrill.upgrade.outcome import Requests
 
 # Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor.
@@ -17,8 +17,7 @@ PER_SECOND = 30.0
 _RARER_WHEN_EMULATED = 8.0
 # Without an answer for so long, nobody asks any more.
 SILENCE_SECONDS = 5.0
-# How exact an outage is. An answer that is slower, with no other one meanwhile, is an outage too.
-EXACT_SECONDS = 0.2
+EXACT_SECONDS = availability.EXACT_SECONDS
 # By how much a request may be late before the times that it tells are not believed.
 LATE_SECONDS = 0.1
 _MICROSECONDS, _HOUR, _DIGITS = 1_000_000, 3600, 3
@@ -43,7 +42,7 @@ def requests(
     return Requests(
         len(within),
         len(failed),
-        {name: _outage(_of(samples, name), name, since, until) for name in probes},
+        {name: _outage(samples, name, since, until) for name in probes},
         _seconds(late, 99),
         _seconds(took, 50),
         _seconds(took, 99),
@@ -51,7 +50,7 @@ def requests(
         dict(Counter(probe for probe, _, _ in failed)),
         took.encode().decode(),
         max(each.late for _, each in within),
-        max(_gap(_of(samples, name), since, until) for name in probes),
+        max(_gap(availability.samples_of(samples, name), since, until) for name in probes),
     )
 
 
@@ -103,22 +102,15 @@ def _pages(pulse: Pulse) -> Samples:
     return {name: samples[name] for name in pulse.asked}
 
 
-def _of(samples: Samples, probe: str) -> Samples:
-    return {name: answers for name, answers in samples.items() if name == probe or name.startswith(f"{probe}{ON}")}
-
-
 def _gap(own: Samples, since: float, until: float) -> float:
     due = sorted(each.at for answers in own.values() for each in answers if since <= each.at < until)
     return round(max((later - earlier for earlier, later in pairwise(due)), default=0.0), 2)
 
 
-def _outage(own: Samples, probe: str, since: float, until: float) -> float:
+def _outage(samples: Samples, probe: str, since: float, until: float) -> float:
     """The longest time in which no machine answered that probe: each refused, or kept its requests waiting."""
-    good = (each for answers in own.values() for each in answers if each.good and since <= each.at < until)
-    waited, last = 0.0, since
-    for came, sent in sorted((each.at + each.late + each.took, each.at + each.late) for each in good):
-        waited, last = max(waited, came - max(sent, last)), came
-    return max(longest(together(own, {probe: 1}), since, until), round(waited, 2) if waited > EXACT_SECONDS else 0.0)
+    periods = availability.service_outages(samples, probe, since, until)
+    return round(max((ended - began for began, ended in periods), default=0.0), 2)
 
 
 def longest(samples: Sequence[Sample], since: float, until: float) -> float:
@@ -131,4 +123,16 @@ def silent(pulse: Pulse, until: float) -> Sequence[str]:
     """What was no longer asked for by that moment."""
     last = {name: answers[-1].at if answers else 0.0 for name, answers in _pages(pulse).items()}
     pages = sorted(name for name, at in last.items() if until - at > SILENCE_SECONDS * pulse.rarer)
-    return pages if pulse.is_asking else [*pages, str(said("the managers"))]
+    return pages if pulse.is_asking and not _lost_managers(pulse, until) else [*pages, str(said("the managers"))]
+
+
+def _lost_managers(pulse: Pulse, until: float) -> bool:
+    """Whether a working swarm went unobserved for long enough to hide an outage.
+
+    A gap next to an outage is expected: nodes that are being replaced cannot be reached.
+    """
+    edges = {edge for period in outages(pulse.management, 0, until) for edge in period}
+    return any(
+        ended - began > SILENCE_SECONDS * pulse.rarer and not edges & {began, ended}
+        for began, ended in availability.not_observed(pulse.management, 0, until)
+    )

@@ -24,7 +24,7 @@ def pulse(**answers: str) -> Any:
         for name, text in answers.items()
     }
     return SimpleNamespace(
-        rarer=1, asked=[*samples], samples=lambda: samples, names={probe: probe.name}, is_asking=True
+        rarer=1, asked=[*samples], samples=lambda: samples, names={probe: probe.name}, is_asking=True, management=[]
     )
 
 

@@ -29,15 +29,19 @@ from swarmdrill.swarm.api.lists import NODES
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineError
+from swarmdrill.workload.services import containers
 
 # Whatever the harness makes on the user's swarm has a name that begins so, and is left out of every comparison.
 OWN = "swarmdrill-"
 MARK, LABEL = f"{OWN}mark-", f"{OWN}drill"
+# The problem of a sample that the harness could not take, for example after losing its SSH connection.
+NOT_OBSERVED = "not observed"
 # Between the name of a page and that of the machine that it was asked of.
 ON = " on "
 # How often each is asked, and how often a config is made whose time is known.
 MANAGEMENT_SECONDS, EXEC_SECONDS, MARK_SECONDS = 0.5, 2.0, 3.0
 LOOK_SECONDS = 0.5
+TASK_SECONDS = 1.0
 # A manager that is well answers in some hundredths of a second.
 LATE_SECONDS, ANSWER_SECONDS = 1.0, 2.0
 PAGES_PER_SECOND = 20
@@ -65,6 +69,11 @@ class Sample:
         """Whether it was."""
         return not self.problem
 
+    @property
+    def observed(self) -> bool:
+        """False if the sample says nothing about the swarm, because the harness could not reach it."""
+        return self.problem != NOT_OBSERVED
+
 
 @dataclass(frozen=True)
 class KnownChange:
@@ -79,18 +88,23 @@ Samples = Mapping[str, Sequence[Sample]]
 
 
 def outages(samples: Sequence[Sample], since: float, until: float) -> list[tuple[float, float]]:
-    """When answers were no good: from the first bad one to the next good one, or to the end."""
+    """Return each period from a failed sample to the next good one, or to `until`.
+
+    Time that was not observed counts only if the samples on both sides of it failed.
+    """
     found: list[tuple[float, float]] = []
-    began = None
-    for sample in samples:
-        if not since <= sample.at <= until:
+    began = lost = None
+    for sample in (each for each in samples if since <= each.at <= until):
+        if not sample.observed:
+            lost = sample.at if lost is None else lost
             continue
         if sample.good and began is not None:
-            found.append((began, sample.at))
+            found.append((began, sample.at if lost is None else lost))
             began = None
         elif not sample.good and began is None:
             began = sample.at
-    return [*found, *([(began, until)] if began is not None else [])]
+        lost = None
+    return found if began is None else [*found, (began, until if lost is None else lost)]
 
 
 @dataclass
@@ -121,6 +135,9 @@ class Pulse:
     _through: Machine | None = None
     _numbers: Iterator[int] = field(default_factory=lambda: count(1))
     _earlier: Samples = field(default_factory=dict)
+    # Whether all nodes were ready, and after `watch_tasks` the ids of the user's running tasks.
+    readiness: list[Sample] = field(default_factory=list)
+    tasks: list[tuple[float, frozenset[str]]] = field(default_factory=list)
 
     def begin(self) -> None:
         """Ask from now on."""
@@ -132,11 +149,23 @@ class Pulse:
         if commands:
             self._meanwhile(said("all the while: run the probes in containers"), lambda: self._execute(commands))
 
+    def watch_tasks(self) -> None:
+        """From now on, also sample which tasks run on the nodes."""
+        self._meanwhile(said("in the background: list the running tasks"), self._list_tasks)
+
+    def _list_tasks(self) -> None:
+        while not self._over.wait(self.cluster.clock.seconds(TASK_SECONDS)):
+            running = set[str]()
+            for machine in self.cluster.machines:
+                with suppress(LabBroken, EngineError):
+                    running |= {each.task for each in containers(machine) if not each.service.startswith(OWN)}
+            self.tasks.append((time.time(), frozenset(running)))
+
     def _meanwhile(self, title: Message, loop: Callable[[], None]) -> None:
         """As a step of its own: else its hundreds of questions would stand between the steps of the drill."""
 
         def as_step() -> None:
-            with trace.step_of(title):
+            with trace.step_of(title), trace.polling():
                 loop()
 
         self._threads.append(threading.Thread(target=copy_context().run, args=(as_step,), daemon=True))
@@ -254,19 +283,25 @@ class Pulse:
 
     def _manager(self) -> tuple[Machine | None, str, float]:
         """The first manager that names a leader; without one, why; and when it was asked."""
-        problem, began = "no manager is there", time.time()
+        problem, began, unseen = "no manager is there", time.time(), 0
         for machine in self.cluster.managers:
             asked = time.time()
             why = said("see whether the swarm can be managed")
             try:
                 nodes = machine.engine.listed(NODES, why=why, timeout=ANSWER_SECONDS).rows()
-            except (LabBroken, EngineError) as gone:
-                problem = str(first_line_of(gone))
+            except EngineError as error:
+                problem = str(first_line_of(error))
+                continue
+            except LabBroken:
+                unseen += 1
                 continue
             if any(node["ManagerStatus"] == "Leader" for node in nodes):
+                ready = sum(node["Status"] == "Ready" for node in nodes) >= len(self.cluster.machines)
+                self.readiness.append(Sample(time.time(), "" if ready else "some nodes are not ready"))
                 return machine, "", asked
             problem = f"{machine.name} knows no leader"
-        return None, problem, began
+        # The managers that could not be reached may have a quorum among themselves.
+        return None, NOT_OBSERVED if unseen > len(self.cluster.managers) // 2 else problem, began
 
     def _mark(self, machine: Machine) -> None:
         # One that was refused may be there all the same: the next has another name.
