@@ -146,6 +146,9 @@ def sampled_phases(pulse: Pulse, confirmed: Sequence[Span], began: float, expect
             ends[span.what] = _tasks_running_since(pulse.tasks, began, span.ended)
         else:
             ends[span.what] = last_change(samples) if samples and samples[-1].good else span.ended
+    # One answer can show both, and only a swarm with a leader lists its nodes.
+    if (ready := said("nodes ready")) in ends:
+        ends[ready] = max(ends[ready], ends.get(said("leader"), began))
     phases: list[Span] = []
     for name in sorted(ends, key=ends.__getitem__):
         phases.append(Span(name, phases[-1].ended if phases else began, ends[name]))

@@ -98,3 +98,9 @@ def test_commands_that_start_together_share_one_key(tmp_path):
     with ThreadPoolExecutor(start.parties) as pool:
         ids = set(pool.map(first_use, range(start.parties)))
     assert ids == {signature.key_id(signature.read_public_key(tmp_path / "work" / f"{files.KEY}.pub"))}
+
+
+def test_a_partial_engine_version_is_resolved(monkeypatch):
+    monkeypatch.setattr(launcher, "run_job", broken_lab)
+    main(["certify", "--engine=28"])
+    assert json.loads(Path("reports/certificate.json").read_text())["lab"]["engine"] == "28.5.2"

@@ -2,6 +2,7 @@
 
 import argparse
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from swarmdrill.base.errors import UsageProblem
@@ -11,6 +12,7 @@ from swarmdrill.drill.request.compose_file import ComposeFile, read_compose
 from swarmdrill.drill.request.drill_file import ReadDrill
 from swarmdrill.drill.watch import serving
 from swarmdrill.machines import registry
+from swarmdrill.machines.build import releases
 from swarmdrill.machines.capabilities import SERVICE_VIPS
 from swarmdrill.swarm.cluster import WORKLOAD
 
@@ -36,7 +38,7 @@ def settings_of(drill: ReadDrill, arguments: argparse.Namespace, **wanted: objec
     }
     found = Settings.read(merged, ini_file(), origin)
     require_whole(found)
-    return found
+    return replace(found, engine=releases.resolve(found.engine))
 
 
 def stacks_of(drill: ReadDrill, settings: Settings, *, as_host: bool) -> Mapping[str, ComposeFile]:
