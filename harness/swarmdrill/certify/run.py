@@ -61,6 +61,7 @@ def _bring_back(course: Course, disaster: Disaster) -> Costs:
     judge = restore(course, before, state_goes_on=disaster in _STATE_GOES_ON)
     way_back = course.way_back
     assert way_back is not None, "a restore has one"
+    course.pulse.sample_tasks()
     way_back.spans = measuring.sampled_phases(course.pulse, way_back.spans, way_back.began, course.expected)
     measured = measuring.measured(course.pulse, course.backups, way_back, course.expected, struck, judge.marks)
     course.found += measuring.missed(measured, course.drill.targets)

@@ -25,11 +25,10 @@ from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.drill.request.drill_file import Probe
 from swarmdrill.drill.stage.background import start_watcher, written
 from swarmdrill.drill.watch import in_containers
-from swarmdrill.swarm.api.lists import NODES
+from swarmdrill.swarm.api.lists import CONTAINERS, NODES
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineError
-from swarmdrill.workload.services import containers
 
 # Whatever the harness makes on the user's swarm has a name that begins so, and is left out of every comparison.
 OWN = "swarmdrill-"
@@ -42,6 +41,7 @@ ON = " on "
 MANAGEMENT_SECONDS, EXEC_SECONDS, MARK_SECONDS = 0.5, 2.0, 3.0
 LOOK_SECONDS = 0.5
 TASK_SECONDS = 1.0
+_TASKS = {"label": "com.docker.swarm.task.id"}
 # A manager that is well answers in some hundredths of a second.
 LATE_SECONDS, ANSWER_SECONDS = 1.0, 2.0
 PAGES_PER_SECOND = 20
@@ -155,11 +155,16 @@ class Pulse:
 
     def _list_tasks(self) -> None:
         while not self._over.wait(self.cluster.clock.seconds(TASK_SECONDS)):
-            running = set[str]()
-            for machine in self.cluster.machines:
-                with suppress(LabBroken, EngineError):
-                    running |= {each.task for each in containers(machine) if not each.service.startswith(OWN)}
-            self.tasks.append((time.time(), frozenset(running)))
+            self.sample_tasks()
+
+    def sample_tasks(self) -> None:
+        """Record which of the user's tasks run now, according to each node's own engine."""
+        running, why = set[str](), said("list the containers of tasks here")
+        for machine in self.cluster.machines:
+            with suppress(LabBroken, EngineError):
+                listed = machine.engine.listed(CONTAINERS, _TASKS, why=why, timeout=ANSWER_SECONDS).rows()
+                running |= {each["Task"] for each in listed if not each["Service"].startswith(OWN)}
+        self.tasks.append((time.time(), frozenset(running)))
 
     def _meanwhile(self, title: Message, loop: Callable[[], None]) -> None:
         """As a step of its own: else its hundreds of questions would stand between the steps of the drill."""
