@@ -8,9 +8,9 @@ from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.base.trace import phase
 from swarmdrill.base.waiting import reached
+from swarmdrill.judge.volatile import OF_THE_VERSION
 from swarmdrill.machines.capabilities import ENGINE_CHANGE
 from swarmdrill.members import upgrade
-from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 from swarmdrill.observe.recovery.timing import expect_networks, recovering
 from swarmdrill.observe.recovery.users import Users
 from swarmdrill.observe.state import ClusterState, changes, state_again, state_when_well

@@ -18,7 +18,7 @@ from swarmdrill.base.waiting import Answer, Done, NotYet, wait_until
 from swarmdrill.host.host import this_host
 from swarmdrill.machines.build import box, releases
 from swarmdrill.machines.containers import abilities, image, provider as containers
-from swarmdrill.observe.vouching import REVIVED
+from swarmdrill.observe.health import REVIVED
 from swarmdrill.swarm.machine import BOTH_LOGS, Machine
 from swarmdrill.swarm.replies import EngineSilent
 

@@ -10,10 +10,10 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, said
 from swarmdrill.drill.backups import flaws
 from swarmdrill.drill.course import Course
-from swarmdrill.drill.judging.by_docker import EngineLog
-from swarmdrill.drill.judging.judge import node_ids
+from swarmdrill.drill.docker_failures import EngineLog
 from swarmdrill.drill.stage.cast import views
 from swarmdrill.judge.reasons import Cause, Reason
+from swarmdrill.observe.observer import node_ids
 from swarmdrill.raft.elections import starts
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.views import describe_members

@@ -2,24 +2,28 @@
 
 import hashlib
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
-from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.evidence import Evidence
 from swarmdrill.drill import measuring
 from swarmdrill.drill.backup import back_up, look_at_backups
 from swarmdrill.drill.course import Course, Order
-from swarmdrill.drill.doubts import doubts
-from swarmdrill.drill.judging import by_docker
+from swarmdrill.drill.docker_failures import engine_logs
+from swarmdrill.drill.health import drill_health
 from swarmdrill.drill.origin import begin
 from swarmdrill.drill.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
+from swarmdrill.drill.recovery import not_checked
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.drill.restore import known, restore
 from swarmdrill.drill.stage.cast import leader_of
 from swarmdrill.drill.stage.disasters import Scene, strike
-from swarmdrill.judge.reasons import Cause, DrillVerdict, Reason, verdict
+from swarmdrill.judge.attribution import LabHealth, MachineHealth, attribute
+from swarmdrill.judge.reasons import Cause, DrillVerdict, Reason, Severity, verdict
+from swarmdrill.judge.recording import Recording
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 
@@ -33,7 +37,6 @@ def carry_out(order: Order, disaster: Disaster, cluster: Cluster, client: Machin
 
     Raises:
         UsageProblem: the stack does not run or the preparation fails, before anything is backed up.
-        LabBroken: the lab cannot go on, and the procedure is not why.
     """
     began, measured = time.time(), Costs()
     course = Course.of(order, cluster, client)
@@ -69,10 +72,12 @@ def _bring_back(course: Course, disaster: Disaster) -> Costs:
 
 
 def _blame(course: Course, problem: ConditionNotMet | LabBroken) -> None:
-    """Say what the procedure did where a drill cannot go on for it. Raises LabBroken where it is not to blame."""
+    """Record why the drill cannot continue. The findings so far are kept."""
+    stopped = said("the drill could not go on: {why}", why=first_line_of(problem))
     runs = [run for run in course.steps.runs if run.phase != "prepare"]
     if course.struck and course.way_back is None:
-        raise LabBroken(first_line_of(problem)) from problem  # what is wrong now is the disaster's
+        course.doubts.append(stopped)  # the disaster failed, not the procedure
+        return
     cluster = course.cast.cluster
     last = {run.machine: run.step.run for run in runs if run.result.cut_off}
     cut_off = {name: line for name, line in last.items() if not _is_reached(course.cast.everybody, name)}
@@ -81,12 +86,10 @@ def _blame(course: Course, problem: ConditionNotMet | LabBroken) -> None:
         for name, line in cut_off.items()
     ]
     reached = cluster.of_machines([machine for machine in cluster.machines if machine.name not in cut_off])
-    if cut_off:
-        course.doubts.append(said("the drill could not go on: {why}", why=first_line_of(problem)))
-    elif isinstance(problem, ConditionNotMet) and runs and not leader_of(reached):
+    if not cut_off and isinstance(problem, ConditionNotMet) and runs and not leader_of(reached):
         course.found.append(Reason(Cause.NO_LEADER, first_line_of(problem)))
     else:
-        raise LabBroken(first_line_of(problem)) from problem
+        course.doubts.append(stopped)
 
 
 def _is_reached(everybody: Sequence[Machine], name: str) -> bool:
@@ -96,11 +99,35 @@ def _is_reached(everybody: Sequence[Machine], name: str) -> bool:
         return False
 
 
+def unknown_causes(course: Course, measured: Costs, health: LabHealth) -> Iterator[Message]:
+    """Say why the findings, or their absence, cannot be attributed to the procedure."""
+    blamed = {each.cause for each in course.found if each.severity is not Severity.WARNING}
+    if blamed or course.doubts:
+        yield from attribute(blamed, health).why
+    else:
+        yield from measuring.undecided(measured, course.drill.targets)
+    if blamed == {Cause.TARGET_MISSED} and not _is_clearly_missed(course, measured):
+        yield said("The host was too busy to probe on time, so the target may have been met")
+
+
+def _is_clearly_missed(course: Course, measured: Costs) -> bool:
+    """Whether a target is missed by more than the probes were delayed."""
+    answers = course.pulse.until(time.time()).values()
+    late = max((each.late for several in answers for each in several), default=0.0)
+    targets = course.drill.targets
+    by_probes = {"rto": targets.rto, "service_outage": targets.service_outage}
+    eased = {name: seconds + late for name, seconds in by_probes.items() if seconds is not None}
+    return any(True for _ in measuring.missed(measured, targets.model_copy(update=eased)))
+
+
 def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float) -> DrillOutcome:
-    way_back, logs = course.way_back, by_docker.engine_logs(course.cast.cluster)
-    docker = [*by_docker.in_logs(logs), *by_docker.in_steps(course.steps.runs)]
-    reached = {*logs, *([course.client.name] if _is_reached([course.client], course.client.name) else [])}
-    unknown, evidence = [*course.doubts, *doubts(course, measured, docker, reached)], Evidence(course, logs)
+    way_back, cluster = course.way_back, course.cast.cluster
+    health = drill_health(cluster, course.found, course.steps.runs, course.watched)
+    if not _is_reached([course.client], course.client.name):
+        why = said("{machines:,} cannot be reached", machines=[course.client])
+        health = replace(health, machines=(*health.machines, MachineHealth(course.client.name, unreachable=why)))
+    unknown = [*course.doubts, *unknown_causes(course, measured, health)]
+    evidence = Evidence(course, engine_logs(cluster))
     began, artifacts = way_back.began if way_back else 0.0, {}
     for name, copy in (course.backups[-1].copies if course.backups else {}).items():
         if copy.archive:
@@ -119,9 +146,14 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
             StoredStep(run.phase, run.machine, run.step.run, run.result.status, round(run.ended - run.began, 2))
             for run in course.steps.runs
         ),
-        tuple(str(each.line) for each in docker),
-        tuple(dict.fromkeys((*course.steps.remarks, *unknown))),
+        tuple(str(each.line) for each in health.docker),
+        tuple(dict.fromkeys(course.steps.remarks)),
         artifacts or None,
         round(seconds, 1),
         images=dict(course.images) or None,
+        not_checked=not_checked(course.checkpoints),
+        unknown_causes=tuple(dict.fromkeys(unknown)),
+        services=course.checkpoints[-1].services() if course.checkpoints else (),
+        nodes=course.checkpoints[-1].nodes() if course.checkpoints else (),
+        recording=Recording(tuple(course.checkpoints), health).dump(),
     )

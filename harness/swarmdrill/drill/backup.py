@@ -1,28 +1,29 @@
-"""The user's backup as it is made: it runs, and what it did to the swarm is looked at before anything is lost."""
+"""Runs the user's backup, and checks what it did to the swarm before a disaster can hide that."""
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator
+from dataclasses import replace
 from functools import partial
 
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet
-from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
+from swarmdrill.base.messages import said
 from swarmdrill.drill.backups import flaws, kept
 from swarmdrill.drill.backups.kept import TakenBackup
 from swarmdrill.drill.course import Course
-from swarmdrill.drill.doubts import DOCKER_FAILED
-from swarmdrill.drill.judging import by_docker
-from swarmdrill.drill.judging.objects import changed_by_backup, users_state
-from swarmdrill.drill.judging.way_back import SERVED_SECONDS, WayBack
+from swarmdrill.drill.health import drill_health
+from swarmdrill.drill.recovery import observer_of, recover
 from swarmdrill.drill.stage.cast import Cast, leading
+from swarmdrill.judge.attribution import attribute
+from swarmdrill.judge.checks import WORKLOAD_CHECKS, check_engines, check_leader
+from swarmdrill.judge.objects import changed_by_backup
+from swarmdrill.judge.observation import Baseline, Observation
 from swarmdrill.judge.reasons import Cause, Reason
-from swarmdrill.observe.engine_state import processes
-from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.machine import Machine
+from swarmdrill.judge.recording import Checkpoint
+from swarmdrill.observe.observer import users_state
 from swarmdrill.swarm.together import on_each
 
-# What a procedure starts in the background is there a moment after its last step.
-SETTLED_SECONDS = 15
+# Tasks are watched only briefly here. The full period follows the restore.
+_STABLE_SECONDS = 2
 
 
 def back_up(course: Course, number: int, *, restored: bool) -> bool:
@@ -38,62 +39,45 @@ def back_up(course: Course, number: int, *, restored: bool) -> bool:
     with trace.phase("backup {number}", number=number):
         course.found += flaws.of_steps(course.procedure.backup(course.cast))
         ended = time.time()
-        managed, stopped = _is_managed(course, number), _stopped(cluster)
-        what = said("after backup {number} its engine is down", number=number)
-        course.found += [Reason(Cause.ENGINE_LEFT_STOPPED, what, name) for name in stopped]
     # Before the wait: tasks take some seconds to start again, whatever is done meanwhile.
     copies = kept.carry_off(course.cast.everybody, paths, to, earlier) if paths else {}
-    if managed:
-        if not stopped and not any(each.cause is Cause.CHANGED_THE_SWARM for each in course.found):
-            _settle(course, number)
-        course.found += changed_by_backup(before, users_state(leading(cluster)).without(course.aside), number)
     course.backups.append(TakenBackup(before, began, ended, copies))
-    return managed
+    with trace.phase("wait until all is well after backup {number}", number=number):
+        seen = _check_recovery(course, number, began)
+    if seen.leader:
+        after = seen.state or users_state(leading(cluster)).without(course.aside)
+        course.found += changed_by_backup(before, after, number)
+    return bool(seen.leader)
 
 
-def _settle(course: Course, number: int) -> None:
-    """Let the swarm come to itself, as it has a day or an hour for between two backups, or before it is lost.
-
-    One that does not is the backup's doing, unless Docker itself failed. A disaster could wipe that out unseen.
-    """
-    missing = Cause.NODES_LOST
-    try:
-        with trace.phase("wait until all is well after backup {number}", number=number):
-            course.cast.cluster.wait_ready(SERVED_SECONDS)
-            missing = Cause.NOT_SERVING
-            course.wait_good(SERVED_SECONDS)
-    except ConditionNotMet as problem:
-        text = said("after backup {number}: {why}", number=number, why=first_line_of(problem))
-        failures = by_docker.in_logs(by_docker.engine_logs(course.cast.cluster))
-        if lines := [each.line for each in failures if missing in each.explains]:
-            course.doubts += [DOCKER_FAILED, text, *lines]
-        else:
-            course.found.append(Reason(Cause.CHANGED_THE_SWARM, text))
+def _check_recovery(course: Course, number: int, began: float) -> Observation:
+    # Damage from the first backup is not waited for a second time.
+    is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in course.found)
+    checks = (check_leader, check_engines) if is_damaged else WORKLOAD_CHECKS
+    baseline = Baseline(course.baseline, course.same_ids, stable_seconds=_STABLE_SECONDS)
+    checkpoint = recover(course, said("backup {number}", number=number), observer_of(course, began), baseline, checks)
+    if failures := checkpoint.assess().failures:
+        course.found += backup_reasons(checkpoint, number)
+        # Now, because the disaster may destroy the engine logs.
+        health = drill_health(course.cast.cluster, failures)
+        course.doubts += attribute([each.cause for each in failures], health).why
+    return checkpoint.observation
 
 
-def _is_managed(course: Course, number: int) -> bool:
-    """Wait until somebody leads; where nobody does, the drill ends."""
-    way_back = WayBack(course.cast.cluster, course.pulse, time.time())
-    if way_back.led():
-        return True
-    why = way_back.problems["leader"]
-    course.found.append(Reason(Cause.NO_LEADER, said("after backup {number}: {why}", number=number, why=why)))
-    return False
-
-
-def _stopped(cluster: Cluster) -> Sequence[str]:
-    """The machines whose engines do not run, and do not within some seconds."""
-
-    def objection(machine: Machine) -> Message:
-        return UNSAID if processes(machine) else said("{machine}'s engine is down", machine=machine)
-
-    with trace.step("see whether every engine runs"):
-        try:
-            what = said("every engine runs")
-            cluster.wait_for_each(what, objection, seconds=SETTLED_SECONDS, machines=cluster.machines)
-        except ConditionNotMet:
-            return [machine.name for machine in cluster.machines if not processes(machine)]
-    return ()
+def backup_reasons(checkpoint: Checkpoint, number: int) -> Iterator[Reason]:
+    """Report a failed recovery as the backup's doing. What follows from a stopped engine is not reported again."""
+    seen = checkpoint.observation
+    stopped = [name for name, host in seen.hosts.items() if host.running is False]
+    for name in stopped:
+        yield Reason(
+            Cause.ENGINE_LEFT_STOPPED, said("Docker is not running after backup {number}", number=number), name
+        )
+    for each in checkpoint.assess().failures:
+        text = said("after backup {number}: {why}", number=number, why=each.text)
+        if each.cause is Cause.NO_LEADER:
+            yield replace(each, text=text)
+        elif seen.leader and not stopped:
+            yield replace(each, cause=Cause.CHANGED_THE_SWARM, text=text)
 
 
 def look_at_backups(course: Course) -> None:

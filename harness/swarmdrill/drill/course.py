@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from swarmdrill.base.messages import Message, said
 from swarmdrill.drill.backups.flaws import Watched
 from swarmdrill.drill.backups.kept import TakenBackup
-from swarmdrill.drill.judging.way_back import WayBack
+from swarmdrill.drill.recovery_times import RecoveryTimes
 from swarmdrill.drill.request.coded import CodedBackup
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import Drill, ReadDrill
@@ -15,9 +15,12 @@ from swarmdrill.drill.stage.procedure import DrilledProcedure, drilled
 from swarmdrill.drill.stage.steps import StepRunner
 from swarmdrill.drill.watch import serving
 from swarmdrill.drill.watch.canary import DrawnCanaries
-from swarmdrill.drill.watch.pulse import OWN, Pulse
+from swarmdrill.drill.watch.pulse import Pulse
+from swarmdrill.judge.observation import PROBE_SERVICE, Observation
 from swarmdrill.judge.reasons import Reason
-from swarmdrill.observe.comparison.volatile import Field
+from swarmdrill.judge.recording import Checkpoint
+from swarmdrill.judge.volatile import Field
+from swarmdrill.observe.tasks import TaskReader
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.probes import Probed
@@ -50,6 +53,8 @@ class Course:
         found: the reasons so far.
         doubts: why this drill cannot say whether the procedure is good, so far.
         aside: the fields of objects that are never compared: where engines differ, whoever leads shows its own.
+        baseline: what worked before the first action.
+        checkpoints: the result of each recovery wait so far.
     """
 
     order: Order
@@ -58,17 +63,20 @@ class Course:
     steps: StepRunner
     procedure: DrilledProcedure
     pulse: Pulse
-    service: Probed = field(default_factory=lambda: Probed(f"{OWN}probe", f"{OWN}probe"))
+    service: Probed = field(default_factory=lambda: Probed(PROBE_SERVICE, PROBE_SERVICE))
     canaries: DrawnCanaries | None = None
     images: Mapping[str, str] = field(default_factory=dict)
     backups: list[TakenBackup] = field(default_factory=list)
     watched: Watched = field(default_factory=dict)
     expected: Mapping[str, int] = field(default_factory=dict)
     struck: bool = False
-    way_back: WayBack | None = None
+    way_back: RecoveryTimes | None = None
     found: list[Reason] = field(default_factory=list)
     doubts: list[Message] = field(default_factory=list)
     aside: Sequence[Field] = ()
+    baseline: Observation = field(default_factory=lambda: Observation({}))
+    tasks: TaskReader = field(default_factory=TaskReader)
+    checkpoints: list[Checkpoint] = field(default_factory=list)
 
     @classmethod
     def of(cls, order: Order, cluster: Cluster, client: Machine) -> "Course":

@@ -2,14 +2,15 @@
 
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import pairwise
 
 from swarmdrill.base import trace
 from swarmdrill.base.events import Span
 from swarmdrill.base.messages import Message, said
 from swarmdrill.drill.backups.kept import TakenBackup
 from swarmdrill.drill.figures import by_target
-from swarmdrill.drill.judging.way_back import WayBack, last_change
 from swarmdrill.drill.outcome import Costs, Outage
+from swarmdrill.drill.recovery_times import RecoveryTimes
 from swarmdrill.drill.request.drill_file import Targets
 from swarmdrill.drill.watch import availability
 from swarmdrill.drill.watch.pulse import Pulse, Sample, Samples, outages
@@ -23,7 +24,7 @@ _DECIDING = {"leader", "users served", "services run"}
 def measured(
     pulse: Pulse,
     taken: Sequence[TakenBackup],
-    recovery: WayBack,
+    recovery: RecoveryTimes,
     expected: Mapping[str, int],
     struck: float,
     back: Collection[str],
@@ -58,6 +59,15 @@ def measured(
         service_outage=_service_outage(pulse.until(struck), expected, taken, struck) if expected else None,
         backup_bytes=_size(taken[-1]),
     )
+
+
+def last_change(samples: Sequence[Sample]) -> float:
+    """When the answer came with which a probe was good for good; the first sample's time where it always was."""
+    last = samples[0].at if samples else 0.0
+    for before, after in pairwise(samples):
+        if after.good and not before.good:
+            last = after.at + after.late + after.took
+    return last
 
 
 def _rpo(later: Sequence[object], lost: Sequence[object], restored: Sequence[float], struck: float) -> float | None:

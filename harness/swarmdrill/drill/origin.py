@@ -1,12 +1,14 @@
 """The beginning of every drill of a user's swarm: his stacks run, serve, and are watched from then on."""
 
+from functools import partial
+
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import first_line_of, said
 from swarmdrill.drill.backups import flaws
 from swarmdrill.drill.course import RUNNING_SECONDS, Course
-from swarmdrill.drill.judging.killed import require_none
-from swarmdrill.drill.judging.way_back import active
+from swarmdrill.drill.health import require_healthy_lab
+from swarmdrill.drill.recovery import observer_of, record_baseline, wait_deployed
 from swarmdrill.drill.stage import furnishing, logins
 from swarmdrill.drill.watch import serving
 from swarmdrill.drill.watch.canary import CANARY, DrawnCanaries
@@ -36,10 +38,12 @@ def begin(course: Course) -> None:
     _create_own(course)
     furnishing.deploy(drill, order.stacks, cast, as_host=order.as_host)
     course.pulse.begin()
+    observer = observer_of(course, since=0)
     with trace.phase("wait until the stack serves"):
         try:
-            what = said("every service runs")
-            running = cast.cluster.wait(what, lambda: serving.all_run(cast.cluster), seconds=RUNNING_SECONDS)
+            wait_deployed(observer)
+            listed = partial(services.what_runs, cast.cluster, cast.cluster.managers[0])
+            running = cast.cluster.wait(said("every machine says what it runs"), listed, seconds=RUNNING_SECONDS)
             course.expected = serving.expected_good(
                 cast.cluster, course.pulse.names, order.stacks, running, as_host=order.as_host
             )
@@ -47,15 +51,11 @@ def begin(course: Course) -> None:
             course.wait_good()
             course.expected = serving.at_least(course.pulse.samples(), course.expected)
         except ConditionNotMet as problem:
-            require_none(cast.cluster)
+            require_healthy_lab(cast.cluster)
             raise UsageProblem(
                 said("before anything was done to it, the stack does not serve: {why}", why=first_line_of(problem))
             ) from None
-        try:
-            course.service.wait_found(active(cast.cluster))
-        except ConditionNotMet as problem:
-            # The service is the harness's own, and nothing was done to the swarm.
-            raise LabBroken(first_line_of(problem)) from problem
+        course.baseline = record_baseline(observer)
 
 
 def _create_own(course: Course) -> None:

@@ -121,7 +121,8 @@ class DrillOutcome:
 
     Args:
         docker: lines of engines that say that Docker itself failed; what they explain is no reason.
-        remarks: what else a reader should know, such as why the verdict is unknown.
+        remarks: what else a reader should know.
+        recording: the observations, as JSON for `judge.recording.write_recordings`.
         artifacts: digests of what the second backup left, by machine.
         images: the ids (digests of their configurations) of the images that the user's services ran, by name.
     """
@@ -143,6 +144,7 @@ class DrillOutcome:
     unknown_causes: Sequence[ShownText] = ()
     services: Sequence[BeforeAfter] = ()
     nodes: Sequence[BeforeAfter] = ()
+    recording: str = ""
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

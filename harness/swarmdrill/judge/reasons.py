@@ -41,8 +41,8 @@ class Cause(StrEnum):
     HOT_COPY = (
         "hot-copy",
         Severity.WARNING,
-        "The swarm directory was read while Docker was running.",
-        said("Stop docker.socket and docker before you copy the swarm directory."),
+        "The state directory was read while Docker was running.",
+        said("Stop docker.socket and docker before you copy the state directory."),
     )
     QUORUM_LOST = (
         "quorum-lost-in-backup",
@@ -61,7 +61,8 @@ class Cause(StrEnum):
         Severity.WARNING,
         "The managers' backups were taken at different Raft positions.",
         said(
-            "Stop all managers before you copy any, or restore one copy with --force-new-cluster and rejoin the others."
+            "Stop all managers before you copy any, or restore one copy with --force-new-cluster and rejoin the "
+            "others. Never force a new cluster while autolock is on."
         ),
     )
     STEP_FAILED = (
@@ -91,8 +92,8 @@ class Cause(StrEnum):
     INCOMPLETE_BACKUP = (
         "incomplete-backup",
         Severity.LOSS,
-        "Parts of the swarm directory are missing from the backup.",
-        said("Copy the whole swarm directory, including certificates and raft, and check for a full disk."),
+        "Parts of the state directory are missing from the backup.",
+        said("Copy the whole state directory, including certificates and raft, and check for a full disk."),
     )
     ENGINE_LEFT_STOPPED = (
         "engine-left-stopped",
@@ -106,7 +107,8 @@ class Cause(StrEnum):
         "The swarm was changed or did not recover after a backup.",
         said(
             "Undo drains, scaling and firewall rules at the end of the backup. Run docker service update --force on "
-            "services whose restart policy leaves them stopped."
+            "services whose restart policy leaves them stopped. A forced update can move tasks, so first pin services"
+            " with local volumes to their nodes."
         ),
     )
     WRONG_MACHINE = (
@@ -157,22 +159,22 @@ class Cause(StrEnum):
     NESTED_COPY = (
         "nested-copy",
         Severity.FATAL,
-        "The backup was restored into a subdirectory of the swarm directory.",
-        said("Remove the swarm directory itself before you copy, and check the paths inside the archive."),
+        "The backup was restored into a subdirectory of the state directory.",
+        said("Move the state directory itself aside before you copy, and check the paths inside the archive."),
     )
     NOT_RESTORED = (
         "not-restored",
         Severity.FATAL,
         "A manager kept the state that it had after the disaster.",
-        said("On every manager, stop Docker and replace the swarm directory before you start Docker again."),
+        said("On every manager, stop Docker and replace the state directory before you start Docker again."),
     )
     NEW_EMPTY_SWARM = (
         "new-empty-swarm",
         Severity.FATAL,
         "A new swarm was created in place of the old one.",
         said(
-            "Docker found no state to recover. Put the backup in the swarm directory before you use "
-            "--force-new-cluster."
+            "Docker found no state to recover. Put the backup in the state directory before you use "
+            "--force-new-cluster. Never force a new cluster while autolock is on."
         ),
     )
     NO_LEADER = (
@@ -181,14 +183,17 @@ class Cause(StrEnum):
         "The swarm has no leader.",
         said(
             "Start and unlock a majority of the managers at their original addresses, or use --force-new-cluster on "
-            "one."
+            "one. Never force a new cluster while autolock is on."
         ),
     )
     MANAGERS_DISAGREE = (
         "managers-disagree",
         Severity.FATAL,
         "The managers' Raft logs differ.",
-        said("Use --force-new-cluster on one manager only. Clear the swarm directory on the others and rejoin them."),
+        said(
+            "Use --force-new-cluster on one manager only. Move the state directory aside on the others and rejoin "
+            "them. Never force a new cluster while autolock is on."
+        ),
     )
     NOT_SERVING = (
         "not-serving",
@@ -196,7 +201,8 @@ class Cause(StrEnum):
         "A probe fails, or a service has no running task.",
         said(
             "Check docker service ps --no-trunc and the firewall. A service with restart condition on-failure or none"
-            " needs docker service update --force after Docker restarts."
+            " needs docker service update --force after Docker restarts. A forced update can move tasks, so first pin"
+            " services with local volumes to their nodes."
         ),
     )
     SERVICE_DEGRADED = (
@@ -205,7 +211,8 @@ class Cause(StrEnum):
         "A service has fewer running, healthy and stable tasks than in the baseline.",
         said(
             "Read the task errors in docker service ps --no-trunc. Restore the files, images and node labels that the"
-            " tasks need, then run docker service update --force."
+            " tasks need, then run docker service update --force. A forced update can move tasks, so first pin "
+            "services with local volumes to their nodes."
         ),
     )
     NETWORK_BROKEN = (
@@ -227,9 +234,14 @@ class Cause(StrEnum):
 
 @dataclass(frozen=True)
 class Reason:
-    """Something that is true of the procedure. `machine` is whose, empty where it is of the whole swarm.
+    """A failed check, or a warning.
 
-    `evidence` has the lines that only its detector saw; `certify.evidence` collects those of all other reasons.
+    Args:
+        machine: the node concerned; empty for the whole swarm.
+        allowed: the drill file allows this failure, so it is only a warning.
+        evidence: what the check saw. `certify.evidence` supplies it where this is empty.
+        subject: the service, network or probe concerned.
+        final_after: seconds after which the failure is conclusive; None if it can heal until the deadline.
     """
 
     cause: Cause
@@ -237,6 +249,13 @@ class Reason:
     machine: str = ""
     allowed: bool = False
     evidence: tuple[str, ...] = ()
+    subject: str = ""
+    final_after: float | None = None
+
+    @property
+    def key(self) -> str:
+        """Identifies the same failure in successive observations."""
+        return f"{self.cause.value}/{self.machine}/{self.subject}"
 
     @property
     def severity(self) -> Severity:

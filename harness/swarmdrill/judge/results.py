@@ -3,6 +3,7 @@
 from pydantic import ConfigDict
 from pydantic.dataclasses import dataclass
 
+from swarmdrill.base.messages import Message, said
 from swarmdrill.base.stored import ShownText
 
 _CLOSED = ConfigDict(extra="forbid")
@@ -15,6 +16,10 @@ class NotChecked:
     what: ShownText
     why: ShownText
     required: bool = False
+
+    def describe(self) -> Message:
+        """Return it as one line."""
+        return said("{what} could not be checked: {why}", what=self.what, why=self.why)
 
 
 @dataclass(frozen=True, config=_CLOSED)

@@ -6,6 +6,7 @@ from enum import StrEnum
 
 from swarmdrill.base import trace
 from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.judge.engine_log import ENDED as ENDED  # noqa: PLC0414
 from swarmdrill.machines import docker_unit
 from swarmdrill.machines.plan import Node
 from swarmdrill.machines.ssh import Completed, Remote
@@ -16,8 +17,6 @@ ENGINE_LOG = "/var/log/docker.log"
 # What the engine said that was there before this one; positions count from its beginning.
 EARLIER_LOG = f"{ENGINE_LOG}.1"
 
-# The drill writes this to the engine log when it kills an engine. A machine must vouch for every other silent end.
-ENDED = "ended by the drill"
 _TELL_ENDED = f"echo '{ENDED}' >> {ENGINE_LOG}"
 
 # After systemd has given up on a stop, until it has said so.

@@ -7,9 +7,9 @@ from functools import cached_property, partial
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, MachineErrors
 from swarmdrill.base.messages import Message, first_line_of, in_turn, said
+from swarmdrill.judge.volatile import OF_THE_VERSION
 from swarmdrill.observe import logs_held
 from swarmdrill.observe.comparison.history import OF_SERVICES
-from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
 from swarmdrill.observe.state import ClusterState, compared, state_of
 from swarmdrill.raft.model import Fate
 from swarmdrill.swarm.cluster import Cluster

@@ -1,11 +1,14 @@
 """Say of a challenge whether it is solved, heals by itself, or has something left to do."""
 
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
-from swarmdrill.base.messages import said
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import in_turn, said
+from swarmdrill.judge.attribution import Fault, LabHealth, attribute
 from swarmdrill.machines.build import releases
+from swarmdrill.observe.health import read_health
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.training.answers import answers_of, hurried
 from swarmdrill.training.checker import Checkup
@@ -29,7 +32,18 @@ def judge(cluster: Cluster, begun: Begun) -> Judged:
     """Look at the swarm once, and change nothing. Raises LabBroken where a machine cannot be asked."""
     upgrade = begun.challenge.lab.upgrade
     result = Checkup(cluster, begun.state, WEB, releases.release(upgrade).version if upgrade else "").result()
+    if any(each.machine and not each.can_pass for each in result.findings):
+        _require_working_host(cluster)
     return _judged(begun, result)
+
+
+def _require_working_host(cluster: Cluster) -> None:
+    """Raise LabBroken for what neither a challenge nor a trainee does, such as the host running out of memory."""
+    machines = read_health(cluster, frozenset(Fault)).machines
+    # The trainee carries on in the same lab once such an engine has been started again.
+    current = (replace(each, exits=tuple(end for end in each.exits if not end.restarted)) for each in machines)
+    if why := attribute((), LabHealth(tuple(current))).why:
+        raise LabBroken(in_turn(why))
 
 
 def judge_unanswered(cluster: Cluster, begun: Begun, number: int, late: tuple[str, ...]) -> Judged:

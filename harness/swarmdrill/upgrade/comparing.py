@@ -1,24 +1,27 @@
 """What is not as it was: objects, members, changes that were acknowledged, users who are not served."""
 
+import time
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
-from functools import partial
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
-from swarmdrill.base.messages import Message, first_line_of, quoted, said
+from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Done
-from swarmdrill.drill.course import RUNNING_SECONDS, Course
-from swarmdrill.drill.judging import objects
-from swarmdrill.drill.judging.way_back import LOST_SECONDS, active, led_first
-from swarmdrill.drill.stage.cast import members, through
+from swarmdrill.drill.course import Course
+from swarmdrill.drill.recovery import observer_of, recover
+from swarmdrill.drill.stage.cast import through
 from swarmdrill.drill.watch.pulse import OWN
-from swarmdrill.drill.watch.serving import all_run, none_idle
-from swarmdrill.observe.engine_state import processes
+from swarmdrill.judge.attribution import BY_WAITING
+from swarmdrill.judge.checks import WORKLOAD_CHECKS, Check
+from swarmdrill.judge.objects import new_members
+from swarmdrill.judge.observation import Baseline
+from swarmdrill.judge.reasons import Reason
+from swarmdrill.observe.observer import users_state
+from swarmdrill.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill.observe.state import ClusterState
 from swarmdrill.upgrade.preflight.facts import cluster_volumes
-from swarmdrill.workload.objects import names_of
 from swarmdrill.workload.services import Placement, what_runs
 
 
@@ -32,65 +35,43 @@ class Harm:
     text: Message
     waited: bool = False
 
+    @classmethod
+    def of(cls, reason: Reason) -> "Harm":
+        """Convert a failed check."""
+        return cls(reason.text, waited=reason.cause in BY_WAITING and not reason.final_after)
+
 
 def held(course: Course) -> ClusterState:
     """What the managers hold of the user's now, as engines of any version say it. Raises ConditionNotMet."""
-    return objects.users_state(through(course.cast.cluster)).without(course.aside)
+    return users_state(through(course.cast.cluster)).without(course.aside)
 
 
-def changes(course: Course, before: ClusterState, replaced: Collection[str] = ()) -> Iterator[Harm]:
-    """What is not as `before`, once users are served or that has taken too long. Raises ConditionNotMet.
+def changes(
+    course: Course, before: ClusterState, replaced: Collection[str] = (), *, seconds: float = RECOVERY_SECONDS
+) -> Iterator[Harm]:
+    """Run every check against `before`. The `replaced` machines have new node ids.
 
-    The machines that were `replaced` are members under new ids.
+    Raises ConditionNotMet, after the findings, if the swarm's objects cannot be read.
     """
-    cluster = course.cast.cluster
-    try:
-        # Nobody waits long for the users of an engine that is down.
-        course.wait_good(
-            RUNNING_SECONDS if all(cluster.on_each(processes, cluster.machines).values()) else LOST_SECONDS
-        )
-    except ConditionNotMet as problem:
-        yield Harm(said("users are not served: {why}", why=first_line_of(problem)), waited=True)
-    now = held(course)
-    for each in (*objects.compare(before, now, same_ids=True), *objects.changed_nodes(before, now, {})):
-        yield Harm(each.text)
-    yield from map(Harm, new_members(before, now, replaced))
-    yield from _not_running(course, before)
-    marks = [each.name for each in course.pulse.marks]
-    there = names_of(through(cluster).engine, "config")
-    if lost := [name for name in marks if name not in there]:
-        yield Harm(said("{number} changes were acknowledged and are lost", number=len(lost)))
+    seen = replace(course.baseline, state=before, marks=tuple(each.name for each in course.pulse.marks))
+    stage = said("compare the swarm with before the upgrade")
+    checkpoint = recover(course, stage, observer_of(course, time.time()), Baseline(seen), seconds=seconds)
+    yield from map(Harm.of, checkpoint.assess().failures)
+    yield from map(Harm, new_members(before, checkpoint.observation.state or held(course), replaced))
 
 
-def _not_running(course: Course, before: ClusterState) -> Iterator[Harm]:
-    cluster = course.cast.cluster
-    nodes = members(cluster)
-    if away := [*objects.lost_nodes(before, nodes, cluster.machines, {})]:
-        unheard = {node.hostname for node in nodes if node.state != "ready" or node.reachability == "unreachable"}
-        yield from (Harm(each.text, waited=each.machine in unheard) for each in away)
-        return  # an engine is down, and nobody can tell what runs
-    try:
-        cluster.wait(said("every service runs"), partial(none_idle, led_first(cluster)), seconds=RUNNING_SECONDS)
-    except ConditionNotMet as problem:
-        yield Harm(said("not every service runs: {why}", why=first_line_of(problem)), waited=True)
-    if split := undiscovered(course):
-        yield Harm(said("tasks do not find each other: {why}", why=split), waited=True)
-    elif course.canaries:
-        yield from (Harm(text) for _, text in course.canaries.wrong(active(cluster), course.service))
+def workload_failures(
+    course: Course, stage: Message, since: float, checks: Sequence[Check] = WORKLOAD_CHECKS
+) -> dict[str, str]:
+    """Wait until the workload runs as in the baseline. Return what does not, by reason id."""
+    failures = recover(course, stage, observer_of(course, since), Baseline(course.baseline), checks).assess().failures
+    return {one.cause.value: in_turn(each.text for each in failures if each.cause is one.cause) for one in failures}
 
 
 def lost_volumes(course: Course, before: Collection[str]) -> list[Harm]:
     """The cluster volumes of `before` that are not listed any more. Raises ConditionNotMet."""
     lost = {*before} - {*cluster_volumes(through(course.cast.cluster))}
     return [Harm(said("{object} is lost", object=f"volume/{name}")) for name in sorted(lost)]
-
-
-def new_members(before: ClusterState, now: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:
-    """Members that were none before, or under another id (swarmkit#2284)."""
-    known = {each.id for each in before.beginning("node/")}
-    for node in now.beginning("node/"):
-        if node.id not in known and node.name not in replaced:
-            yield said("{machine} is a member as {id}, which it was not before", machine=node.name, id=node.id)
 
 
 def placements(course: Course) -> Mapping[str, Placement]:
@@ -120,28 +101,5 @@ def settle(course: Course) -> None:
 
     An engine that is stopped while it starts tasks can run them without their names (docs/findings.md).
     """
-    if problem := unserved(course) or undiscovered(course):
-        raise ConditionNotMet(quoted(problem))
-
-
-def unserved(course: Course) -> str:
-    """Wait until as many probes are good as before, and every service runs; why not, empty where that is so."""
-    cluster = course.cast.cluster
-    try:
-        course.wait_good()
-        cluster.wait(said("every service runs"), partial(all_run, led_first(cluster)), seconds=RUNNING_SECONDS)
-    except ConditionNotMet as problem:
-        return first_line_of(problem)
-    return ""
-
-
-def undiscovered(course: Course) -> str:
-    """Wait until every machine finds each task by name; why they do not, empty where they do."""
-    there = active(course.cast.cluster)
-    if not there.machines:
-        return said("no machine takes tasks")
-    try:
-        course.service.wait_found(there)
-    except ConditionNotMet as problem:
-        return first_line_of(problem)
-    return ""
+    if failures := workload_failures(course, said("the swarm has recovered"), time.time()):
+        raise ConditionNotMet(in_turn(failures.values()))

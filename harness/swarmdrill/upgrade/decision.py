@@ -7,6 +7,8 @@ from functools import reduce
 
 import swarmdrill
 from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.drill.docker_failures import is_transient
+from swarmdrill.drill.recovery import not_checked
 from swarmdrill.members.upgrade import LEADERLESS_SECONDS
 from swarmdrill.upgrade.advice import ADVICE
 from swarmdrill.upgrade.comparing import Harm
@@ -102,6 +104,9 @@ def outcome(done: DrilledUpgrade, decided: Decided, around: Circumstances) -> Up
         repeat=around.repeat,
         seconds=round(around.seconds, 1),
         unknown_causes=_texts(decided.reasons) if decided.verdict is Decision.UNKNOWN else [],
+        not_checked=not_checked(done.checkpoints),
+        services=done.upgraded.services() if done.upgraded else [],
+        nodes=done.upgraded.nodes() if done.upgraded else [],
         advice={cause: ADVICE[cause] for cause in decided.causes},
     )
 
@@ -209,7 +214,8 @@ def _unknown(done: DrilledUpgrade) -> Iterator[Message]:
     elif len(done.steps) == len(done.request.moves):
         # No later step cures that. It was tried once, so it may pass.
         for call in (each for each in done.steps[-1].calls if each.problem and each.name in OF_SERVICES):
-            yield said("after the last step, {call}: {problem}", call=call.name, problem=call.problem)
+            if not is_transient(call.problem):  # reported as Docker's failure; a later task has run since
+                yield said("after the last step, {call}: {problem}", call=call.name, problem=call.problem)
     if not done.requests.sent:
         yield said("nobody sent a request while it was upgraded")
     if done.silent:

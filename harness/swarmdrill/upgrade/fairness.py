@@ -5,12 +5,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from swarmdrill.base.errors import LabBroken
-from swarmdrill.base.messages import Message, said
+from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.drill.course import Course
-from swarmdrill.drill.doubts import BY_WAITING
-from swarmdrill.drill.judging import by_docker
-from swarmdrill.drill.judging.killed import overloaded, require_none
+from swarmdrill.drill.health import drill_health, overloaded, require_healthy_lab
 from swarmdrill.drill.stage.steps import StepRun
+from swarmdrill.judge.attribution import BY_WAITING, attribute
 from swarmdrill.judge.reasons import Cause, Severity
 from swarmdrill.upgrade import load
 from swarmdrill.upgrade.comparing import Harm
@@ -26,15 +25,13 @@ def blamed(course: Course) -> list[Harm]:
 
 
 def require_sound_docker(course: Course, runs: Sequence[StepRun]) -> None:
-    """Raise LabBroken where a failure that engines have now and then explains all that a restore is blamed for.
+    """Raise LabBroken if a failed restore is attributed to the lab or to Docker.
 
     `runs` are the steps of that restore.
     """
     causes = {each.cause for each in course.found if each.severity is not Severity.WARNING}
-    logs = by_docker.engine_logs(course.cast.cluster) if causes else {}
-    failures = [*by_docker.in_logs(logs), *by_docker.in_steps(runs)]
-    if by_docker.explained(causes, failures):
-        raise LabBroken(said("Docker itself failed: {lines:;}", lines=[each.line for each in failures]))
+    if causes and (why := attribute(causes, drill_health(course.cast.cluster, course.found, runs)).why):
+        raise LabBroken(in_turn([*why, *(each.text for each in blamed(course))]))
 
 
 @dataclass(frozen=True)
@@ -52,7 +49,7 @@ class Fairness:
         """
         if not found:
             return ""
-        require_none(self.course.cast.cluster)
+        require_healthy_lab(self.course.cast.cluster, [each.text for each in found])
         text = said("{problems:;}", problems=[each.text for each in found])
         if all(each.waited for each in found) and (doubt := self._busy(since)):
             raise LabBroken(said("{problems:;}", problems=[doubt, text]))

@@ -1,15 +1,17 @@
 """What administrators do while a swarm has engines of two versions, tried through managers of either."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 from itertools import count
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
-from swarmdrill.base.messages import Message, first_line_of, quoted, said
+from swarmdrill.base.messages import Message, first_line_of, in_turn, quoted, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.drill.watch.pulse import OWN
 from swarmdrill.members import conditions, membership
+from swarmdrill.swarm.api.lists import TASKS
 from swarmdrill.swarm.cluster import READY_SECONDS, WORKLOAD, Cluster
 from swarmdrill.swarm.formation import join_token
 from swarmdrill.swarm.machine import Machine
@@ -75,9 +77,21 @@ def try_all(cluster: Cluster, managers: Sequence[Machine], spare: Machine, mark_
 def _made(cluster: Cluster, machine: Machine, name: str, mark_file: str) -> Iterator[Call]:
     why = said("try it while versions are mixed")
     for what, words in calls(name, mark_file).items():
-        yield _tried(what, machine, partial(_typed, machine, words, why))
+        call = _tried(what, machine, partial(_typed, machine, words, why))
+        if call.problem and what in OF_SERVICES:
+            call = replace(call, problem=in_turn([call.problem, *_task_errors(machine, name)]))
+        yield call
     gone, what = partial(_network_removed, machine, name, why), said("the network goes with its last task")
     yield _tried("remove the network", machine, partial(cluster.wait, what, gone, seconds=CALL_SECONDS))
+
+
+def _task_errors(manager: Machine, service: str) -> list[str]:
+    """The client says only that an update was paused. The cause is in the failed task."""
+    try:
+        tasks = manager.engine.listed(TASKS.whole, {"service": service}, why=said("read why the tasks do not run"))
+        return [*dict.fromkeys(filter(None, (each["Status"].get("Err") for each in tasks.documents())))]
+    except EngineError:
+        return []
 
 
 def _comes_and_goes(cluster: Cluster, spare: Machine, through: Machine) -> Iterator[Call]:

@@ -98,6 +98,7 @@ class UpgradeStep:
         members: which members are not listed under their ids after it; empty where all are.
         ingress: which of them have not joined the ingress network again; None where none had joined it before.
         led: whether one of them was the leader when the step began.
+        failures: the checks that failed after it, by reason id.
     """
 
     machines: Sequence[str]
@@ -116,6 +117,7 @@ class UpgradeStep:
     members: Text = ""
     ingress: Text | None = None
     led: bool = False
+    failures: dict[str, Text] = Field(default_factory=dict)
 
     @property
     def is_mixed(self) -> bool:
@@ -131,6 +133,7 @@ class UpgradeStep:
             "not-serving": self.serving,
             "members-changed": self.members,
             "no-ingress": self.ingress,
+            **self.failures,
         }
         return {cause: text for cause, text in found.items() if text}
 

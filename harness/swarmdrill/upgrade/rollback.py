@@ -10,9 +10,8 @@ from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.drill.backup import back_up
 from swarmdrill.drill.course import Course
-from swarmdrill.drill.judging.judge import Before
 from swarmdrill.drill.request.drill_file import Disaster
-from swarmdrill.drill.restore import known, restore
+from swarmdrill.drill.restore import Before, known, restore
 from swarmdrill.drill.stage.cast import Cast, leader_of
 from swarmdrill.drill.stage.disasters import Scene, strike
 from swarmdrill.observe.engine_state import processes
@@ -35,7 +34,7 @@ def backed_up(course: Course) -> Before:
         why = [each.text for each in blamed(course)]
         raise ConditionNotMet(said("the swarm cannot be managed after the backup: {why:;}", why=why))
     if course.doubts:
-        raise LabBroken(said("{problems:;}", problems=course.doubts))
+        raise LabBroken(said("{problems:;}", problems=[*course.doubts, *(each.text for each in blamed(course))]))
     return known(course)
 
 

@@ -7,16 +7,20 @@ from dataclasses import dataclass, field, replace
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
-from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
+from swarmdrill.base.messages import UNSAID, Message, first_line_of, quoted, said
 from swarmdrill.drill.course import Course, Order
-from swarmdrill.drill.judging import by_docker
-from swarmdrill.drill.judging.judge import Before
-from swarmdrill.drill.judging.killed import killed, require_none
+from swarmdrill.drill.docker_failures import engine_logs, in_logs, is_transient
+from swarmdrill.drill.health import require_healthy_lab
 from swarmdrill.drill.origin import begin
+from swarmdrill.drill.restore import Before
 from swarmdrill.drill.stage.cast import leader_of, leading
+from swarmdrill.judge.reasons import Cause
+from swarmdrill.judge.recording import Checkpoint
+from swarmdrill.judge.services import SETTLE_SECONDS
+from swarmdrill.judge.volatile import OF_THE_VERSION
 from swarmdrill.machines.build import packages, releases
 from swarmdrill.members import autolock, upgrade
-from swarmdrill.observe.comparison.volatile import OF_THE_VERSION
+from swarmdrill.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.upgrade import comparing, load, mixed
@@ -52,6 +56,7 @@ class DrilledUpgrade:
         limit: for how many seconds an election may leave the swarm without management.
         pace: how many times slower these machines are than ordinary ones.
         is_over: whether all was done that could be.
+        checkpoints: the result of each recovery wait; `upgraded` is the one before any rollback.
     """
 
     request: UpgradeRequest
@@ -76,6 +81,8 @@ class DrilledUpgrade:
     _volumes: Sequence[str] = ()
     # The engine of each machine after each step.
     _had: list[Mapping[str, str]] = field(default_factory=list)
+    checkpoints: list[Checkpoint] = field(default_factory=list)
+    upgraded: Checkpoint | None = None
 
     def carry_out(self, order: Order, cluster: Cluster, client: Machine) -> None:
         """Upgrade these machines, which nobody can use afterwards.
@@ -87,6 +94,7 @@ class DrilledUpgrade:
         self.limit, self.pace = upgrade.longest_leaderless(cluster), cluster.lab.plan().pace
         first = self.request.versions[0]
         course = Course.of(order, cluster, client)
+        self.checkpoints = course.checkpoints
         course.pulse.rate, course.pulse.rarer, course.aside = load.PER_SECOND, load.rarer(self.pace), OF_THE_VERSION
         has = dict.fromkeys((each.name for each in cluster.machines), first)
         administrator = Administrator(course, has, self.request.daemon_json, remarks=self.docker)
@@ -96,7 +104,7 @@ class DrilledUpgrade:
             ways = WaysBack(administrator, Fairness(course, self.pace, self.requests.late), first, self.way_back)
             if ways.from_here(len(self.steps), before) and self.request.depth is Depth.FULL:
                 self._in_full(administrator, ways)
-            self.docker += [each.line for each in by_docker.in_logs(by_docker.engine_logs(cluster))]
+            self.docker += [quoted(each.line) for each in in_logs(engine_logs(cluster))]
             self.is_over = True
         except UsageProblem as problem:
             self.refused = problem.message
@@ -128,10 +136,10 @@ class DrilledUpgrade:
             self.checks, self._volumes = (*self.checks, *checks(facts, *self.request.versions[1:])), facts.volumes
             before = backed_up(course)
         except ConditionNotMet as problem:
-            require_none(cluster)
+            require_healthy_lab(cluster)
             raise UsageProblem(said("before anything was upgraded: {why}", why=first_line_of(problem))) from None
         if problems := [each.text for each in blamed(course)]:
-            require_none(cluster)
+            require_healthy_lab(cluster)
             raise UsageProblem(said("before anything was upgraded, the backup failed: {why:;}", why=problems))
         return before
 
@@ -157,16 +165,22 @@ class DrilledUpgrade:
         self.silent = load.silent(course.pulse, ended)
         try:
             with trace.step("compare the swarm with before the upgrade"):
-                self.changes += comparing.changes(course, before.state)
+                # A failure of the last step has had its deadline already.
+                seconds = 2 * SETTLE_SECONDS if self.steps and self.steps[-1].failures else RECOVERY_SECONDS
+                self.changes += comparing.changes(course, before.state, seconds=seconds)
                 self.changes += comparing.lost_volumes(course, self._volumes)
             self.compared = True
             self.crowded = comparing.crowded(placed, comparing.placements(course))
         except ConditionNotMet as problem:
             text = said("what the swarm holds cannot be read: {why}", why=first_line_of(problem))
             self.changes.append(Harm(text, waited=True))
-        if self.changes and killed(course.cast.cluster):
+        self.upgraded = self.checkpoints[-1] if self.checkpoints else None
+        try:
+            if self.changes:
+                require_healthy_lab(course.cast.cluster, [each.text for each in self.changes])
+        except LabBroken:
             self.compared, self.changes = False, []
-            require_none(course.cast.cluster)
+            raise
 
     def _moves(self, administrator: Administrator, membership: Membership) -> None:
         cluster, plays = administrator.cluster, dict[str, Machine]()
@@ -183,7 +197,7 @@ class DrilledUpgrade:
             else:
                 step = replace(step, members=membership.misnamed(), ingress=membership.without_ingress(machines))
             if step.findings:
-                require_none(cluster)
+                require_healthy_lab(cluster, step.findings.values())
             self.steps.append(step)
             self._had.append(dict(administrator.has))
             if step.problem:
@@ -194,12 +208,14 @@ class DrilledUpgrade:
         began, placed = time.time(), comparing.placements(course)
         led = leader_of(administrator.cluster) in (*names, "")  # where nobody says, it may be any of them
         calls: Sequence[Call] = ()
-        discovery = serving = ""
+        failures: dict[str, str] = {}
         with trace.phase("upgrade {machines:,} to Docker {version}", machines=machines, version=engine):
             done = administrator.change(machines, engine)
             if not done.problem:
                 calls = _calls(administrator, engine) if move.mixed else ()
-                discovery, serving = comparing.undiscovered(course), comparing.unserved(course)
+                self.docker += [quoted(each.problem) for each in calls if is_transient(each.problem)]
+                stage = said("{machines:,} to {version}", machines=names, version=engine)
+                failures = comparing.workload_failures(course, stage, began)
                 if move.pause:
                     with trace.step("pause for {seconds} s, as the plan says", seconds=move.pause):
                         time.sleep(move.pause)
@@ -212,13 +228,14 @@ class DrilledUpgrade:
             done.problem,
             load.longest(course.pulse.management, began, ended),
             load.requests(course.pulse, course.expected, began, ended, names),
-            discovery,
+            failures.get(Cause.DISCOVERY_SPLIT, ""),
             calls,
-            serving,
+            failures.get(Cause.NOT_SERVING, ""),
             comparing.moved(placed, comparing.placements(course)),
             done.exchanged,
             move.back,
             led=led,
+            failures=failures,
         )
 
     def _in_full(self, administrator: Administrator, ways: WaysBack) -> None:

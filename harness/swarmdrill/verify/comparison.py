@@ -4,15 +4,19 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
-from swarmdrill.base.errors import ConditionNotMet, LabBroken
+from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
-from swarmdrill.drill.judging.killed import is_late, require_none, silent
+from swarmdrill.drill.health import require_healthy_lab
+from swarmdrill.judge.attribution import Fault
 from swarmdrill.swarm import listing
 from swarmdrill.swarm.api.lists import CONFIGS, NETWORKS, NODES, SECRETS, SERVICES, Document, Listed, Row
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.replies import EngineError, EngineRefused
+from swarmdrill.swarm.replies import EngineError, EngineRefused, EngineSilent
 from swarmdrill.verify.report import Restored, RestoredAs
+
+# `verify` replaces the machines' addresses and image tags on purpose.
+ISOLATED = (Fault.NETWORK, Fault.IMAGE)
 
 
 def _version(document: Document) -> str:
@@ -66,17 +70,16 @@ def listings(cluster: Cluster) -> tuple[dict[str, ManagerListing], dict[str, Mes
     try:
         cluster.wait_for_each(said("every manager lists what it has"), objection, seconds=ELECTION_SECONDS)
     except ConditionNotMet:
-        require_none(cluster)
-        for problem in filter(is_late, failed.values()):
-            raise problem from None
+        require_answers(cluster)
+        for problem in failed.values():
+            if isinstance(problem, EngineSilent) and not problem.is_gone:
+                raise problem from None
     return dict(sorted(found.items())), {name: first_line_of(problem) for name, problem in sorted(failed.items())}
 
 
 def require_answers(cluster: Cluster) -> None:
-    """Raise LabBroken where an engine was killed, or runs and does not answer: it needs no leader to answer this."""
-    require_none(cluster)
-    if names := silent(cluster):
-        raise LabBroken(said("the engines of {machines:,} run and do not answer in time", machines=names))
+    """Raise LabBroken if the lab may be why a manager does not answer."""
+    require_healthy_lab(cluster, intended=ISOLATED)
 
 
 def _listing(machine: Machine) -> ManagerListing:

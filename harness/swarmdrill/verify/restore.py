@@ -1,6 +1,7 @@
 """Put backups on machines that have nothing else, start them, and compare what is there with what was in them."""
 
 import shlex
+import time
 from base64 import b64encode
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -9,15 +10,21 @@ from pathlib import Path
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet, UsageProblem
-from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
-from swarmdrill.base.waiting import Answer, Done, Never, NotYet
-from swarmdrill.drill.stage.cast import through, views
+from swarmdrill.base.errors import LabBroken, UsageProblem
+from swarmdrill.base.messages import UNSAID, Message, in_turn, said
+from swarmdrill.drill.health import drill_health
+from swarmdrill.drill.stage.cast import through
+from swarmdrill.judge.attribution import attribute
+from swarmdrill.judge.checks import SWARM_CHECKS, check_usable
+from swarmdrill.judge.observation import Baseline, Observation
+from swarmdrill.judge.reasons import Cause
+from swarmdrill.judge.recording import Recording
 from swarmdrill.judge.results import BeforeAfter, NotChecked
-from swarmdrill.observe.engine_state import swarm_state
-from swarmdrill.swarm.cluster import ELECTION_SECONDS, Cluster
+from swarmdrill.observe.observer import Observer
+from swarmdrill.observe.recovery.wait import wait_for_recovery
+from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.verify.comparison import compared, listings, require_answers
+from swarmdrill.verify.comparison import ISOLATED, compared, listings
 from swarmdrill.verify.images import ImagesHere, give_images, image_name, unpin
 from swarmdrill.verify.isolation import Traffic, isolate, traffic
 from swarmdrill.verify.packing import repacked
@@ -62,6 +69,7 @@ class RestoredBackup:
         self.services: Sequence[BeforeAfter] = ()
         self.nodes: Sequence[BeforeAfter] = ()
         self.advice: dict[str, str] = {}
+        self.recording = ""
 
     def run(self) -> None:
         """Restore, and look at what is there. Raises LabBroken where the lab cannot."""
@@ -81,7 +89,7 @@ class RestoredBackup:
                 self._unlock()
             if self._plan.forced:
                 self._force()
-            if not self._is_led():
+            if not self._recovers():
                 self.traffic = traffic(cluster)
                 return
         with trace.phase("compare what is there with the backup"):
@@ -117,24 +125,30 @@ class RestoredBackup:
         if not reply.done:
             self.problems.append(said("no cluster can be forced from it: {why}", why=reply.text))
 
-    def _is_led(self) -> bool:
-        try:
-            self._cluster.wait(said("the swarm has a leader"), self._somebody_leads, seconds=ELECTION_SECONDS)
-        except ConditionNotMet as problem:
-            require_answers(self._cluster)
-            self.problems.append(first_line_of(problem))
-            return False
-        return True
-
-    def _somebody_leads(self) -> Answer[None]:
-        """A manager names a leader; never, where every engine is inactive, locked or in error."""
-        seen = views(self._cluster)
-        if any(view.leader for view in seen):
-            return Done(None)
-        states = [swarm_state(machine.engine) for machine in self._cluster.managers]
-        if all(state.state in ("inactive", "error", "locked") for state in states):
-            return Never(said("{states:;}", states=[state.describe() for state in states]))
-        return NotYet(said("{views:;}", views=[view.describe() for view in seen]))
+    def _recovers(self) -> bool:
+        """Run the checks that need no running baseline. Return whether the swarm has a leader."""
+        nodes = {each.id: each for each in self._plan.objects if each.kind is ObjectKind.NODE}
+        restored = [nodes[each.node_id] for each in self._plan.members if each.node_id in nodes]
+        checks = SWARM_CHECKS
+        if not self._cluster.brings_workload or all(each.details["availability"] != "active" for each in restored):
+            checks = tuple(each for each in checks if each is not check_usable)
+            self.not_checked.append(
+                NotChecked(said("Scheduling a new task"), said("No restored node can run a test task"))
+            )
+        observer = Observer(self._cluster, time.time())
+        checkpoint = wait_for_recovery(said("restore"), observer, Baseline(Observation({})), checks)
+        found = checkpoint.assess()
+        why = said("A backup does not record which network paths worked")
+        self.not_checked += [*found.not_checked, NotChecked(said("Overlay traffic"), why)]
+        health = drill_health(self._cluster, intended=ISOLATED) if found.problems else None
+        self.recording = Recording((checkpoint,), health).dump()
+        if health:
+            excuses = attribute([each.cause for each in found.failures], health).why
+            if excuses or not found.failures:
+                raise LabBroken(in_turn([*excuses, *found.problems]))
+        self.problems += found.problems
+        self.advice |= {each.cause.value: each.cause.advice for each in found.failures}
+        return bool(checkpoint.observation.leader)
 
     def compare(self) -> None:
         """Compare what every manager lists with the backup. Raises LabBroken where the lab keeps one from answering."""
@@ -153,6 +167,8 @@ class RestoredBackup:
                 self.notes.append(said("{what}: that change was on its way when the backup was made", what=problem))
             elif problem:
                 self.problems.append(problem)
+                cause = Cause.OBJECTS_LOST if restored.state is RestoredAs.LOST else Cause.OBJECTS_CHANGED
+                self.advice[cause.value] = cause.advice
 
     def _try(self, services: Sequence[StoredObject], images: ImagesHere) -> None:
         """See which services run here. It changes those that pin a digest, so it comes after the comparison."""

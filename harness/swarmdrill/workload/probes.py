@@ -159,6 +159,10 @@ class Probed:
                 return seen
         return UNSAID
 
+    def unresolved(self, cluster: Cluster) -> Message:
+        """Look once for machines that cannot resolve every task by name; UNSAID if all can. Raises LabBroken."""
+        return _describe(self._look(cluster, self._found))
+
     def tasks_on(self, machine: Machine) -> tuple[ServingTask, ...]:
         """The service's containers that run on the machine and have an address. Raises EngineSilent."""
         own = [each.container for each in services.containers(machine) if each.service == self.name]

@@ -37,11 +37,13 @@ def create(
     restart_delay: int | None = None,
     oom_score: int | None = None,
     labels: Mapping[str, str] | None = None,
+    only_on_failure: bool = False,
 ) -> None:
     """`docker service create` of nginx.
 
     It has one task, so many `replicas`, or one task on every machine; one that ends or fails has a successor where the
     service is `restarted`, after `restart_delay` seconds. Its port 80 is published at `port` of the ingress mesh.
+    With `only_on_failure`, a task that exits 0 is not replaced.
     `oom_score` is how willingly the kernel ends its tasks for want of memory (--oom-score-adj, since Docker 27.0).
     Raises EngineRefused. Typed on the machine, since python-on-whales 0.81.0 cannot name a service.
     """
@@ -54,7 +56,7 @@ def create(
         *options.each("publish", [] if port is None else [f"{port}:80"]),
         *options.variables("env", environment),
         *options.variables("label", labels),
-        *options.each("restart-condition", [] if restarted else ["none"]),
+        *options.each("restart-condition", ["none"] if not restarted else ["on-failure"] if only_on_failure else []),
         *options.each("restart-delay", [] if restart_delay is None else [f"{restart_delay}s"]),
         *options.each("oom-score-adj", [] if oom_score is None else [oom_score]),
     ]
@@ -204,6 +206,19 @@ def wait_placed(
         partial(placed, cluster, through, name, holds),
         seconds=PLACED_SECONDS,
     )
+
+
+def stop_containers(cluster: Cluster, *names: str) -> None:
+    """Run `docker stop` on every running container of these services. Raises EngineError."""
+    for machine in cluster.machines:
+        if ids := [each.container for each in containers(machine) if each.service in names]:
+            machine.engine.docker("stop", *ids).or_raise()
+
+
+def stays_down(cluster: Cluster, through: Machine, name: str) -> Message:
+    """Check that no task of the service runs for three default restart delays. Raises ConditionNotMet."""
+    is_down = partial(placed, cluster, through, name, lambda found: not found)
+    return cluster.stays(said("{name} stays down", name=name), is_down, seconds=15)
 
 
 def run_everywhere(cluster: Cluster, through: Machine, name: str) -> None:

@@ -1,6 +1,6 @@
 """The judge of users' procedures on real labs: good ones pass, and each small mistake is called by its name.
 
-The cases are those of `python -m nightly.sabotage`. A change has to pass a dozen (`make judge`); the others are of the
+The cases are those of `python -m nightly.sabotage`. A change has to pass four (`make judge`); the others are of the
 night.
 """
 
@@ -11,15 +11,12 @@ from nightly.sabotage.cases import Case, cases
 from product.checkout import PROVIDER
 from swarmdrill.machines.capabilities import OWN_CLOCK, SNAPSHOTS
 
-# Three good ones, and nine mistakes. All are among the quickest: none waits for what never comes. None restores hot
-# copies of several managers: what comes of those is chance, from a swarm that is back to one that nobody leads.
-# Each line is the share of one worker, and takes about as long as the others. More workers are slower: their probes
-# take the processors.
+# None of these waits for the deadline. tests/unit/judge replays recorded observations of the others.
 CHOSEN = (
-    *("document-adds-a-variable", "tar-copies-again-while-it-runs", "api-export-secrets-removed"),
-    *("document-into-what-is-there", "tar-cut-off", "files"),
-    *("tar-all-managers-lost", "document-leaves-a-network", "export-with-an-old-secret"),
-    *("tar-leaves-its-lock", "document-killed-while-it-starts", "service-waits-for-an-answer"),
+    "tar-all-managers-lost",
+    "document-into-what-is-there",
+    "stack-never-restarted",
+    "healthy-finished-work",
 )
 ON_MACHINES = [case for case in cases() if {SNAPSHOTS, OWN_CLOCK} & set(case.needs)]
 OTHERS = [case for case in cases() if case not in ON_MACHINES and case.name not in CHOSEN]

@@ -5,7 +5,8 @@ import subprocess
 import pytest
 
 from pretended.world.shell.service import revived
-from swarmdrill.observe.vouching import FIRST_WORDS, FOREIGN_SIGNAL, LAST_WORDS, REVIVED, TOLD_TO_END
+from swarmdrill.judge.engine_log import FIRST_WORDS, FOREIGN_SIGNAL, LAST_WORDS, TOLD_TO_END
+from swarmdrill.observe.health import REVIVED
 from swarmdrill.swarm.machine import ENDED
 
 START, TOLD = f'time="x" level=info {FIRST_WORDS}', f"level=info msg=\"{TOLD_TO_END} 'terminated'\""

@@ -11,10 +11,11 @@ import pytest
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.certify import run as carry_out
-from swarmdrill.drill import doubts
 from swarmdrill.drill.outcome import Costs
 from swarmdrill.drill.request.drill_file import Disaster, Step, Targets
 from swarmdrill.drill.stage.steps import LineEnd, StepRun
+from swarmdrill.judge.attribution import LabHealth, MachineHealth
+from swarmdrill.judge.engine_log import EngineExit, ExitKind
 from swarmdrill.judge.reasons import Cause, DrillVerdict, Reason
 from swarmdrill.workload.stuck_networks import LEFT_OVER
 
@@ -30,7 +31,7 @@ class OneMachine:
     log: str = ""
     watched: str = ""
     is_away: bool = False
-    found: Mapping[str, list[str]] = field(default_factory=dict)
+    found: Mapping[str, Any] = field(default_factory=dict)
 
     @property
     def machines(self) -> list["OneMachine"]:
@@ -39,6 +40,9 @@ class OneMachine:
     @property
     def shell(self) -> Any:
         return SimpleNamespace(quietly=lambda line: self.run(line) and self.watched)
+
+    def machine(self, name):
+        return self
 
     def of_machines(self, machines: list["OneMachine"]) -> Any:
         return SimpleNamespace(machines=machines, on_each=self.on_each)
@@ -67,6 +71,7 @@ def course(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) 
             "way_back": None,
             "struck": False,
             "backups": [],
+            "checkpoints": [],
             "doubts": [],
             "watched": {},
             "images": {},
@@ -76,9 +81,14 @@ def course(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) 
 
 @pytest.fixture(autouse=True)
 def engines(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Those two have tests of their own."""
-    for name in ("killed", "silent"):
-        monkeypatch.setattr(doubts, name, lambda cluster, name=name: cluster.found.get(name, []))
+    """`read_health` has tests of its own."""
+
+    def health(machine, _):
+        return LabHealth(
+            (MachineHealth(machine.name, unreachable="cannot be reached" * machine.is_away, **machine.found),)
+        )
+
+    monkeypatch.setattr("swarmdrill.drill.health.read_health", health)
 
 
 def left_over(at: int) -> str:
@@ -89,15 +99,15 @@ def left_over(at: int) -> str:
     ("machine", "why"),
     [
         (OneMachine(is_away=True), "cannot be reached"),
-        (OneMachine(watched="1.0 up\n9.0 crashed\n"), "went off without a shutdown"),
-        (OneMachine(found={"killed": ["manager1"]}), "were killed"),
-        (OneMachine(found={"silent": ["manager1"]}), "do not answer in time"),
+        (OneMachine(watched="1.0 up\n9.0 crashed\n"), "went down without a shutdown"),
+        (OneMachine(found={"exits": (EngineExit(ExitKind.KILLED),)}), "was killed"),
+        (OneMachine(found={"silent": "timed out"}), "does not answer"),
         (OneMachine(log=left_over(THERE - 5)), "Docker itself failed"),
     ],
 )
 def test_a_doubt_makes_a_bad_verdict_unknown(machine: OneMachine, why: str) -> None:
     found = carry_out._outcome(course(machine, Cause.NOT_SERVING), Disaster.STACK_REMOVED, Costs(), 1)
-    assert (found.verdict, [why in each for each in found.remarks]) == (DrillVerdict.UNKNOWN, [True])
+    assert (found.verdict, why in found.unknown_causes[0]) == (DrillVerdict.UNKNOWN, True)
     assert [each.id for each in found.reasons] == ["not-serving"]
 
 
@@ -135,9 +145,8 @@ def test_a_drill_that_cannot_go_on_is_the_lab_s(
     monkeypatch.setattr(carry_out, "leader_of", lambda _: leader)
     drilled = course(OneMachine(), runs=runs)
     drilled.struck = struck
-    with pytest.raises(LabBroken):
-        carry_out._blame(drilled, problem(said("it does not go on")))
-    assert drilled.found == []
+    carry_out._blame(drilled, problem(said("it does not go on")))
+    assert (drilled.found, drilled.doubts) == ([], ["the drill could not go on: it does not go on"])
 
 
 @pytest.mark.parametrize(("cut_off", "cause"), [(False, Cause.NO_LEADER), (True, Cause.NODES_LOST)])

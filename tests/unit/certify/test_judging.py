@@ -10,25 +10,23 @@ import pytest
 
 from pretended.clock import PretendedTime
 from pretended.cluster import cluster, machine
-from pretended.world.deaths import Death
 from pretended.world.lab import lab
-from swarmdrill.base.errors import ConditionNotMet, LabBroken
-from swarmdrill.base.messages import UNSAID, said
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import UNSAID
 from swarmdrill.base.waiting import Clock
-from swarmdrill.drill import backup as taking
-from swarmdrill.drill.doubts import doubts
-from swarmdrill.drill.judging import objects
-from swarmdrill.drill.judging.by_docker import DockerFailure
+from swarmdrill.certify.run import unknown_causes
+from swarmdrill.drill.health import overloaded
 from swarmdrill.drill.outcome import Costs
 from swarmdrill.drill.request.drill_file import Probe, Targets
 from swarmdrill.drill.stage import steps
 from swarmdrill.drill.watch import in_containers
 from swarmdrill.drill.watch.pulse import Pulse, Sample
+from swarmdrill.judge import objects
+from swarmdrill.judge.attribution import LabHealth
 from swarmdrill.judge.reasons import Cause, Reason
+from swarmdrill.observe import observer
 from swarmdrill.observe.state import ClusterState, SwarmObject
 from swarmdrill.swarm.cluster import Cluster
-
-ALL = ("manager1", "manager2", "manager3")
 
 
 def course(machines: Cluster, *causes: Cause, **targets: int) -> Any:
@@ -41,65 +39,17 @@ def course(machines: Cluster, *causes: Cause, **targets: int) -> Any:
     )
 
 
-@pytest.mark.parametrize(("cause", "doubted"), [(Cause.NO_LEADER, 1), (Cause.NESTED_COPY, 0), (Cause.HOT_COPY, 0)])
-@pytest.mark.parametrize("death", [Death.KILLED, Death.HANGS, None])
-def test_what_a_broken_lab_can_bring_about_is_doubted(
-    cause: Cause, doubted: int, death: Death | None, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    # These machines have no watchers; test_doubts.py has one that crashed.
-    monkeypatch.setattr("swarmdrill.drill.judging.killed.written", lambda *_: [])
-    world, machines = lab(pretended_time)
-    assert [*doubts(course(machines, cause), Costs(), [], ALL)] == []
-    if death:
-        world.die("manager2", death)
-    reached = ALL if death else ("manager1", "manager3")
-    assert ["manager2" in each for each in doubts(course(machines, cause), Costs(), [], reached)] == [True] * doubted
-
-
-@pytest.mark.parametrize(("seconds", "doubted"), [([0.3], False), ([4.0, 0.3], False), ([4.0], True)])
-def test_no_leader_on_machines_that_get_no_processor_is_doubted(
-    seconds: list[float], doubted: bool, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
-) -> None:
+@pytest.mark.parametrize(("seconds", "slow"), [([0.3], False), ([4.0, 0.3], False), ([4.0], True)])
+def test_a_machine_that_is_slow_twice_is_overloaded(seconds, slow, pretended_time, monkeypatch):
     takes = chain(seconds, repeat(seconds[-1]))
-    monkeypatch.setattr("swarmdrill.drill.judging.killed.processes", lambda _: time.sleep(next(takes)) or [1])
-    monkeypatch.setattr("swarmdrill.drill.doubts.crashed", lambda *_: [])
-    monkeypatch.setattr("swarmdrill.drill.doubts.killed", lambda _: [])
+    monkeypatch.setattr("swarmdrill.drill.health.processes", lambda _: time.sleep(next(takes)) or [1])
     machines = lab(pretended_time)[1]
-    found = doubts(course(machines.of_machines(machines.managers[:1]), Cause.NO_LEADER), Costs(), [], ALL)
-    assert ["overloaded" in each for each in found] == [True] * doubted
+    assert overloaded(machines.of_machines(machines.managers[:1])) == ["manager1"] * slow
 
 
 def test_a_target_without_a_figure_is_not_met() -> None:
-    assert [*doubts(course(cluster(), rpo=60), Costs(rto=3), [], ())] == ["rpo was not measured"]
-    assert [*doubts(course(cluster(), rpo=60), Costs(rpo=3), [], ())] == []
-
-
-def test_a_swarm_that_is_not_well_after_a_backup_is_the_backup_s_doing(pretended_time: PretendedTime) -> None:
-    def never(_: float) -> None:
-        raise ConditionNotMet(said("no probe was answered"))
-
-    drilled = course(lab(pretended_time)[1])
-    drilled.wait_good = never
-    taking._settle(drilled, 2)
-    assert [(each.cause, each.text) for each in drilled.found] == [
-        (Cause.CHANGED_THE_SWARM, "after backup 2: no probe was answered")
-    ]
-
-
-@pytest.mark.parametrize(("late", "by_docker"), [("wait_good", True), ("wait_ready", False)])
-def test_networks_that_docker_cannot_make_excuse_no_member_after_a_backup(
-    late: str, by_docker: bool, pretended_time: PretendedTime, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def never(*_: object) -> None:
-        raise ConditionNotMet(said("no probe was answered"))
-
-    drilled = course(lab(pretended_time)[1])
-    drilled.wait_good = None
-    monkeypatch.setattr(drilled if late == "wait_good" else Cluster, late, never)
-    failure = DockerFailure(said("no leader"), frozenset({Cause.NOT_SERVING}))
-    monkeypatch.setattr("swarmdrill.drill.judging.by_docker.in_logs", lambda _: [failure])
-    taking._settle(drilled, 2)
-    assert (bool(drilled.doubts), bool(drilled.found)) == (by_docker, not by_docker)
+    assert [*unknown_causes(course(cluster(), rpo=60), Costs(rto=3), LabHealth(()))] == ["rpo was not measured"]
+    assert [*unknown_causes(course(cluster(), rpo=60), Costs(rpo=3), LabHealth(()))] == []
 
 
 @pytest.mark.parametrize(("has_run", "asked"), [(True, 3), (False, 10)])
@@ -138,8 +88,8 @@ def state(password: str, *, locked: bool = True) -> ClusterState:
 
 def test_a_password_that_differs_is_found_and_not_told(monkeypatch: pytest.MonkeyPatch) -> None:
     read = iter([state("hunter2"), state("hunter2"), state("hunter3")])
-    monkeypatch.setattr(objects, "state_of", lambda _: next(read))
-    before, same, after = (objects.users_state(machine("manager1")) for _ in range(3))
+    monkeypatch.setattr(observer, "state_of", lambda _: next(read))
+    before, same, after = (observer.users_state(machine("manager1")) for _ in range(3))
     assert [*objects.compare(before, same, same_ids=True)] == []
     told = [" ".join((each.text, *each.evidence)) for each in objects.compare(before, after, same_ids=True)]
     assert [("DB_PASSWORD" in each, "hunter" in each) for each in told] == [(False, False), (True, False)]

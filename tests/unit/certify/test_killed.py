@@ -7,7 +7,7 @@ from pretended.world.deaths import Death
 from pretended.world.lab import lab
 from pretended.world.world import World
 from swarmdrill.base.errors import LabBroken
-from swarmdrill.drill.judging.killed import killed, require_none
+from swarmdrill.certify.judging.killed import killed, require_none
 from swarmdrill.swarm.cluster import Cluster
 
 

@@ -3,7 +3,7 @@
 from types import SimpleNamespace
 from typing import Any
 
-from swarmdrill.drill.judging.starts import StartsSince
+from swarmdrill.drill.starts import StartsSince
 
 
 def start(time: str, entries: int) -> str:

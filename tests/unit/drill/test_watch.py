@@ -9,8 +9,7 @@ import pytest
 
 from pretended.cluster import cluster, machine
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.drill.judging.way_back import last_change
-from swarmdrill.drill.measuring import missed
+from swarmdrill.drill.measuring import last_change, missed
 from swarmdrill.drill.outcome import Costs, Outage
 from swarmdrill.drill.request.drill_file import Probe, Targets
 from swarmdrill.drill.watch import pulse as pulse_module

@@ -10,8 +10,8 @@ import pytest
 from nightly.sabotage import record
 from nightly.sabotage.cases import Case, cases
 from nightly.sabotage.record import JudgedCase
-from swarmdrill.drill.doubts import DOCKER_FAILED
 from swarmdrill.drill.request.drill_file import Disaster, read_drill
+from swarmdrill.judge.attribution import DOCKER_FAILED
 from swarmdrill.judge.reasons import Cause
 
 ALL = tuple(cases([]))

@@ -12,8 +12,8 @@ from swarmdrill.base import trace
 from swarmdrill.base.errors import ClaimRefuted, ConditionNotMet, LabBroken
 from swarmdrill.base.events import Event, Observation
 from swarmdrill.base.messages import said
+from swarmdrill.judge.volatile import OF_THE_VERSION, Field
 from swarmdrill.observe.comparison.losses import wait_named
-from swarmdrill.observe.comparison.volatile import OF_THE_VERSION, Field
 from swarmdrill.observe.state import (
     ClusterState,
     changes,

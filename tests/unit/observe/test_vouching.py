@@ -11,8 +11,9 @@ from pretended.world.deaths import Death
 from pretended.world.lab import lab
 from pretended.world.world import World
 from swarmdrill.faults import disks, engines
+from swarmdrill.judge.engine_log import FIRST_WORDS, LAST_WORDS
 from swarmdrill.machines.ssh import Completed
-from swarmdrill.observe.vouching import FIRST_WORDS, LAST_WORDS, crashes, doubts
+from swarmdrill.observe.vouching import crashes, doubts
 from swarmdrill.swarm import clock
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import ENDED, Machine, Taken
@@ -33,7 +34,7 @@ def test_a_lab_that_is_well_vouches_for_itself(there: tuple[World, Cluster]) -> 
     ("way", "words"),
     [
         (Death.UNREACHABLE, "manager2 cannot be reached by ssh"),
-        (Death.KILLED, "manager2's engine ended without a word (failed), and the scenario did not end it"),
+        (Death.KILLED, "manager2's engine was killed or stopped unexpectedly"),
         (Death.FULL_DISK, "manager2 has 0 MB left on its disk"),
         (Death.HANGS, "manager2: no end after 10 s"),
         (Death.NO_IMAGE, "manager2 has lost the image nginx:latest"),
@@ -163,7 +164,7 @@ class TestAnEngineThatEnded:
     @pytest.mark.parametrize("words", LAST_WORDS)
     def test_those_of_an_earlier_life_are_none(self, words: str) -> None:
         log = f"{FIRST_WORDS}\n{words}\n{FIRST_WORDS}\nall is well\n"
-        assert "ended without a word (failed)" in self.asked("loaded failed", log)
+        assert "was killed or stopped unexpectedly" in self.asked("loaded failed", log)
 
     @pytest.mark.parametrize("state", ["loaded activating", "loaded deactivating", "masked inactive"])
     def test_one_that_comes_or_goes_or_must_not_start_is_no_doubt(self, state: str) -> None:

@@ -35,6 +35,8 @@ TYPED = re.compile(r"(?<!service )\bdocker (?!(start|stop|restart|status)\b|&|\|
 SCALES = {"base/waiting.py", "base/clock.py", "swarm/shell.py", "swarm/engine.py", "machines/vagrant.py"}
 # And the pauses between probes, which no wait makes.
 SCALES |= {"members/upgrade.py", "drill/watch/pulse.py"}
+# A reply timeout that is applied on a node, and a grace period inside a wait.
+SCALES |= {"observe/traffic.py", "drill/recovery.py"}
 
 
 def texts_in(node: ast.AST) -> Iterator[str]:

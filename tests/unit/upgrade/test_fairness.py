@@ -1,16 +1,19 @@
 """What the lab can have brought about is not blamed on an upgrade, and what was read is not excused."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from pretended.drilled.upgrades import decided, done, step
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
-from swarmdrill.drill.judging import by_docker
-from swarmdrill.judge.reasons import Cause
-from swarmdrill.observe.state import ClusterState
+from swarmdrill.drill import docker_failures
+from swarmdrill.drill.docker_failures import in_steps
+from swarmdrill.judge.attribution import LabHealth
+from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.upgrade import comparing, fairness, load, run as carry_out
 from swarmdrill.upgrade.comparing import Harm
 from swarmdrill.upgrade.outcome import Requests
@@ -32,7 +35,7 @@ def course(*causes: Cause) -> Any:
 def test_a_busy_host_explains_only_waits(
     before: float, meanwhile: float, slow: list[str], doubt: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(fairness, "require_none", lambda _: None)
+    monkeypatch.setattr(fairness, "require_healthy_lab", lambda *_: None)
     monkeypatch.setattr(fairness, "overloaded", lambda _: slow)
     monkeypatch.setattr(load, "requests", lambda *_: Requests(9, late=meanwhile))
     busy = fairness.Fairness(course(), 1, before)
@@ -48,41 +51,25 @@ def test_what_a_restore_is_blamed_for_was_waited_for_or_read() -> None:
 
 
 def test_a_failure_of_dockers_own_explains_only_what_it_can(monkeypatch: pytest.MonkeyPatch) -> None:
-    failure = by_docker.DockerFailure(said("an interface is in the way"), frozenset({Cause.NOT_SERVING}))
-    monkeypatch.setattr(by_docker, "engine_logs", lambda _: {})
-    monkeypatch.setattr(by_docker, "in_logs", lambda _: [failure])
+    failure = docker_failures.DockerFailure(said("an interface is in the way"), frozenset({Cause.NOT_SERVING}))
+    monkeypatch.setattr(fairness, "drill_health", lambda _, __, runs: LabHealth((), (failure, *in_steps(runs))))
     fairness.require_sound_docker(course(Cause.NOT_SERVING, Cause.OBJECTS_LOST), [])
     with pytest.raises(LabBroken, match="an interface is in the way"):
         fairness.require_sound_docker(course(Cause.NOT_SERVING), [])
     cut: Any = SimpleNamespace(done=False, step=SimpleNamespace(allow_failure=False), phase="restore", machine="m")
-    cut.result = SimpleNamespace(output=by_docker.CUT_ELECTION)
+    cut.result = SimpleNamespace(output=docker_failures.CUT_ELECTION)
     fairness.require_sound_docker(course(Cause.STEP_FAILED), [])
-    with pytest.raises(LabBroken, match=by_docker.CUT_ELECTION):
+    with pytest.raises(LabBroken, match=docker_failures.CUT_ELECTION):
         fairness.require_sound_docker(course(Cause.STEP_FAILED), [cut])
 
 
-@pytest.mark.parametrize(
-    ("listed", "state", "harm"),
-    [
-        ("m", "ready", LOST),
-        ("m", "down", Harm(said("m is down"), waited=True)),
-        ("n", "ready", Harm(said("m is no member of the swarm"))),
-    ],
-)
-def test_a_canary_and_a_member_that_has_gone_are_read(
-    listed: str, state: str, harm: Harm, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    node, drilled = SimpleNamespace(hostname=listed, state=state, reachability="", availability="active"), course()
-    drilled.cast.cluster = SimpleNamespace(machines=[SimpleNamespace(name="m")], wait=lambda *_, **__: None)
-    drilled.service, drilled.canaries = None, SimpleNamespace(wrong=lambda *_: [("m", LOST.text)])
-    for name, answer in {"members": [node], "led_first": None, "undiscovered": "", "active": None}.items():
-        monkeypatch.setattr(comparing, name, lambda _, answer=answer: answer)
-    assert [*comparing._not_running(drilled, ClusterState(()))] == [harm]
+def test_a_conclusive_failure_is_not_excused_as_a_wait():
+    down = Reason(Cause.NODES_LOST, said("m is down"))
+    assert (Harm.of(down).waited, Harm.of(replace(down, final_after=10)).waited) == (True, False)
 
 
 def test_what_a_killed_engine_may_have_changed_is_not_said_to_be_as_before(monkeypatch: pytest.MonkeyPatch) -> None:
     answers: dict[object, dict[str, object]] = {
-        carry_out: {"killed": ["manager1"], "require_none": None},
         carry_out.Membership: {"now": None},
         carry_out.DrilledUpgrade: {"_moves": None},
         comparing: {"placements": {}, "changes": [LOST], "lost_volumes": []},
@@ -90,8 +77,10 @@ def test_what_a_killed_engine_may_have_changed_is_not_said_to_be_as_before(monke
     }
     for owner, named in answers.items():
         for name, answer in named.items():
-            monkeypatch.setattr(owner, name, lambda *_, answer=answer: answer)
+            monkeypatch.setattr(owner, name, lambda *_, answer=answer, **__: answer)
     upgrade = done(steps=[step(requests=Requests(900, 12, elsewhere=2))])
-    upgrade._forward(SimpleNamespace(course=course()), SimpleNamespace(state=None))  # type: ignore[arg-type]
+    monkeypatch.setattr(carry_out, "require_healthy_lab", Mock(side_effect=LabBroken))
+    with pytest.raises(LabBroken):
+        upgrade._forward(SimpleNamespace(course=course()), SimpleNamespace(state=None))  # type: ignore[arg-type]
     found = decided(upgrade)
     assert (found.compared, found.changes, found.requests.elsewhere) == (False, [], 2)

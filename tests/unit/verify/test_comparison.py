@@ -53,7 +53,7 @@ def compared(change: Callable[[PretendedEngine], object], *unsettled: str) -> Re
 
 @pytest.fixture(autouse=True)
 def nobody_is_killed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(comparison, "require_none", lambda _: None)
+    monkeypatch.setattr(comparison, "require_answers", lambda _: None)
 
 
 def test_the_same_is_the_same() -> None:
@@ -115,19 +115,10 @@ def test_a_manager_that_is_late_is_the_lab_s_fault() -> None:
         compared(lambda engine: engine.fails("context deadline exceeded"))
 
 
-def test_without_a_leader_only_a_late_engine_is_the_lab_s_fault() -> None:
-    engine = PretendedEngine("manager1")
-    engine.fails("Cannot connect to the Docker daemon")
-    comparison.require_answers(managers({"manager1": engine}))
-    engine.fails("context deadline exceeded")
-    with pytest.raises(LabBroken, match="manager1"):
-        comparison.require_answers(managers({"manager1": engine}))
-
-
 def test_a_manager_that_was_killed_is_the_lab_s_fault(monkeypatch: pytest.MonkeyPatch) -> None:
     def killed(_: object) -> None:
         raise LabBroken
 
-    monkeypatch.setattr(comparison, "require_none", killed)
+    monkeypatch.setattr(comparison, "require_answers", killed)
     with pytest.raises(LabBroken):
         compared(lambda engine: engine.fails("Cannot connect to the Docker daemon"))

@@ -6,6 +6,7 @@ Exit status: 0 where every bad one was caught with its reason and no good one re
 """
 
 import argparse
+import gzip
 import json
 import subprocess
 import sys
@@ -19,9 +20,12 @@ from typing import Any
 from nightly.sabotage import record
 from nightly.sabotage.cases import ROOT, Case, cases, provider
 from nightly.sabotage.record import JudgedCase
+from swarmdrill.judge import recording
 
 WORK = ROOT / ".swarmdrill" / "sabotage"
 SECONDS = 1200
+FIXTURES = ROOT / "tests" / "unit" / "judge" / "recordings"
+RESULT = "result.json"
 
 
 def drill(case: Case) -> JudgedCase:
@@ -62,23 +66,43 @@ def drill(case: Case) -> JudgedCase:
     )
 
 
+def earlier_result(case: Case) -> JudgedCase | None:
+    """Return the result of the case's last finished run here, whether it was right or wrong."""
+    return next(iter(record.kept(WORK / case.name / RESULT)), None)
+
+
+def save_fixture(name: str) -> None:
+    """Keep a case's observations, for the unit tests to judge again."""
+    FIXTURES.mkdir(parents=True, exist_ok=True)
+    observed = (WORK / name / "reports" / recording.FILE).read_bytes()
+    (FIXTURES / f"{name}.json.gz").write_bytes(gzip.compress(observed, mtime=0))
+
+
 def main() -> int:
     """Drill them side by side; say how many were judged rightly."""
     parser = argparse.ArgumentParser(prog="python -m nightly.sabotage", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these")
     parser.add_argument("--side-by-side", type=int, default=3, help="how many at the same time (default 3)")
     parser.add_argument("--docs", action="store_true", help="keep what was found, for docs/procedures.md")
+    parser.add_argument("--resume", action="store_true", help="skip cases that have a result here or a fixture")
+    parser.add_argument("--fixtures", action="store_true", help="save correctly judged cases as replay fixtures")
     options = parser.parse_args()
     try:
         lacking = [(case, case.lacking()) for case in cases(options.names)]
     except KeyError as name:
         parser.error(f"there is no case {name}")
     print(*(f"- {case.name} is not drilled: {why}\n" for case, why in lacking if why), sep="", end="")
-    results = []
+    todo, results = [case for case, why in lacking if not why], []
+    if options.resume:
+        results = [*filter(None, map(earlier_result, todo))]
+        todo = [case for case in todo if not earlier_result(case) and not (FIXTURES / f"{case.name}.json.gz").exists()]
     with ThreadPoolExecutor(options.side_by_side) as pool, ExitStack() as ending:
         ending.callback(pool.shutdown, cancel_futures=True)  # else it would go on for hours after Ctrl-C
-        for done in as_completed([pool.submit(drill, case) for case, why in lacking if not why]):
-            results.append(done.result())
+        for done in as_completed([pool.submit(drill, case) for case in todo]):
+            results.append(judged := done.result())
+            (WORK / judged.case / RESULT).write_bytes(record.STORED.dump_json((judged,)))
+            if options.fixtures and not judged.problem:
+                save_fixture(judged.case)
             if options.docs:
                 record.keep(results[-1:])
     print(*record.rates(results), sep="\n")

@@ -60,7 +60,9 @@ class Case:
         found = {each["id"] for each in reasons}
         heavy = {each["id"] for each in reasons if each["severity"] != "warning"}
         if verdict == "unknown":
-            return f"unknown: {'; '.join(certificate['disasters'][0]['remarks'])}"
+            disaster = certificate["disasters"][0]
+            why = disaster.get("unknown_causes") or disaster["remarks"]
+            return f"unknown: {'; '.join(why)}"
         if missing := sorted(set(self.expect) - found):
             return f"not caught: {', '.join(missing)}; found {', '.join(sorted(found)) or 'nothing'}"
         if unnamed := [name for name in self.names if not any(name in each["text"] for each in reasons)]:

@@ -16,8 +16,8 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.stored import OPEN, Text
 from swarmdrill.base.text import between
-from swarmdrill.drill.doubts import DOCKER_FAILED
 from swarmdrill.host import facts
+from swarmdrill.judge.attribution import DOCKER_FAILED
 
 KEPT = ROOT / "docs" / "measured" / "judge.json"
 PAGE = ROOT / "docs" / "procedures.md"

@@ -13,6 +13,7 @@ from swarmdrill.cli.backups import unlock
 from swarmdrill.cli.procedures.shape import require_whole
 from swarmdrill.drill.job import Job
 from swarmdrill.drill.request.image_archives import require_loadable
+from swarmdrill.judge.recording import write_recordings
 from swarmdrill.machines import registry, subnets
 from swarmdrill.verify.plan import RestorePlan, crowded, unsettled
 from swarmdrill.verify.report import BackupVerdict, Verification
@@ -45,6 +46,7 @@ def restore(
         # The scenario returns what is wrong with a backup. Where it fails itself, nothing is known.
         is_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
         return _unknown(offline, why), ExitStatus.LAB_BROKE if is_verdict else status
+    write_recordings(settings.reports_dir, [job.results[0].recording])
     found = _with_restored(offline, job.results[0])
     return found, found.verdict.status
 

@@ -26,6 +26,7 @@ from swarmdrill.drill.request.drill_file import Disaster, ReadDrill, read_drill
 from swarmdrill.drill.request.fields import MACHINE_NAME, On
 from swarmdrill.fleet import batch, job_seconds
 from swarmdrill.judge.reasons import DrillVerdict
+from swarmdrill.judge.recording import write_recordings
 from swarmdrill.report import summary
 
 __getattr__ = released_names(__name__)
@@ -132,6 +133,7 @@ def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
         previous=previous,
         errors=job.errors,
     )
+    write_recordings(settings.reports_dir, (each.recording for each in job.results))
     dropped = files.dropped([found], settings.reports_dir, *arguments.batch_dir).get(found.name, ())
     files.write(found, settings.reports_dir, key, languages.chosen(None))
     if dropped:

@@ -41,17 +41,35 @@ $shape
 # A step is a shell line, run as root: on managers, workers, all, leader, followers, any-follower, client, or manager1;
 # together, one-by-one, or rolling: one after another, each when all nodes are ready again.
 backup:
+  # Swarm may not restart a service with restart condition on-failure or none after Docker has stopped it.
+  # List those that are running now. Finished one-shot tasks are left out, so that they do not run again.
+  - run: |
+      set -e
+      for service in $$(docker service ls -q); do
+        condition=$$(docker service inspect -f '{{.Spec.TaskTemplate.RestartPolicy.Condition}}' "$$service")
+        running=$$(docker service ps -q -f desired-state=running "$$service")
+        if [ "$$condition" != any ] && [ -n "$$running" ]; then echo "$$service"; fi
+      done > /srv/restart-services
+    on: manager1
   - run: systemctl stop docker.socket docker
   - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
   - run: systemctl start docker
+  # A new task can start on another node: pin services with local volumes by a placement constraint.
+  - run: &restart-services |
+      for service in $$(cat /srv/restart-services); do
+        until docker service update --force --detach "$$service"; do sleep 2; done
+      done
+    on: manager1
 
 # What is carried off each machine after a backup, and laid there again before the restore.
-keep: [/srv/backup]
+keep: [/srv/backup, /srv/restart-services]
 
 restore:
   - run: systemctl stop docker.socket docker
   - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm
   - run: systemctl start docker
+  - run: *restart-services
+    on: manager1
 
 # Each is a drill of its own. There are also secrets-removed, one-manager-lost, quorum-lost, new-machines, bad-update
 # and swarm-left.

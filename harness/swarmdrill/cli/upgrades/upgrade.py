@@ -18,6 +18,7 @@ from swarmdrill.cli.upgrades import matrix, options, trials
 from swarmdrill.cli.upgrades.trials import STATUSES
 from swarmdrill.drill.job import Job
 from swarmdrill.fleet import batch
+from swarmdrill.judge.recording import Recording, write_recordings
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
 from swarmdrill.upgrade.asked import AskedUpgrade
@@ -90,6 +91,7 @@ def _drill(arguments: argparse.Namespace, asked: AskedUpgrade, shape: Settings, 
     around = Circumstances(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
     found = outcome(done, decide(done, broke), around)
     page.write(found, shape.reports_dir, key)
+    write_recordings(shape.reports_dir, [Recording(tuple(done.checkpoints)).dump()])
     print(*map(localized, page.lines(found, shape.reports_dir)), sep="\n")
     return STATUSES[found.verdict]
 

@@ -4,22 +4,18 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from urllib.parse import urlsplit
 
-from swarmdrill.base import trace
-from swarmdrill.base.messages import Message, in_turn, said
+from swarmdrill.base.messages import in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.drill.request.compose_file import ComposeFile, PublishedPort
 from swarmdrill.drill.request.drill_file import Probe, ReadDrill
 from swarmdrill.drill.request.fields import MACHINE_NAME
 from swarmdrill.drill.request.image_archives import require_loadable
 from swarmdrill.drill.watch.pulse import ON, OWN, Sample, Samples
-from swarmdrill.swarm.api.lists import SERVICES
+from swarmdrill.judge.observation import ProbeResult
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.replies import EngineError, EngineRefused
-from swarmdrill.workload.services import Running, what_runs
-from swarmdrill.workload.stuck_networks import task_errors
+from swarmdrill.workload.services import Running
 
 _PORTS = {"http": 80, "https": 443}
-TIMETABLE_SECONDS = 60
 
 
 def port_of(probe: Probe) -> int:
@@ -62,18 +58,6 @@ def require_reachable(drill: ReadDrill, stacks: Mapping[str, ComposeFile], *, me
             )
 
 
-def all_run(cluster: Cluster) -> Answer[Running]:
-    """Each machine's own engine runs a container for every task that should run, and there is one for every service."""
-    found = _seen(cluster)
-    if not isinstance(found, Done):
-        return found
-    running, idle = found.value
-    missing = running.tasks - {each.task for each in running.containers}
-    if not missing and not idle:
-        return Done(running)
-    return NotYet(in_turn([_why_idle(cluster, name) for name in idle], none=said("{n} tasks start", n=len(missing))))
-
-
 def images(cluster: Cluster, running: Running) -> dict[str, str]:
     """The ids of the images that the user's tasks run, by the names that their services have for them."""
     found, why = dict[str, str](), said("see which images the tasks run")
@@ -85,53 +69,6 @@ def images(cluster: Cluster, running: Running) -> dict[str, str]:
             lines = machine.engine.docker(*words, why=why).stdout.splitlines()
             found |= {name: id_ for name, _, id_ in (line.partition(" ") for line in lines) if id_}
     return found
-
-
-def none_idle(cluster: Cluster) -> Answer[None]:
-    """Every service of the user's that should have a task at any time has one that runs somewhere."""
-    found = _seen(cluster)
-    if not isinstance(found, Done):
-        return found
-    idle = [name for name in found.value[1] if not name.startswith(OWN)]
-    return NotYet(in_turn(_why_idle(cluster, name) for name in idle)) if idle else Done(None)
-
-
-def _seen(cluster: Cluster) -> Answer[tuple[Running, list[str]]]:
-    """What runs, and the services of which nothing does although they should have a task at any time."""
-    found = what_runs(cluster, cluster.managers[0])
-    if not isinstance(found, Done):
-        return found
-    try:
-        return Done((found.value, [name for name in _always_running(cluster) if not found.value.placement(name)]))
-    except EngineRefused as problem:  # the leader has changed since
-        return NotYet(problem.message)
-
-
-def _always_running(cluster: Cluster) -> list[str]:
-    """The services that should have a task at any time: no jobs, none without replicas, none whose tasks may end.
-
-    One whose tasks are started again after a minute or more has a timetable.
-    """
-    why, found = said("list the services"), []
-    with trace.private():
-        services = cluster.client.listed(SERVICES.whole, why=why).documents()
-    for each in services:
-        spec = each["Spec"]
-        policy = spec["TaskTemplate"].get("RestartPolicy") or {}
-        always = policy.get("Condition", "any") == "any" and policy.get("Delay", 0) < TIMETABLE_SECONDS * 10**9
-        wanted = "Global" in spec["Mode"] or spec["Mode"].get("Replicated", {}).get("Replicas", 0)
-        if wanted and always:
-            found.append(spec["Name"])
-    return found
-
-
-def _why_idle(cluster: Cluster, service: str) -> Message:
-    try:
-        errors = task_errors(cluster.managers[0], service)
-    except EngineError as problem:
-        return problem.message
-    why = next(iter(errors.values()), "")
-    return said("{service} does not run: {why}", service=service, why=why) if why else said("{s} starts", s=service)
 
 
 def expected_good(
@@ -164,6 +101,16 @@ def _good(latest: Mapping[str, Sample], expected: Mapping[str, int]) -> dict[str
         name: sum(each.good for asked, each in latest.items() if asked == name or asked.startswith(f"{name}{ON}"))
         for name in expected
     }
+
+
+def probe_results(samples: Samples, expected: Mapping[str, int]) -> dict[str, ProbeResult]:
+    """Summarise the latest answers to each probe."""
+    latest, found = {name: answers[-1] for name, answers in samples.items() if answers}, {}
+    for name, good in _good(latest, expected).items():
+        own = {asked: each for asked, each in latest.items() if asked == name or asked.startswith(f"{name}{ON}")}
+        problems = {asked[len(name + ON) :]: each.problem for asked, each in own.items() if not each.good}
+        found[name] = ProbeResult(good, expected[name], problems)
+    return found
 
 
 def good_now(samples: Samples, expected: Mapping[str, int]) -> Answer[None]:

@@ -1,6 +1,6 @@
 """What a state has beside what users set: where tasks run, and what a service was before."""
 
-from swarmdrill.observe.comparison.volatile import Field
+from swarmdrill.judge.volatile import Field
 
 # Used beside `volatile.VOLATILE` to compare a swarm with its state several disasters ago.
 OF_SERVICES = (

@@ -6,7 +6,7 @@ from functools import partial
 
 from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
-from swarmdrill.observe.comparison.volatile import Field
+from swarmdrill.judge.volatile import Field
 from swarmdrill.observe.state import (
     SETTLED_SECONDS,
     VXLAN,

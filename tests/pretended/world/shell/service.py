@@ -11,7 +11,7 @@ from pretended.world.lies import Lie
 from pretended.world.orchestrator import SERVICE
 from pretended.world.shell.line import line
 from swarmdrill.backup.layout import DATA_ROOT, WAL
-from swarmdrill.observe.vouching import EXHAUSTED, FIRST_WORDS, FOREIGN_SIGNAL, LAST_WORDS, TOLD_TO_END
+from swarmdrill.judge.engine_log import EXHAUSTED, FIRST_WORDS, FOREIGN_SIGNAL, LAST_WORDS, TOLD_TO_END
 from swarmdrill.swarm.machine import ENDED
 from swarmdrill.workload.stuck_networks import FORGET
 

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from swarmdrill.observe.comparison.differences import SHORT, Difference, differences
+from swarmdrill.judge.differences import SHORT, Difference, differences
 
 
 @pytest.mark.parametrize(

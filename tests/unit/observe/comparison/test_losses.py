@@ -8,9 +8,9 @@ from pretended.cluster import machine
 from pretended.engine import PretendedEngine
 from pretended.inspected.swarm import PretendedSwarm
 from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.judge.volatile import Field
 from swarmdrill.observe.comparison import losses
 from swarmdrill.observe.comparison.losses import Loss, expect_named, type_all
-from swarmdrill.observe.comparison.volatile import Field
 from swarmdrill.swarm.replies import EngineRefused
 
 DRAIN = Loss(("node/manager2 Spec.Availability",), ("node update drain",), ("node update active",))

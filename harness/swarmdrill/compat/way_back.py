@@ -1,22 +1,19 @@
-"""Waits for what a restore should bring: a leader, all members, users who are served; not for what never can come.
-
-Nothing here repairs: engines are asked at the harness's own socket, and in a container only where its engine runs.
-"""
+"""The released waits for single phases. `observe.recovery.wait` supersedes them."""
 
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
-from itertools import pairwise
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.events import Span
 from swarmdrill.base.messages import Message, first_line_of, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, Never, NotYet
+from swarmdrill.compat.serving import none_idle
 from swarmdrill.drill.stage.cast import leading, views
-from swarmdrill.drill.watch.pulse import OWN, Pulse, Sample
-from swarmdrill.drill.watch.serving import good_now, none_idle
+from swarmdrill.drill.watch.pulse import OWN, Pulse
+from swarmdrill.drill.watch.serving import good_now
 from swarmdrill.observe.engine_state import processes, swarm_state
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, READY_SECONDS, Cluster
 from swarmdrill.swarm.machine import Machine
@@ -157,12 +154,3 @@ def led_first(cluster: Cluster) -> Cluster:
     """The same machines, the leader first: it is managed through that, and others may be no members any more."""
     leader = leading(cluster)
     return cluster.of_machines(sorted(cluster.machines, key=lambda machine: machine != leader))
-
-
-def last_change(samples: Sequence[Sample]) -> float:
-    """When the answer came with which a probe was good for good; the first sample's time where it always was."""
-    last = samples[0].at if samples else 0.0
-    for before, after in pairwise(samples):
-        if after.good and not before.good:
-            last = after.at + after.late + after.took
-    return last

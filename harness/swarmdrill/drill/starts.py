@@ -29,6 +29,15 @@ class StartsSince:
         """The managers that were put back as a whole, as to a snapshot: their logs lack lines. Raises LabBroken."""
         return [name for name, log in _logged(self.cluster).items() if not log.startswith(self.earlier[name])]
 
+    def unrestored(self, newest: tuple[int, int]) -> Mapping[str, bool]:
+        """Return the managers that never started before this term and index, and whether each restarted at all."""
+        put_back = self.put_back()
+        return {
+            name: bool(found)
+            for name, found in self.read().items()
+            if name not in put_back and all((each.last_term, each.last_index) >= newest for each in found)
+        }
+
     def first_with_a_log(self) -> Mapping[str, StartPosition]:
         """Where the log of each manager stood at its first start since; not of one without any. Raises LabBroken."""
         with_log = {name: [each for each in found if each.last_index] for name, found in self.read().items()}

@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
 
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, said
 from swarmdrill.drill.stage.steps import StepRun
-from swarmdrill.judge.reasons import Cause
-from swarmdrill.observe.vouching import FIRST_WORDS
+from swarmdrill.judge.attribution import DockerFailure
+from swarmdrill.judge.engine_log import FIRST_WORDS, logged_at
+from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.swarm import clock
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
@@ -19,17 +19,9 @@ CUT_ELECTION = "node lost leader status"
 # An interface that was in the way is removed within seconds: it explains nothing, unless it is back.
 STILL_SECONDS = 30
 # What an engine that cannot make its networks can bring about.
-_WITHOUT_NETWORKS = frozenset({Cause.NOT_SERVING, Cause.DISCOVERY_SPLIT})
+_WITHOUT_NETWORKS = frozenset({Cause.NOT_SERVING, Cause.SERVICE_DEGRADED, Cause.DISCOVERY_SPLIT, Cause.NETWORK_BROKEN})
 # What a restore leaves that ends at a refused command.
 _HALF_RESTORED = _WITHOUT_NETWORKS | {Cause.STEP_FAILED, Cause.NODES_LOST, Cause.OBJECTS_LOST}
-
-
-@dataclass(frozen=True)
-class DockerFailure:
-    """A line that says so, and the reasons that it `explains`: none where it was over before the judge looked."""
-
-    line: Message
-    explains: frozenset[Cause] = frozenset()
 
 
 @dataclass(frozen=True)
@@ -61,10 +53,10 @@ def in_logs(logs: Mapping[str, EngineLog]) -> Iterator[DockerFailure]:
     """
     for name, log in logs.items():
         if in_the_way := [line for line in log.text.splitlines() if LEFT_OVER in line]:
-            lasts = 0 <= log.read_at - _time_of(in_the_way[-1]) <= STILL_SECONDS
+            lasts = 0 <= log.read_at - logged_at(in_the_way[-1]) <= STILL_SECONDS
             yield DockerFailure(_told(name, in_the_way[-1]), _WITHOUT_NETWORKS if lasts else frozenset())
         refused = [line for line in log.text.rpartition(FIRST_WORDS)[2].splitlines() if DETACHED in line]
-        if refused and abs(_time_of(refused[-1]) - _time_of(refused[0])) > STILL_SECONDS:
+        if refused and abs(logged_at(refused[-1]) - logged_at(refused[0])) > STILL_SECONDS:
             yield DockerFailure(_told(name, refused[-1]), _WITHOUT_NETWORKS)
 
 
@@ -81,16 +73,14 @@ def in_steps(runs: Sequence[StepRun]) -> Iterator[DockerFailure]:
             yield DockerFailure(said("{machine}: {line}", machine=run.machine, line=line), _HALF_RESTORED)
 
 
-def explained(blamed: set[Cause], failures: Sequence[DockerFailure]) -> bool:
-    """Whether Docker can have brought about all that is `blamed`; a missed target may come on top of it."""
-    causes = {cause for each in failures for cause in each.explains}
-    return bool(blamed & causes) and blamed <= {*causes, Cause.TARGET_MISSED}
+def in_tasks(reasons: Sequence[Reason]) -> Iterator[DockerFailure]:
+    """Find services that are down only because Docker failed to start a task and the restart policy allows no other."""
+    for cause in (Cause.NOT_SERVING, Cause.SERVICE_DEGRADED):
+        found = [each for each in reasons if each.cause is cause]
+        if all(is_transient(each.text) for each in found):
+            yield from (DockerFailure(each.text, frozenset({cause})) for each in found)
 
 
-def _time_of(line: str) -> float:
-    """When an engine logged a line, in seconds since the epoch; 0 where it does not say."""
-    written = line.removeprefix('time="').partition('"')[0]
-    try:
-        return datetime.fromisoformat(written).timestamp()
-    except ValueError:
-        return 0.0
+def is_transient(task_error: str) -> bool:
+    """Whether a task failed on Docker's race in remounting its secrets directory, which no procedure causes."""
+    return "unable to remount dir as readonly" in task_error and "device or resource busy" in task_error

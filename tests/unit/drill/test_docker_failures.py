@@ -6,12 +6,13 @@ import pytest
 
 from swarmdrill.base.messages import UNSAID
 from swarmdrill.drill import measuring
-from swarmdrill.drill.judging.by_docker import CUT_ELECTION, STILL_SECONDS, EngineLog, explained, in_logs, in_steps
+from swarmdrill.drill.docker_failures import CUT_ELECTION, STILL_SECONDS, EngineLog, in_logs, in_steps
 from swarmdrill.drill.outcome import Costs, Outage
 from swarmdrill.drill.request.drill_file import Step, Targets
 from swarmdrill.drill.stage.steps import LineEnd, StepRun
+from swarmdrill.judge.attribution import explained
+from swarmdrill.judge.engine_log import FIRST_WORDS
 from swarmdrill.judge.reasons import Cause
-from swarmdrill.observe.vouching import FIRST_WORDS
 from swarmdrill.workload.stuck_networks import DETACHED, LEFT_OVER
 
 READ_AT = 1000 + STILL_SECONDS

@@ -1,31 +1,15 @@
-"""What of the user's is on a swarm, and what became of it: his objects by kind and name, and the swarm's members."""
+"""Compares the objects and node settings of two swarm states."""
 
-import hmac
-import secrets
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import replace
 from typing import Any
 
-from swarmdrill.base import trace
 from swarmdrill.base.messages import Message, said
-from swarmdrill.drill.watch.pulse import OWN
+from swarmdrill.judge.differences import differences
 from swarmdrill.judge.reasons import Cause, Reason
-from swarmdrill.observe.comparison.differences import differences
-from swarmdrill.observe.comparison.history import OF_SERVICES
-from swarmdrill.observe.comparison.volatile import Field
-from swarmdrill.observe.state import VXLAN, ClusterState, SwarmObject, state_of
-from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.machine import Machine
-from swarmdrill.swarm.views import NodeView
+from swarmdrill.judge.state import VXLAN, ClusterState, SwarmObject
+from swarmdrill.judge.volatile import Field
 
-# Beside what `observe.state` leaves out.
-_OF_HISTORY = (
-    *OF_SERVICES,
-    Field("node", "ManagerStatus", "is compared by who is a member"),
-    Field("node", "Status", "is compared by who is a member"),
-    Field("node", "Description", "is the machine's, which may be a new one"),
-)
 _OF_A_NEW_OBJECT = (
     Field("", "ID", "is drawn anew"),
     Field("", "Id", "is drawn anew"),
@@ -36,47 +20,6 @@ _OF_A_NEW_OBJECT = (
 )
 _ID = "ID"
 _SHOWN = 3
-# It ends with this process, so nobody can try out what a digest is of.
-_KEY = secrets.token_bytes()
-
-
-def users_state(manager: Machine) -> ClusterState:
-    """What a manager holds of the user's, and of the swarm itself. Raises ConditionNotMet where it cannot be read.
-
-    It has digests in the place of what configs and variables hold, and no report gets the engine's answers.
-    """
-    with trace.private():
-        state = state_of(manager.engine).without(_OF_HISTORY)
-    own = (each for each in state.objects if not each.name.startswith(OWN))
-    return ClusterState(tuple(replace(each, fields=_veiled(each.fields)) for each in own))
-
-
-def _veiled(value: Any, field: str = "") -> Any:
-    """The same with a digest for each text that can be a password; `field` is the name under which it stands."""
-    if isinstance(value, Mapping):
-        return {name: _veiled(each, name) for name, each in value.items()}
-    if isinstance(value, list):
-        return [_veiled(each, field) for each in value]
-    if isinstance(value, str) and field in ("Env", "Data"):
-        name = value.partition("=")[0] + "=" if field == "Env" else ""
-        return f"{name}<digest {hmac.new(_KEY, value.encode(errors='replace'), 'sha256').hexdigest()[:12]}>"
-    return value
-
-
-def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
-    """A digest of what each secret holds, by its name, where a container uses it: no manager tells it.
-
-    It is read where an engine mounts it, so that nothing runs in a container; what it is never leaves this process.
-    """
-    files = "/var/lib/docker/containers/*/mounts/secrets/*"
-    command = f"for file in {files}; do [ ! -f $file ] || sha256sum $file; done"
-    names = {each.id: each.name for each in state.beginning("secret/")}
-    found = {}
-    for text in cluster.on_each(lambda machine: machine.shell.quietly(command), cluster.machines).values():
-        for line in text.splitlines():
-            digest, _, path = line.partition("  ")
-            found[path.rpartition("/")[2]] = digest
-    return {names[id_]: digest for id_, digest in found.items() if id_ in names}
 
 
 def compare(before: ClusterState, after: ClusterState, *, same_ids: bool) -> Iterator[Reason]:
@@ -144,6 +87,14 @@ def changed_by_backup(before: ClusterState, after: ClusterState, which: int) -> 
         yield Reason(Cause.CHANGED_THE_SWARM, what, reason.machine, evidence=reason.evidence)
 
 
+def new_members(before: ClusterState, now: ClusterState, replaced: Collection[str] = ()) -> Iterator[Message]:
+    """Describe nodes that are new or have a new id (swarmkit#2284), except those `replaced` on purpose."""
+    known = {each.id for each in before.beginning("node/")}
+    for node in now.beginning("node/"):
+        if node.id not in known and node.name not in replaced:
+            yield said("{machine} is a member as {id}, which it was not before", machine=node.name, id=node.id)
+
+
 def _changed_members(before: ClusterState, after: ClusterState) -> Iterator[Reason]:
     """The machines that the swarm lists more or less often than before."""
     was, now = (Counter(each.name for each in state.beginning("node/")) for state in (before, after))
@@ -151,33 +102,6 @@ def _changed_members(before: ClusterState, after: ClusterState) -> Iterator[Reas
         if was[name] != now[name]:
             text = said("{machine} was listed {was} times, is {now} times", machine=name, was=was[name], now=now[name])
             yield Reason(Cause.NODES_LOST, text, name)
-
-
-def lost_nodes(
-    before: ClusterState, nodes: Sequence[NodeView], members: Sequence[Machine], former: Mapping[str, str]
-) -> Iterator[Reason]:
-    """The machines that were members and are none now, or not as they were; `former` has the old name by the new one.
-
-    One that is a member under a new id is no loss where it is listed once.
-    """
-    availability = {each.name: each.fields["Spec"].get("Availability") for each in before.beginning("node/")}
-    for machine in members:
-        listed = [node for node in nodes if node.hostname == machine.name]
-        left = [node for node in nodes if node.hostname == former.get(machine.name)]
-        problem = None
-        if not listed:
-            problem = said("{machine} is no member of the swarm", machine=machine)
-        elif len(listed) > 1:
-            problem = said("{machine} is listed {number} times", machine=machine, number=len(listed))
-        elif left:
-            problem = said("{old} is still listed, which {machine} stands for", old=left[0].hostname, machine=machine)
-        elif listed[0].state != "ready" or listed[0].reachability not in ("reachable", ""):
-            state = ", ".join(filter(None, (listed[0].state, listed[0].reachability)))
-            problem = said("{machine} is {state}", machine=machine, state=state)
-        elif listed[0].availability != availability.get(former.get(machine.name, machine.name), "active"):
-            problem = said("{machine} is set to {what}", machine=machine, what=listed[0].availability)
-        if problem:
-            yield Reason(Cause.NODES_LOST, problem, machine.name)
 
 
 def changed_nodes(before: ClusterState, after: ClusterState, former: Mapping[str, str]) -> Iterator[Reason]:

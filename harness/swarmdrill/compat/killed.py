@@ -1,0 +1,46 @@
+"""Engines that were killed, are silent or starve: by the host or by a procedure, and nobody can tell which."""
+
+from collections.abc import Sequence
+
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import said
+from swarmdrill.judge.engine_log import ExitKind
+from swarmdrill.observe.health import read_health
+from swarmdrill.swarm import listing
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import EngineError, EngineSilent
+
+
+def killed(cluster: Cluster) -> Sequence[str]:
+    """The machines whose engines do not run, and ended without a word of their own; by name.
+
+    An engine writes a line to its log when it is stopped, and when it fails. Unreachable machines are left out.
+    """
+    machines = read_health(cluster).machines
+    fatal = (ExitKind.KILLED, ExitKind.EXHAUSTED)
+    return [each.name for each in machines if any(end.kind in fatal and not end.restarted for end in each.exits)]
+
+
+def require_none(cluster: Cluster) -> None:
+    """Raise LabBroken where an engine was killed: what is missing then is no fault of what was asked for."""
+    if names := killed(cluster):
+        raise LabBroken(said("the engines of {machines:,} were killed, by whom is not known", machines=names))
+
+
+def silent(cluster: Cluster) -> Sequence[str]:
+    """The machines whose engines run and do not say in time what they are in the swarm, which needs no leader."""
+
+    def is_silent(machine: Machine) -> bool:
+        try:
+            listing.swarm(machine.engine, why=said("read its own part in the swarm"))
+        except (EngineError, LabBroken) as problem:
+            return is_late(problem)
+        return False
+
+    return [name for name, found in cluster.on_each(is_silent, cluster.machines).items() if found]
+
+
+def is_late(problem: Exception) -> bool:
+    """Whether an engine is there and did not answer. One that has gone without being killed gave up."""
+    return isinstance(problem, EngineSilent) and not problem.is_gone

@@ -1,0 +1,72 @@
+"""The released conditions on running services. `judge.checks.check_services` supersedes them."""
+
+from swarmdrill.base import trace
+from swarmdrill.base.messages import Message, in_turn, said
+from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.judge.observation import OWN
+from swarmdrill.swarm.api.lists import SERVICES
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.replies import EngineError, EngineRefused
+from swarmdrill.workload.services import Running, what_runs
+from swarmdrill.workload.stuck_networks import task_errors
+
+TIMETABLE_SECONDS = 60
+
+
+def all_run(cluster: Cluster) -> Answer[Running]:
+    """Each machine's own engine runs a container for every task that should run, and there is one for every service."""
+    found = _seen(cluster)
+    if not isinstance(found, Done):
+        return found
+    running, idle = found.value
+    missing = running.tasks - {each.task for each in running.containers}
+    if not missing and not idle:
+        return Done(running)
+    return NotYet(in_turn([_why_idle(cluster, name) for name in idle], none=said("{n} tasks start", n=len(missing))))
+
+
+def none_idle(cluster: Cluster) -> Answer[None]:
+    """Every service of the user's that should have a task at any time has one that runs somewhere."""
+    found = _seen(cluster)
+    if not isinstance(found, Done):
+        return found
+    idle = [name for name in found.value[1] if not name.startswith(OWN)]
+    return NotYet(in_turn(_why_idle(cluster, name) for name in idle)) if idle else Done(None)
+
+
+def _seen(cluster: Cluster) -> Answer[tuple[Running, list[str]]]:
+    """What runs, and the services of which nothing does although they should have a task at any time."""
+    found = what_runs(cluster, cluster.managers[0])
+    if not isinstance(found, Done):
+        return found
+    try:
+        return Done((found.value, [name for name in _always_running(cluster) if not found.value.placement(name)]))
+    except EngineRefused as problem:  # the leader has changed since
+        return NotYet(problem.message)
+
+
+def _always_running(cluster: Cluster) -> list[str]:
+    """The services that should have a task at any time: no jobs, none without replicas, none whose tasks may end.
+
+    One whose tasks are started again after a minute or more has a timetable.
+    """
+    why, found = said("list the services"), []
+    with trace.private():
+        services = cluster.client.listed(SERVICES.whole, why=why).documents()
+    for each in services:
+        spec = each["Spec"]
+        policy = spec["TaskTemplate"].get("RestartPolicy") or {}
+        always = policy.get("Condition", "any") == "any" and policy.get("Delay", 0) < TIMETABLE_SECONDS * 10**9
+        wanted = "Global" in spec["Mode"] or spec["Mode"].get("Replicated", {}).get("Replicas", 0)
+        if wanted and always:
+            found.append(spec["Name"])
+    return found
+
+
+def _why_idle(cluster: Cluster, service: str) -> Message:
+    try:
+        errors = task_errors(cluster.managers[0], service)
+    except EngineError as problem:
+        return problem.message
+    why = next(iter(errors.values()), "")
+    return said("{service} does not run: {why}", service=service, why=why) if why else said("{s} starts", s=service)

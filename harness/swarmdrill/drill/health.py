@@ -1,0 +1,104 @@
+"""Reads the health of a lab that runs a user's procedure or backup."""
+
+import time
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+
+from swarmdrill.base import trace
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import in_turn
+from swarmdrill.drill import docker_failures
+from swarmdrill.drill.stage.background import written
+from swarmdrill.drill.stage.steps import StepRun
+from swarmdrill.judge.attribution import BY_SCRIPTS, Culprit, Fault, LabHealth, MachineHealth, attribute
+from swarmdrill.judge.engine_log import engine_exits
+from swarmdrill.judge.reasons import Reason
+from swarmdrill.observe.engine_state import processes
+from swarmdrill.observe.health import read_health
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+
+# Docker adds neither rules to these chains nor such routes, so any that are there come from a step.
+_FIREWALL = "{ iptables -S INPUT; iptables -S OUTPUT; ip route; } | grep -E 'DROP|REJECT|blackhole|unreachable' || true"
+# Not scaled, as SwarmKit's time-outs are not. Emulated machines that lost their leader on a busy host took 4 s.
+OVERLOADED_SECONDS = 2.0
+
+
+def overloaded(cluster: Cluster) -> Sequence[str]:
+    """The machines that take seconds to list their processes, twice in turn: such managers lose their leader."""
+
+    def is_slow(machine: Machine) -> bool:
+        began = time.monotonic()
+        try:
+            processes(machine)
+        except LabBroken:
+            return False
+        return time.monotonic() - began > OVERLOADED_SECONDS
+
+    found = cluster.on_each(lambda machine: is_slow(machine) and is_slow(machine), cluster.machines)
+    return [name for name, slow in found.items() if slow]
+
+
+def crashed(cluster: Cluster, earlier: Mapping[str, Sequence[tuple[float, str]]]) -> Sequence[str]:
+    """The machines that went off without a shutdown, as their watchers say now or said `earlier`; by name.
+
+    What an unreachable machine says now is left out.
+    """
+
+    def has_crashed(machine: Machine) -> bool:
+        try:
+            return any(line.endswith(" crashed") for line in written(machine, "watch-engine"))
+        except LabBroken:
+            return False
+
+    now = {name for name, has in cluster.on_each(has_crashed, cluster.machines).items() if has}
+    return sorted(now | {name for name, lines in earlier.items() if any(word == "crashed" for _, word in lines)})
+
+
+def drill_health(
+    cluster: Cluster,
+    reasons: Sequence[Reason] = (),
+    runs: Sequence[StepRun] = (),
+    watched: Mapping[str, Sequence[tuple[float, str]]] | None = None,
+    intended: Collection[Fault] = BY_SCRIPTS,
+) -> LabHealth:
+    """Add power losses, overload and known Docker bugs to `read_health`."""
+    with trace.polling():
+        machines = read_health(cluster, intended).machines
+        reached = cluster.of_machines([cluster.machine(each.name) for each in machines if not each.unreachable])
+        logs, lost_power, slow = (
+            docker_failures.engine_logs(reached),
+            crashed(reached, watched or {}),
+            overloaded(reached),
+        )
+        is_cut = any(each.cut_off_from for each in machines)
+        firewall = {Fault.NETWORK} if is_cut and any(map(_has_firewall, reached.machines)) else set()
+
+    def complete(each: MachineHealth) -> MachineHealth:
+        exits = each.exits or (engine_exits(logs[each.name].text, running=True) if each.name in logs else ())
+        return replace(
+            each,
+            exits=exits,
+            intended=each.intended | firewall,
+            lost_power=each.name in lost_power,
+            overloaded=each.name in slow,
+        )
+
+    docker = (*docker_failures.in_logs(logs), *docker_failures.in_steps(runs), *docker_failures.in_tasks(reasons))
+    return LabHealth(tuple(map(complete, machines)), docker)
+
+
+def _has_firewall(machine: Machine) -> bool:
+    try:
+        return bool(machine.shell.quietly(_FIREWALL).strip())
+    except LabBroken:
+        return False
+
+
+def require_healthy_lab(
+    cluster: Cluster, findings: Iterable[str] = (), intended: Collection[Fault] = BY_SCRIPTS
+) -> None:
+    """Raise LabBroken, with the cause and the `findings` so far, if the lab may have caused them."""
+    found = attribute((), drill_health(cluster, intended=intended))
+    if found.culprit is Culprit.LAB:
+        raise LabBroken(in_turn([*found.why, *findings]))

@@ -1,1 +1,0 @@
-"""What a restore came to, and why a procedure is not good."""

@@ -1,0 +1,171 @@
+"""Decides who caused a failure: the procedure, Docker or the lab."""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from itertools import islice
+
+from swarmdrill.base.messages import Message, quoted, said
+from swarmdrill.base.stored import Text
+from swarmdrill.judge.engine_log import EngineExit, ExitKind
+from swarmdrill.judge.reasons import Cause
+
+DOCKER_FAILED = said("Docker itself failed, so this run cannot say whether the procedure is good")
+LEAST_FREE_MB = 50
+# Reasons that come from a wait that ran out, which a slow host can cause.
+BY_WAITING = frozenset(
+    {
+        Cause.NO_LEADER,
+        Cause.NODES_LOST,
+        Cause.MANAGERS_DISAGREE,
+        Cause.DISCOVERY_SPLIT,
+        Cause.NOT_SERVING,
+        Cause.SERVICE_DEGRADED,
+        Cause.NETWORK_BROKEN,
+        Cause.SWARM_UNUSABLE,
+        Cause.STEP_TIMED_OUT,
+        Cause.CHANGED_THE_SWARM,
+    }
+)
+# No lab failure can put the wrong files in place.
+_NEVER_THE_LAB = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
+# Go runtime errors are bugs. Raft's own panics are not listed: they are how Docker rejects a bad restore.
+_ENGINE_BUGS = ("panic: runtime error", "fatal error: ")
+
+
+class Culprit(StrEnum):
+    """Who a result is attributed to."""
+
+    PROCEDURE = "procedure"
+    DOCKER = "docker"
+    LAB = "lab"
+
+
+class Fault(StrEnum):
+    """A condition of a machine that is a lab failure unless it was caused on purpose."""
+
+    ENGINE_STOPPED = "engine-stopped"
+    ENGINE_SIGNALLED = "engine-signalled"
+    ENGINE_DOWN = "engine-down"
+    ENGINE_RESTARTED = "engine-restarted"
+    NETWORK = "network"
+    DISK = "disk"
+    CLOCK = "clock"
+    IMAGE = "image"
+
+
+# A user's script can do these, and a failing host does not.
+BY_SCRIPTS = frozenset({Fault.ENGINE_STOPPED, Fault.ENGINE_SIGNALLED, Fault.CLOCK, Fault.IMAGE})
+
+
+@dataclass(frozen=True)
+class MachineHealth:
+    """One machine's health. The defaults describe a healthy one.
+
+    Args:
+        intended: the faults that were, or may have been, caused on purpose.
+        unreachable: why no command could be run on it.
+        silent: the error of a ping to its running engine.
+        cut_off_from: the addresses of the machines that it cannot reach.
+        clock_offset: in seconds; 0 if within tolerance.
+    """
+
+    name: str
+    intended: frozenset[Fault] = frozenset()
+    unreachable: Text = ""
+    silent: Text = ""
+    exits: tuple[EngineExit, ...] = ()
+    cut_off_from: tuple[str, ...] = ()
+    free_mb: int | None = None
+    clock_offset: float = 0.0
+    missing_image: str = ""
+    lost_power: bool = False
+    overloaded: bool = False
+
+
+@dataclass(frozen=True)
+class DockerFailure:
+    """A log line that shows a known Docker bug, and the reasons that it `explains`: none if it was over in time."""
+
+    line: Text
+    explains: frozenset[Cause] = frozenset()
+
+
+@dataclass(frozen=True)
+class LabHealth:
+    """The health of every machine, and the known Docker bugs that occurred."""
+
+    machines: tuple[MachineHealth, ...]
+    docker: tuple[DockerFailure, ...] = ()
+
+
+@dataclass(frozen=True)
+class Attribution:
+    """The culprit. Unless that is the procedure, `why` has at least one line."""
+
+    culprit: Culprit
+    why: tuple[Message, ...] = ()
+
+
+def attribute(causes: Collection[Cause], health: LabHealth) -> Attribution:
+    """Attribute a result with these causes. With no causes, say only whether the lab is fit to be judged."""
+    blamed = {*causes}
+    if blamed & _NEVER_THE_LAB:
+        return Attribution(Culprit.PROCEDURE)
+    faults = [fault for machine in health.machines for fault in islice(_lab_faults(machine), 1)]
+    if blamed & BY_WAITING and (slow := [each.name for each in health.machines if each.overloaded]):
+        faults.append(said("{machines:,} are overloaded, by this host or by the procedure", machines=slow))
+    if faults:
+        return Attribution(Culprit.LAB, tuple(faults))
+    failures = [*health.docker, *_engine_bugs(health)]
+    if explained(blamed, failures):
+        return Attribution(Culprit.DOCKER, (DOCKER_FAILED, *(quoted(each.line) for each in failures if each.explains)))
+    return Attribution(Culprit.PROCEDURE)
+
+
+def explained(blamed: set[Cause], failures: Sequence[DockerFailure]) -> bool:
+    """Whether Docker's failures account for all these causes, apart from a missed target."""
+    causes = {cause for each in failures for cause in each.explains}
+    return bool(blamed & causes) and blamed <= {*causes, Cause.TARGET_MISSED}
+
+
+def _engine_bugs(health: LabHealth) -> Iterator[DockerFailure]:
+    for machine in health.machines:
+        for each in machine.exits[-1:]:
+            if each.kind is ExitKind.CRASHED and any(words in each.line for words in _ENGINE_BUGS):
+                line = said("{machine}'s engine crashed: {words}", machine=machine.name, words=each.line)
+                yield DockerFailure(line, BY_WAITING | {Cause.STEP_FAILED, Cause.ENGINE_LEFT_STOPPED})
+
+
+def _lab_faults(machine: MachineHealth) -> Iterator[Message]:
+    name, intended = machine.name, machine.intended
+    if machine.unreachable:
+        yield quoted(machine.unreachable)
+    if machine.lost_power:
+        yield said("{machine} went down without a shutdown", machine=name)
+    if machine.silent and Fault.ENGINE_DOWN not in intended:
+        yield said("{machine}'s engine does not answer: {answer}", machine=name, answer=machine.silent)
+    yield from filter(None, (_unintended_exit(name, each, intended) for each in reversed(machine.exits)))
+    if machine.cut_off_from and Fault.NETWORK not in intended:
+        yield said("{machine} cannot reach {addresses:,}", machine=name, addresses=machine.cut_off_from)
+    if machine.free_mb is not None and machine.free_mb < LEAST_FREE_MB and Fault.DISK not in intended:
+        yield said("{machine} has {free} MB left on its disk", machine=name, free=machine.free_mb)
+    if machine.clock_offset and Fault.CLOCK not in intended:
+        yield said("{machine}'s clock is {seconds:.0f} s off", machine=name, seconds=machine.clock_offset)
+    if machine.missing_image and Fault.IMAGE not in intended:
+        yield said("{machine} has lost the image {image}", machine=name, image=machine.missing_image)
+
+
+def _unintended_exit(name: str, end: EngineExit, intended: Collection[Fault]) -> Message | None:
+    fatal = said("{machine}'s engine could not go on: {words}", machine=name, words=end.line)
+    if end.kind is ExitKind.EXHAUSTED:
+        return fatal
+    if end.kind is ExitKind.CRASHED or (Fault.ENGINE_RESTARTED if end.restarted else Fault.ENGINE_DOWN) in intended:
+        return None
+    if end.kind in (ExitKind.STOPPED, ExitKind.NO_CONTAINERD) and (end.restarted or Fault.ENGINE_STOPPED in intended):
+        return None
+    if end.kind is ExitKind.SIGNALLED and Fault.ENGINE_SIGNALLED in intended:
+        return None
+    if end.restarted:
+        return said("{machine}'s engine ended and was started again unexpectedly", machine=name)
+    return fatal if end.line else said("{machine}'s engine was killed or stopped unexpectedly", machine=name)

@@ -1,0 +1,128 @@
+"""`observations.json`: what a verdict was based on, in a form that can be judged again without a lab."""
+
+import hmac
+import json
+import secrets
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Literal
+
+from pydantic import TypeAdapter
+
+from swarmdrill.base.messages import said
+from swarmdrill.base.stored import writable
+from swarmdrill.judge.attribution import LabHealth
+from swarmdrill.judge.checks import ALL_CHECKS, Assessment, assess
+from swarmdrill.judge.observation import OWN, Baseline, Observation, Service
+from swarmdrill.judge.results import BeforeAfter
+from swarmdrill.judge.services import compare_service, stable_tasks
+
+FILE = "observations.json"
+# The key is never saved, so a digest cannot be tested against guesses.
+_KEY = secrets.token_bytes()
+# Reports show differences in these fields, but a recording would hold every value, changed or not.
+_PRIVATE_WHEN_SAVED = ("Args", "Command", "Test", "Labels", "Options", "JoinTokens", "UnlockKey", "problems")
+
+
+def digest(text: str) -> str:
+    """Return an HMAC that can be compared only with others from this process."""
+    return f"<digest {hmac.new(_KEY, text.encode(errors='backslashreplace'), 'sha256').hexdigest()[:16]}>"
+
+
+def conceal(value: Any, fields: Collection[str] = ("Env", "Data"), within: str = "") -> Any:
+    """Replace every string below one of `fields` with its HMAC. Environment variables keep their names."""
+    if isinstance(value, Mapping):
+        return {key: conceal(each, fields, key if key in fields else within) for key, each in value.items()}
+    if isinstance(value, list | tuple):
+        return [conceal(each, fields, within) for each in value]
+    if isinstance(value, str) and within:
+        return (value.partition("=")[0] + "=" if within == "Env" else "") + digest(value)
+    return value
+
+
+@dataclass(frozen=True)
+class Checkpoint:
+    """The last observation of one recovery wait, with the names of the checks that applied."""
+
+    stage: str
+    baseline: Baseline
+    observation: Observation
+    checks: tuple[str, ...]
+    stopped_early: bool = False
+
+    def assess(self) -> Assessment:
+        """Run the checks on the recorded data."""
+        found = assess(self.baseline, self.observation, [each for each in ALL_CHECKS if each.__name__ in self.checks])
+        return found.conclusive() if self.stopped_early else found
+
+    def services(self) -> list[BeforeAfter]:
+        """Return the task counts of the user's services, before and after."""
+        now, rows = self.observation.services, []
+        failed = {each.subject for each in self.assess().failures}
+        for name, was in sorted((self.baseline.seen.services or {}).items()):
+            if name.startswith(OWN):
+                continue
+            if now is None:
+                rows.append(BeforeAfter(name, _count(was), "?", None))
+            elif name not in now:
+                rows.append(BeforeAfter(name, _count(was), said("lost"), False))
+            else:
+                is_open = any(compare_service(name, was, now[name], self.baseline, self.observation))
+                ok = False if name in failed else None if is_open else True
+                rows.append(BeforeAfter(name, _count(was), _count(now[name]), ok))
+        return rows
+
+    def nodes(self) -> list[BeforeAfter]:
+        """Return the status of each node, before and after."""
+        failed, rows = {each.machine for each in self.assess().failures}, []
+        for name, host in self.observation.hosts.items():
+            before, after = _status(self.baseline.seen, self.baseline.old_name(name)), _status(self.observation, name)
+            ok = False if name in failed or host.is_out else True if before == after else None
+            rows.append(BeforeAfter(name, before, after, ok))
+        return rows
+
+
+def _count(service: Service) -> str:
+    if service.mode == "job":
+        return "job"
+    if service.completed and not service.running and not service.crashed:
+        return said("completed")
+    return f"{len(stable_tasks(service, 0))}/{service.wanted}"
+
+
+def _status(seen: Observation, name: str) -> str:
+    if name in seen.hosts and seen.hosts[name].running is False:
+        return said("Docker stopped")
+    if seen.members is None:
+        return "?"
+    listed = [(each.state, each.availability, each.reachability) for each in seen.members if each.hostname == name]
+    return "; ".join(", ".join(filter(None, each)) for each in listed) or said("lost")
+
+
+@dataclass(frozen=True)
+class Recording:
+    """The checkpoints of one drill, and the lab's health if it was needed for attribution."""
+
+    checkpoints: tuple[Checkpoint, ...]
+    health: LabHealth | None = None
+    version: Literal[1] = 1
+
+    def dump(self) -> str:
+        """Return it as redacted JSON."""
+        plain = TypeAdapter(Recording).dump_python(self, mode="json")
+        for checkpoint in plain["checkpoints"]:
+            for seen in (checkpoint["baseline"]["seen"], checkpoint["observation"]):
+                seen.update({name: conceal(seen[name], _PRIVATE_WHEN_SAVED) for name in ("state", "probes")})
+        return json.dumps(writable(plain), ensure_ascii=False)
+
+
+def write_recordings(directory: Path, dumped: Iterable[str]) -> None:
+    """Write the results of `Recording.dump` as a JSON array, replacing those of an earlier run."""
+    directory.mkdir(parents=True, exist_ok=True)
+    (directory / FILE).write_text("[" + ",\n".join(filter(None, dumped)) + "]\n", encoding="utf-8")
+
+
+def read_recordings(content: bytes) -> list[Recording]:
+    """Parse an `observations.json`. Raises pydantic's ValidationError for another version or damaged content."""
+    return TypeAdapter(list[Recording]).validate_json(content)

@@ -1,0 +1,82 @@
+"""Decides whether a service runs as well as it did in the baseline."""
+
+from collections import Counter
+from collections.abc import Iterator
+
+from swarmdrill.base.messages import in_turn, said
+from swarmdrill.judge.observation import STABLE_SECONDS, Baseline, Observation, Service, TaskRun
+from swarmdrill.judge.reasons import Cause, Reason
+from swarmdrill.judge.results import NotChecked
+
+# How long a failure that needs an operator must last. A step may have left work running in the background.
+SETTLE_SECONDS = 10
+# A restart delay of this length is a schedule, and the task probably a batch run.
+_SCHEDULE_SECONDS = 60
+_LOOP_CRASHES = 2
+
+
+def stable_tasks(service: Service, seconds: float) -> list[TaskRun]:
+    """Return one task for each slot that has outlived the slot's recent crashes by `seconds`."""
+
+    def is_stable(task: TaskRun) -> bool:
+        crashes = [each.seconds for each in service.crashed if each.slot == task.slot]
+        return task.seconds >= (max(crashes) + STABLE_SECONDS if crashes else seconds)
+
+    return list({task.slot: task for task in service.running if is_stable(task)}.values())
+
+
+def is_crash_looping(service: Service) -> bool:
+    """Whether a slot has crashed repeatedly and has no stable task."""
+    stable = {task.slot for task in stable_tasks(service, 0)}
+    crashes = Counter(task.slot for task in service.crashed if task.slot not in stable)
+    return max(crashes.values(), default=0) >= _LOOP_CRASHES
+
+
+def is_deployed(service: Service) -> bool:
+    """Whether a new service has shown how it behaves: its tasks are stable or have finished."""
+    if service.mode == "job" or (service.completed and service.always_restarts):
+        return True
+    seconds = _SCHEDULE_SECONDS if service.restart_delay >= _SCHEDULE_SECONDS else STABLE_SECONDS
+    return len(stable_tasks(service, seconds)) >= (service.wanted if service.always_restarts else service.scheduled)
+
+
+def compare_service(
+    name: str, was: Service, service: Service, baseline: Baseline, now: Observation
+) -> Iterator[Reason | NotChecked]:
+    """Report a service that has fewer stable tasks than it had, unless its work has completed."""
+    if was.mode == "job":
+        return
+    # A server that now exits 0 at once has not completed anything: it used to run for longer.
+    completed = [task for task in service.completed if was.completed or task.seconds >= was.longest_run]
+    if completed and was.always_restarts:
+        if not was.crashed and is_crash_looping(service):
+            text = said("The periodic service {service} now fails: {error}", service=name, error=service.error)
+            yield Reason(Cause.SERVICE_DEGRADED, text, subject=name, evidence=(text,))
+        return
+    finished = {task.slot for task in completed}
+    expected = [task for task in stable_tasks(was, 0) if task.slot not in finished]
+    if (was.wanted or was.mode == "global") and not expected and not completed:
+        yield NotChecked(f"service/{name}", said("It had no stable task in the baseline"))
+    stable, missing = stable_tasks(service, baseline.stable_seconds), []
+    count = len(expected)
+    if was.mode == "global":
+        machines = [each for each in now.eligible if baseline.old_name(each) in {task.machine for task in expected}]
+        count, missing = len(machines), sorted({*machines} - {task.machine for task in stable})
+    if len(stable) >= count and not missing:
+        return
+    parts = [said("{service} has {now} of {count} stable tasks", service=name, now=len(stable), count=count)]
+    if missing:
+        parts.append(said("missing on {machines:,}", machines=missing))
+    if service.error:
+        parts.append(said("last task error: {error}", error=service.error))
+    scaled_down = service.mode == "replicated" and service.wanted < count
+    abandoned = scaled_down or (not service.always_restarts and service.scheduled < count)
+    # A crash loop gets the same reason whether or not its task happens to be up.
+    is_down = not service.running and (abandoned or not service.crashed)
+    yield Reason(
+        Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED,
+        in_turn(parts),
+        evidence=tuple(parts),
+        subject=name,
+        final_after=SETTLE_SECONDS if abandoned else None,
+    )

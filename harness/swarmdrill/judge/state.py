@@ -1,0 +1,86 @@
+"""The objects of a swarm, as data."""
+
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from swarmdrill.base.messages import Message, said
+from swarmdrill.judge.volatile import Field, said_once, without
+
+VXLAN = "com.docker.network.driver.overlay.vxlanid_list"
+
+
+@dataclass(frozen=True)
+class SwarmObject:
+    """A node, service, network, secret, config, or the cluster itself, with all that has to survive a restore.
+
+    The cluster has no name: there is one. Two are equal by their `fields`, of which the id is one, unless left out.
+    """
+
+    kind: str
+    name: str
+    id: str = field(compare=False)
+    fields: Mapping[str, Any]
+
+    def __str__(self) -> str:
+        return f"{self.kind}/{self.name}" if self.name else self.kind
+
+
+@dataclass(frozen=True)
+class ClusterState:
+    """What the managers of a swarm hold, in the order of kinds, names and ids."""
+
+    objects: tuple[SwarmObject, ...]
+
+    @property
+    def cluster_id(self) -> str:
+        """The id of the swarm."""
+        return next((each.id for each in self.objects if each.kind == "cluster"), "")
+
+    @property
+    def names(self) -> frozenset[str]:
+        """Every object as `kind/name`."""
+        return frozenset(map(str, self.objects))
+
+    def beginning(self, start: str) -> tuple[SwarmObject, ...]:
+        """The objects whose `kind/name` begins like that, such as `network/`."""
+        return tuple(each for each in self.objects if str(each).startswith(start))
+
+    def has_label(self, key: str, value: str) -> bool:
+        """Whether a node has that label."""
+        return any(each.fields["Spec"].get("Labels", {}).get(key) == value for each in self.beginning("node/"))
+
+    def vxlan_ids(self) -> tuple[str, ...]:
+        """The VXLAN id of each overlay network, in order; one that two networks have is there twice."""
+        networks = self.beginning("network/")
+        return tuple(sorted(each.fields.get("Options", {}).get(VXLAN, "none") for each in networks))
+
+    def network_numbers(self) -> Mapping[str, tuple[str, Any, str]]:
+        """What is handed out to each network, by its name: id, address ranges, VXLAN id."""
+        found = self.beginning("network/")
+        return {o.name: (o.id, o.fields.get("IPAM"), o.fields.get("Options", {}).get(VXLAN, "none")) for o in found}
+
+    def without(self, fields: Iterable[Field]) -> "ClusterState":
+        """The same without these fields, where a scenario changes them itself."""
+        left = tuple(fields)
+        return ClusterState(
+            tuple(SwarmObject(o.kind, o.name, o.id, without(left, o.kind, o.fields)) for o in self.objects)
+        )
+
+    def without_members(self, names: Collection[str]) -> "ClusterState":
+        """The same but for what goes when the nodes of these names are lost: their status, and the tasks on them."""
+        lost = {each.id for each in self.beginning("node/") if each.name in names}
+        return ClusterState(tuple(_without_members(each, lost) for each in self.objects))
+
+    def describe(self) -> Message:
+        """Its objects with their ids, a line each."""
+        return said("{lines:lines}", lines=[said("{name} {id}", name=str(each), id=each.id) for each in self.objects])
+
+
+def _without_members(one: SwarmObject, lost: Collection[str]) -> SwarmObject:
+    fields = dict(one.fields)
+    if one.id in lost:
+        fields = {name: value for name, value in fields.items() if name not in ("Status", "ManagerStatus")}
+    elif "Tasks" in fields:
+        fields["Tasks"] = {place: state for place, state in fields["Tasks"].items() if place not in lost}
+    return SwarmObject(one.kind, one.name, one.id, said_once(fields))

@@ -1,0 +1,105 @@
+"""Reads the health of lab machines for `judge.attribution`."""
+
+import json
+import time
+from collections.abc import Collection, Sequence
+from dataclasses import replace
+
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.judge.attribution import Fault, LabHealth, MachineHealth
+from swarmdrill.judge.engine_log import (
+    ENDED,
+    EXHAUSTED,
+    FIRST_WORDS,
+    FOREIGN_SIGNAL,
+    LAST_WORDS,
+    TOLD_TO_END,
+    engine_exits,
+)
+from swarmdrill.swarm.cluster import WORKLOAD, Cluster
+from swarmdrill.swarm.engine import SOCKET
+from swarmdrill.swarm.machine import BOTH_LOGS, Machine, Taken
+
+# The questions take a fraction of a second, and one or two with ten labs on two processors. A machine that takes longer
+# than this, before scaling, is too slow to be judged: it misses the time-outs of its engine too.
+COMMAND_SECONDS = 10
+# How long a machine may take to say that nobody listens there.
+REACHED_SECONDS = 3
+# Where nobody listens: a machine that can be reached says so at once. Discard (RFC 863).
+NO_PORT = 9
+_INTENDED = {Taken.ENGINE: Fault.ENGINE_DOWN, Taken.DISK: Fault.DISK, Taken.CLOCK: Fault.CLOCK}
+
+
+def _contains(*words: str) -> str:
+    """That a line has one of these, for awk."""
+    return " || ".join(f"index($0, {json.dumps(each)})" for each in words)
+
+
+# How often an engine ended without a word, by a foreign signal or on an exhausted host, and was started again, since
+# the scenario last ended it that way itself.
+REVIVED = f"""
+{_contains(FIRST_WORDS)} {{ if (began && !told && !meant) revived++; began = 1; told = meant = 0 }}
+({_contains(TOLD_TO_END, *LAST_WORDS)}) && !({_contains(*EXHAUSTED)}) {{ told = 1 }}
+{_contains(FOREIGN_SIGNAL)} {{ told = 0 }}
+{_contains(ENDED)} {{ revived = 0; meant = 1 }}
+END {{ print revived + 0 }}
+"""
+
+# One line for each: the unit's state; what the engine answers; free megabytes; seconds since the epoch; whether the
+# workload's image is there; how often the engine was revived; which other machines it cannot reach.
+_QUESTIONS = f"""
+state=$(systemctl show docker.service --property=LoadState,ActiveState --value | paste -sd' ')
+echo "$state"
+answer=
+[ "$state" != "loaded active" ] ||
+    answer=$(curl -sS --max-time {COMMAND_SECONDS // 2} --unix-socket {SOCKET} http://docker/_ping 2>&1)
+echo "$answer" | head -n 1
+df --block-size=1M --output=avail 2>/dev/null / /var/lib/docker | tail -n 1
+date +%s
+grep --quiet --no-messages '"{WORKLOAD}"' /var/lib/docker/image/*/repositories.json && echo image || echo none
+{BOTH_LOGS} | awk '{REVIVED}'
+for address in $others; do
+    {{
+        error=$(LC_ALL=C timeout {REACHED_SECONDS} bash -c "exec 3<>/dev/tcp/$address/{NO_PORT}" 2>&1) ||
+            case $error in *refused*) ;; *) printf '%s ' "$address" ;; esac
+    }} &
+done
+wait
+echo
+"""
+
+
+def read_health(cluster: Cluster, intended: Collection[Fault] = ()) -> LabHealth:
+    """Read every machine that has power. `intended` adds to the faults recorded in `Machine.taken`."""
+    powered = [each for each in cluster.machines if Taken.POWER not in each.taken]
+
+    def read(machine: Machine) -> MachineHealth:
+        faults = frozenset({*intended, *(_INTENDED[each] for each in machine.taken)})
+        try:
+            found = _read(machine, [each.address for each in powered if each != machine])
+        except LabBroken as problem:
+            return MachineHealth(machine.name, faults, unreachable=first_line_of(problem))
+        return replace(found, intended=faults, missing_image=found.missing_image if cluster.brings_workload else "")
+
+    return LabHealth(tuple(cluster.on_each(read, powered).values()))
+
+
+def _read(machine: Machine, others: Sequence[str]) -> MachineHealth:
+    questions, before = f"others='{' '.join(others)}'{_QUESTIONS}", time.time()
+    asked = machine.run(questions, why=said("see whether the lab can be judged"), timeout=COMMAND_SECONDS)
+    after = time.time()
+    state, answer, free, clock, image, revived, unreached = asked.stdout.splitlines()
+    loaded, _, active = state.partition(" ")
+    is_down = loaded != "masked" and active not in ("active", "activating", "reloading", "deactivating")
+    is_down = is_down and Taken.ENGINE not in machine.taken
+    return MachineHealth(
+        machine.name,
+        silent=(answer or said("nothing")) if state == "loaded active" and answer != "OK" else "",
+        # The log is large, so it is fetched only if it has something to tell.
+        exits=engine_exits(machine.engine_log(0), running=not is_down) if is_down or int(revived) else (),
+        cut_off_from=tuple(unreached.split()),
+        free_mb=int(free),
+        clock_offset=0 if before - COMMAND_SECONDS < int(clock) < after + COMMAND_SECONDS else int(clock) - after,
+        missing_image="" if image == "image" else WORKLOAD,
+    )

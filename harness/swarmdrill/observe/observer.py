@@ -1,0 +1,258 @@
+"""Reads an `Observation` from a lab. It repairs nothing: it uses swarmdrill's own socket, which starts no engine."""
+
+import time
+from collections import Counter
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property, partial
+from typing import TypeVar
+
+from swarmdrill.backup.inspector import identity
+from swarmdrill.backup.layout import SWARM_DIR, WAL
+from swarmdrill.base import trace
+from swarmdrill.base.errors import ConditionNotMet, LabBroken
+from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.judge.observation import (
+    OWN,
+    PROBE_SERVICE,
+    Host,
+    Member,
+    NetworkPath,
+    Observation,
+    ProbeResult,
+    Service,
+)
+from swarmdrill.judge.recording import conceal
+from swarmdrill.judge.services import stable_tasks
+from swarmdrill.judge.state import ClusterState
+from swarmdrill.judge.volatile import Field
+from swarmdrill.observe import logs_held
+from swarmdrill.observe.comparison.history import OF_SERVICES
+from swarmdrill.observe.engine_state import swarm_state
+from swarmdrill.observe.scheduling import SchedulingTest
+from swarmdrill.observe.state import state_of
+from swarmdrill.observe.tasks import Container, TaskReader, mounted_contents
+from swarmdrill.observe.traffic import send_traffic
+from swarmdrill.swarm.api.lists import SERVICES, TASKS, Document
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import leaderless
+from swarmdrill.swarm.views import NodeView, View, view_of
+from swarmdrill.workload import services
+from swarmdrill.workload.objects import names_of
+from swarmdrill.workload.probes import Probed, has_virtual_addresses
+
+T = TypeVar("T")
+
+# Beside what `observe.state` leaves out.
+_OF_HISTORY = (
+    *OF_SERVICES,
+    Field("node", "ManagerStatus", "is compared by who is a member"),
+    Field("node", "Status", "is compared by who is a member"),
+    Field("node", "Description", "is the machine's, which may be a new one"),
+)
+# A line each: the time, whether dockerd runs, whether there is a Raft log, a nested copy. Then the node certificate.
+_HOST = f"""
+date +%s.%N
+pgrep -x dockerd >/dev/null || [ "$(systemctl is-active docker)" = activating ]; echo $?
+ls {SWARM_DIR}/{WAL}/*.wal >/dev/null 2>&1; echo $?
+echo "$(find {SWARM_DIR} -mindepth 2 -maxdepth 7 -name docker-state.json -printf '%P' -quit 2>/dev/null)"
+cat {SWARM_DIR}/{identity.CERTIFICATE} 2>/dev/null || true
+"""
+
+
+def users_state(manager: Machine) -> ClusterState:
+    """Read the user's objects, with HMACs for configs and environment values. Raises ConditionNotMet."""
+    with trace.private():
+        state = state_of(manager.engine).without(_OF_HISTORY)
+    own = (each for each in state.objects if not each.name.startswith(OWN))
+    return ClusterState(tuple(replace(each, fields=conceal(each.fields)) for each in own))
+
+
+def node_ids(cluster: Cluster) -> Mapping[str, str]:
+    """Return the node id in each machine's certificate, for the machines that have one."""
+    command = f"cat {SWARM_DIR}/{identity.CERTIFICATE} 2>/dev/null || true"
+    found = cluster.on_each(lambda machine: _node_id(machine.shell.quietly(command)), cluster.machines)
+    return {name: id_ for name, id_ in found.items() if id_}
+
+
+def _node_id(certificate: str) -> str:
+    try:
+        return identity.read_identity(certificate.encode()).node_id
+    except identity.UNREADABLE:
+        return ""
+
+
+@dataclass(frozen=True)
+class _Machine:
+    host: Host
+    nodes: Sequence[NodeView] = ()
+    clock_offset: float = 0.0
+    has_log: bool = False
+
+
+def _read_machine(machine: Machine) -> _Machine:
+    is_manager = machine.node.role == "manager"
+    try:
+        before = time.time()
+        clock, stopped, no_log, nested, certificate = machine.shell.quietly(_HOST).split("\n", 4)
+        offset = float(clock) - min(max(float(clock), before), time.time())
+        host = Host(is_manager, stopped == "0", _node_id(certificate), nested=nested)
+        view = view_of(machine.engine) if is_manager and host.running else View(machine.name)
+    except LabBroken as problem:
+        return _Machine(Host(is_manager, None, error=first_line_of(problem)))
+    host = replace(host, leader=next((node.id for node in view.nodes if node.leader), ""), error=view.error)
+    return _Machine(host, view.nodes, offset, no_log == "0")
+
+
+@dataclass
+class Observer:
+    """Observes one recovery. `glance` reads what is cheap to poll, and `complete` adds the rest.
+
+    Args:
+        since: when the action began, in seconds since the epoch.
+        probe_service: the service that discovery is tested with. Without it, no workload is tested.
+        recreate: whether to create that service again if it is gone.
+        ignored: object fields that are left out.
+        probes, unrestored: read those sections of the observation.
+    """
+
+    cluster: Cluster
+    since: float
+    tasks: TaskReader = field(default_factory=TaskReader)
+    probe_service: Probed | None = None
+    recreate: bool = False
+    ignored: Sequence[Field] = ()
+    probes: Callable[[], Mapping[str, ProbeResult]] = dict
+    unrestored: Callable[[], Mapping[str, bool]] = dict
+    scheduling: SchedulingTest = field(default_factory=SchedulingTest)
+    _machines: Mapping[str, _Machine] = field(default_factory=dict)
+    _running: Sequence[Container] = ()
+    _services: Sequence[Document] = ()
+    _tasks: Sequence[Document] = ()
+    _unread: dict[str, str] = field(default_factory=dict)
+
+    def glance(self) -> Observation:
+        """Read machines, nodes, services and probes, and advance the scheduling test."""
+        self._unread = {}
+        with trace.private(), trace.polling():
+            seen = self._membership()
+            if seen.leader:
+                leader, nodes = self.cluster.machine(seen.leader), [seen.hosts[each].node_id for each in seen.eligible]
+                seen = replace(
+                    seen,
+                    services=self._read("services", partial(self._read_services, seen)),
+                    scheduling=self._read("scheduling", partial(self.scheduling.poll, leader, nodes)),
+                )
+            return replace(seen, probes=self._read("probes", self.probes), unread=dict(self._unread))
+
+    def complete(self, seen: Observation) -> Observation:
+        """Add objects, secrets, Raft logs, discovery and traffic to the latest glance."""
+        if not seen.leader:
+            return seen
+        leader = self.cluster.machine(seen.leader)
+        with trace.private(), trace.polling():
+            seen = replace(seen, raft=self._read("raft", partial(self._compare_logs, seen)))
+            if self.probe_service:
+                seen = replace(
+                    seen,
+                    state=self._read("state", lambda: users_state(leader).without(self.ignored)),
+                    marks=self._read("marks", partial(_marks, leader)),
+                    unrestored=self._read("unrestored", self.unrestored) or {},
+                )
+                seen = self._test_workload(seen, self.probe_service)
+        return replace(seen, unread=dict(self._unread))
+
+    def _read(self, section: str, read: Callable[[], T]) -> T | None:
+        try:
+            return read()
+        except (ConditionNotMet, LabBroken) as problem:
+            self._unread[section] = first_line_of(problem)
+            return None
+
+    def _membership(self) -> Observation:
+        self._machines = self.cluster.on_each(_read_machine, self.cluster.machines)
+        hosts = {name: each.host for name, each in self._machines.items()}
+        votes = Counter(host.leader for host in hosts.values() if host.leader)
+        leaders = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
+        # A promoted worker can lead too. The managers forward every request to it.
+        leaders = leaders or [name for name, host in hosts.items() if host.leader]
+        leader = max(leaders, key=lambda name: votes[hosts[name].leader], default="")
+        nodes = self._machines[leader].nodes if leader else ()
+        members = tuple(Member(n.id, n.hostname, n.state, n.availability, n.reachability) for n in nodes)
+        ready = {each.id for each in members if each.is_ready}
+        for name, host in hosts.items():
+            is_missing = bool(host.error) if host.manager else bool(leader) and host.node_id not in ready
+            # Without a leader, `docker info` blocks for seconds and adds nothing.
+            if host.running and is_missing and not leaderless(host.error):
+                state = self._read(name, partial(swarm_state, self.cluster.machine(name).engine))
+                hosts[name] = replace(host, swarm=state.state, error=state.error or host.error) if state else host
+        return Observation(hosts, leader, members if leader else None, has_ipvs=self._has_ipvs)
+
+    @cached_property
+    def _has_ipvs(self) -> bool:
+        return has_virtual_addresses(self.cluster)
+
+    def _read_services(self, seen: Observation) -> dict[str, Service]:
+        engine, why = self.cluster.machine(seen.leader).engine, said("list the services")
+        self._services = engine.listed(SERVICES.whole, why=why).documents()
+        self._tasks = engine.listed(TASKS.whole, why=why).documents()
+        running = self.cluster.on_each(
+            lambda machine: self.tasks.running_on(machine, self._machines[machine.name].clock_offset),
+            [
+                each
+                for each in self.cluster.machines
+                if seen.hosts[each.name].running and not seen.hosts[each.name].error
+            ],
+        )
+        self._running = [each for several in running.values() for each in several]
+        found = {}
+        for each in self._services:
+            name, tasks = each["Spec"]["Name"], [task for task in self._tasks if task["ServiceID"] == each["ID"]]
+            if name == PROBE_SERVICE or not name.startswith(OWN):
+                found[name] = self.tasks.service(each["Spec"], tasks, self._running, self.since)
+        if self.recreate and PROBE_SERVICE not in found:
+            engine.docker("network", "create", "--driver=overlay", PROBE_SERVICE, why=why)  # it may still exist
+            services.create(self.cluster.machine(seen.leader), PROBE_SERVICE, everywhere=True, networks=[PROBE_SERVICE])
+        return found
+
+    def _test_workload(self, seen: Observation, probe: Probed) -> Observation:
+        if seen.services is None:
+            return seen
+        eligible = self.cluster.of_machines([*map(self.cluster.machine, seen.eligible)])
+        # A short-lived task can exit in the middle of a test.
+        lasting = {task.id for each in seen.services.values() if not each.completed for task in stable_tasks(each, 0)}
+        running = [each for each in self._running if each.task in lasting and each.machine in seen.eligible]
+        discovery = (
+            self._read("discovery", partial(probe.unresolved, eligible)) if probe.name in seen.services else None
+        )
+        return replace(
+            seen,
+            contents=self._read("contents", partial(mounted_contents, eligible, running, self._tasks)),
+            discovery=discovery,
+            # Routes spread by the same gossip as names, so traffic cannot work before discovery does.
+            paths=self._read("paths", partial(self._traffic, seen, eligible, running)) if discovery == "" else None,
+        )
+
+    def _traffic(self, seen: Observation, eligible: Cluster, running: Sequence[Container]) -> tuple[NetworkPath, ...]:
+        attached = (each["Network"] for task in self._tasks for each in task.get("NetworksAttachments") or ())
+        networks = {
+            each["ID"]: each["Spec"]["Name"]
+            for each in attached
+            if each["DriverState"].get("Name") == "overlay" and not each["Spec"].get("Ingress")
+        }
+        return send_traffic(eligible, running, networks, self._services if seen.has_ipvs else ())
+
+    def _compare_logs(self, seen: Observation) -> str:
+        """A manager that is stopped, empty or in no member list is lost; it does not disagree."""
+        voters = {node.id for each in self._machines.values() for node in each.nodes if node.reachability}
+        names = [name for name, host in seen.hosts.items() if not host.is_out and host.node_id in voters]
+        managers = [self.cluster.machine(name) for name in names if self._machines[name].has_log]
+        if len(managers) < 2:
+            return ""
+        found = logs_held.compare(self.cluster, self.cluster.machine(seen.leader), managers)
+        return "" if found.alike else found.describe()
+
+
+def _marks(manager: Machine) -> tuple[str, ...]:
+    return tuple(sorted(name for name in names_of(manager.engine, "config") if name.startswith(f"{OWN}mark-")))

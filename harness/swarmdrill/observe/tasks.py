@@ -1,0 +1,156 @@
+"""Reads task containers from the engines that run them, and joins them with the managers' task list."""
+
+import json
+import re
+import shlex
+import time
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from datetime import datetime
+from pathlib import PurePosixPath
+from typing import Literal
+
+from swarmdrill.base.messages import said
+from swarmdrill.judge.engine_log import FIRST_WORDS, TOLD_TO_END, logged_at
+from swarmdrill.judge.observation import OWN, Service, TaskRun
+from swarmdrill.judge.recording import digest
+from swarmdrill.swarm.api.lists import CONTAINERS, Document
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import BOTH_LOGS, Machine
+
+_ALL_CONTAINERS = replace(CONTAINERS.whole, resource="/containers/json?all=1")
+_LABEL = "com.docker.swarm."
+# Between this log line and the next signal or start, the engine does not stop containers by itself.
+_ENGINE_UP = "Loading containers: done"
+_ENGINE_EVENTS = (
+    'echo "$(stat -c %Y /run/docker.pid)"; '
+    f"{BOTH_LOGS} | grep -aF -e '{FIRST_WORDS}' -e '{TOLD_TO_END}' -e '{_ENGINE_UP}' || true"
+)
+
+
+@dataclass(frozen=True)
+class Container:
+    """A task's container. Times are in seconds since the epoch, by this host's clock.
+
+    Args:
+        addresses: its IPv4 address by network id.
+        ports: the TCP ports that it exposes.
+        directory: where the engine keeps its files, under whatever data root.
+        ending: `completed` if it exited 0 unprompted, `interrupted` if it went down with its engine.
+    """
+
+    machine: str
+    service: str
+    task: str
+    slot: str
+    pid: int
+    addresses: Mapping[str, str]
+    ports: tuple[int, ...]
+    directory: str
+    started: float
+    finished: float | None = None
+    ending: Literal["", "completed", "interrupted", "other"] = ""
+
+    def run(self) -> TaskRun:
+        """Return its run so far."""
+        return TaskRun(self.task, self.slot, self.machine, round((self.finished or time.time()) - self.started, 1))
+
+
+@dataclass
+class TaskReader:
+    """Reads tasks throughout a drill. It remembers those that ended, because Docker soon removes them."""
+
+    _inspected: dict[tuple[str, str], Container] = field(default_factory=dict)
+    _failed: set[str] = field(default_factory=set)
+    _longest: dict[str, float] = field(default_factory=dict)
+
+    def running_on(self, machine: Machine, clock_offset: float) -> list[Container]:
+        """Return the machine's running, healthy task containers. Raises EngineError or LabBroken."""
+        why = said("list the containers of tasks here")
+        listed = [
+            each
+            for each in machine.engine.listed(_ALL_CONTAINERS, why=why).documents()
+            if f"{_LABEL}task.id" in (each["Labels"] or {}) and each["State"] in ("running", "exited")
+        ]
+        if new := [each["Id"] for each in listed if (each["Id"], each["State"]) not in self._inspected]:
+            # A container that was removed meanwhile fails the command, but the others are still printed.
+            for each in json.loads(machine.engine.docker("container", "inspect", *new, why=why).stdout or "[]"):
+                self._inspected[each["Id"], each["State"]["Status"]] = _container(machine, each, clock_offset)
+        healthy = [each for each in listed if not re.search("unhealthy|health: starting", each["Status"])]
+        found = (self._inspected.get((each["Id"], "running")) for each in healthy if each["State"] == "running")
+        return [each for each in found if each]
+
+    def service(self, spec: Document, tasks: Sequence[Document], running: Sequence[Container], since: float) -> Service:
+        """Describe a service by its spec and tasks. Crashes count if the container started after `since`."""
+        name, mode, policy = spec["Name"], spec["Mode"], spec["TaskTemplate"].get("RestartPolicy") or {}
+        scheduled = [each for each in tasks if each["DesiredState"] in ("ready", "running")]
+        up = {each["ID"] for each in scheduled if each["Status"]["State"] == "running"}
+        runs = tuple(each.run() for each in running if each.task in up)
+        self._longest[name] = max([self._longest.get(name, 0.0), *(each.seconds for each in runs)])
+        self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
+        ended = [each for each in self._inspected.values() if each.service == name and each.ending]
+        crashed = [each for each in ended if each.ending == "other" and each.task in self._failed]
+        errors = [each["Status"].get("Err") for each in sorted(tasks, key=lambda each: each["CreatedAt"], reverse=True)]
+        return Service(
+            "replicated" if "Replicated" in mode else "global" if "Global" in mode else "job",
+            mode["Replicated"].get("Replicas", 0) if "Replicated" in mode else len(scheduled),
+            always_restarts=policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts"),
+            restart_delay=policy.get("Delay", 5e9) / 1e9,
+            scheduled=len(scheduled),
+            running=runs,
+            completed=tuple(each.run() for each in ended if each.ending == "completed"),
+            crashed=tuple(each.run() for each in crashed if each.started >= since),
+            longest_run=self._longest[name],
+            error=next(filter(None, errors), ""),
+        )
+
+
+def _container(machine: Machine, inspected: Document, clock_offset: float) -> Container:
+    config, state = inspected["Config"], inspected["State"]
+    slot = config["Labels"][f"{_LABEL}task.name"].split(".")[-2]
+    networks = (inspected["NetworkSettings"]["Networks"] or {}).values()
+    found = Container(
+        machine.name,
+        config["Labels"][f"{_LABEL}service.name"],
+        config["Labels"][f"{_LABEL}task.id"],
+        slot if slot.isdigit() else machine.name,
+        state["Pid"],
+        {each["NetworkID"]: each["IPAddress"] for each in networks if each["IPAddress"]},
+        tuple(int(each[:-4]) for each in config.get("ExposedPorts") or () if re.fullmatch(r"\d+/tcp", each)),
+        str(PurePosixPath(inspected["HostnamePath"]).parent),
+        datetime.fromisoformat(state["StartedAt"]).timestamp() - clock_offset,
+    )
+    if state["Status"] != "exited" or found.service.startswith(OWN):
+        return found
+    finished = datetime.fromisoformat(state["FinishedAt"]).timestamp()
+    # A server exits 0 on SIGTERM just as a finished task does. The API does not say which it was; this file does.
+    unprompted = f"""grep -qs '"HasBeenManuallyStopped":false' {shlex.quote(found.directory)}/config.v2.json"""
+    status, engine_started, *log = machine.shell.quietly(f"{unprompted}; echo $?; {_ENGINE_EVENTS}").splitlines()
+    earlier = [line for line in log if 0 < logged_at(line) <= finished]
+    was_up = _ENGINE_UP in earlier[-1] if earlier else engine_started.isdigit() and int(engine_started) < finished
+    found = replace(found, finished=finished - clock_offset)
+    if not was_up:
+        return replace(found, ending="interrupted")
+    return replace(found, ending="completed" if state["ExitCode"] == 0 and status == "0" else "other")
+
+
+def mounted_contents(
+    cluster: Cluster, running: Sequence[Container], tasks: Sequence[Document]
+) -> dict[str, tuple[str, ...]]:
+    """Return HMACs of the secrets that containers mount, and of swarmdrill's own config. Raises LabBroken."""
+    specs = {each["ID"]: each["Spec"].get("ContainerSpec") or {} for each in tasks}
+
+    def read(machine: Machine) -> list[tuple[str, str]]:
+        names = {
+            f"{container.directory}/mounts/secrets/{each[f'{kind}ID']}": f"{kind.lower()}/{each[f'{kind}Name']}"
+            for container in running
+            for kind in ("Secret", "Config")
+            for each in specs.get(container.task, {}).get(f"{kind}s") or ()
+            if container.machine == machine.name and (kind == "Secret" or container.service.startswith(OWN))
+        }
+        lines = machine.shell.quietly(f"sha256sum {shlex.join(names)} || true").splitlines() if names else []
+        sums = {path: digest(checksum) for checksum, _, path in (line.partition("  ") for line in lines)}
+        return [(name, sums.get(path, "")) for path, name in names.items()]
+
+    found = sorted({pair for pairs in cluster.on_each(read, cluster.machines).values() for pair in pairs})
+    return {name: tuple(value for other, value in found if other == name) for name, _ in found}

@@ -1,0 +1,46 @@
+"""`verify` and `upgrade`, each on the smallest lab that exercises it."""
+
+import json
+from base64 import b64decode
+
+import pytest
+
+from product.checkout import PROVIDER, ROOT
+from swarmdrill.judge.recording import FILE, read_recordings
+
+pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
+PLANTED = "planted-password"
+
+
+def test_upgrade_of_one_manager_and_one_worker(product):
+    reports, drill = product.tmp_path / "reports", ROOT / "examples" / "procedures" / "document" / "drill.yaml"
+    options = ("--from=26.1.5", "--to=28.5.2", "--managers=1", "--workers=1", f"--drill={drill}")
+    done = product.swarmdrill("upgrade", *options, f"--reports-dir={reports}", seconds=1200)
+    assert done.returncode == 0, done.stdout + done.stderr
+    found = json.loads((reports / "upgrade.json").read_bytes())
+    assert [(way["way"], way["works"]) for way in found["way_back"]] == [("engines", True), ("backup", True)]
+    assert found["services"] == [{"name": "app_web", "before": "2/2", "after": "2/2", "ok": True}]
+    (recording,) = read_recordings((reports / FILE).read_bytes())
+    for checkpoint in recording.checkpoints:
+        working = {(path.network, path.kind, path.source) for path in checkpoint.observation.paths if path.works}
+        assert {("app_front", "full-size", "manager1"), ("app_front", "full-size", "worker1")} <= working
+
+
+def test_verify_of_one_manager(product, whole_checkout):
+    backup, reports = product.tmp_path / "manager1.tar.gz", product.tmp_path / "reports"
+    script = (
+        f"docker service create --quiet --no-resolve-image --name web --env WORD={PLANTED} nginx >/dev/null && "
+        "sudo systemctl stop docker.socket docker && sudo tar -czC /var/lib/docker swarm | base64"
+    )
+    try:
+        up = product.start("up", f"--provider={PROVIDER}", "--managers=1")
+        assert up.wait() == 0, up.text()
+        backup.write_bytes(b64decode(product.swarmdrill("ssh", "manager1", "--", script).stdout))
+    finally:
+        product.swarmdrill("down")
+    done = product.swarmdrill("verify", str(backup), "--json", f"--reports-dir={reports}")
+    assert done.returncode == 0, done.stdout + done.stderr
+    assert [each["runs"] for each in json.loads(done.stdout)["objects"] if each["name"] == "web"] == [True]
+    (recording,) = read_recordings((reports / FILE).read_bytes())
+    assert recording.checkpoints[0].observation.scheduling == ""
+    assert PLANTED not in (reports / FILE).read_text()

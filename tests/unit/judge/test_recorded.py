@@ -1,0 +1,129 @@
+"""Checks and the recovery wait, on observations recorded by `python -m nightly.sabotage --fixtures`."""
+
+import gzip
+import re
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from nightly.sabotage.__main__ import FIXTURES
+from nightly.sabotage.cases import cases
+from swarmdrill.base.messages import UNSAID
+from swarmdrill.base.waiting import Clock
+from swarmdrill.drill import backup
+from swarmdrill.drill.backup import backup_reasons
+from swarmdrill.judge.attribution import DockerFailure, LabHealth
+from swarmdrill.judge.checks import assess
+from swarmdrill.judge.objects import changed_by_backup
+from swarmdrill.judge.observation import Baseline, ProbeResult, TaskRun
+from swarmdrill.judge.reasons import Cause, Severity
+from swarmdrill.judge.recording import Checkpoint, Recording, conceal, read_recordings
+from swarmdrill.judge.state import ClusterState, SwarmObject
+from swarmdrill.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
+from swarmdrill.swarm.cluster import Cluster
+
+# These come from step results, backup files and timings, not from observations of the swarm.
+NOT_OBSERVED = {
+    *(each for each in Cause if each.severity is Severity.WARNING),
+    *("step-failed", "step-timed-out", "nothing-backed-up", "stale-backup", "incomplete-backup", "target-missed"),
+}
+RECORDED = [*cases(sorted(path.name.removesuffix(".json.gz") for path in FIXTURES.iterdir()))]
+
+
+def recorded(name):
+    return read_recordings(gzip.decompress((FIXTURES / f"{name}.json.gz").read_bytes()))[0]
+
+
+@pytest.mark.parametrize("case", RECORDED, ids=lambda case: case.name)
+def test_replay_gives_the_expected_reasons(case):
+    recording, reasons = recorded(case.name), []
+    for number, point in enumerate(recording.checkpoints, 1):
+        reasons += point.assess().failures if point.stage == "restore" else backup_reasons(point, number)
+        if point.stage != "restore" and point.observation.state:
+            reasons += changed_by_backup(point.baseline.seen.state, point.observation.state, number)
+    found = {each.cause for each in reasons}
+    assert {*case.expect} - NOT_OBSERVED <= found <= {*case.expect, *case.also}
+    assert [name for name in case.names if not any(name in each.text for each in reasons)] == []
+    assert found or not recording.checkpoints[-1].assess().problems
+
+
+@pytest.fixture(scope="module")
+def good():
+    return recorded("healthy-small-mtu-from-the-start").checkpoints[-1]
+
+
+@pytest.mark.parametrize(
+    "section",
+    ["members", "services", "probes", "state", "marks", "contents", "paths", "discovery", "raft", "scheduling"],
+)
+def test_missing_data_neither_passes_nor_fails(good, section):
+    found = assess(good.baseline, replace(good.observation, **{section: None}, unread={section: "no route"}))
+    assert (found.failures, ["no route" in each for each in found.problems]) == ((), [True])
+
+
+@pytest.mark.parametrize(("content", "causes"), [("", []), ("other", [Cause.OBJECTS_CHANGED])])
+def test_an_unreadable_or_changed_secret_does_not_pass(good, content, causes):
+    found = assess(good.baseline, replace(good.observation, contents={"secret/app_token": (content,)}))
+    assert [each.cause for each in found.failures] == causes
+    assert "secret/app_token" in found.problems[0]
+
+
+def test_a_saved_observation_has_no_planted_value(good):
+    spec = {"Env": ["A=planted"], "Data": "planted", "Args": ["-p", "planted"], "Labels": {"auth": "planted"}}
+    state = ClusterState((SwarmObject("service", "db", "id", conceal({"Spec": spec})),))
+    seen = replace(good.observation, state=state, probes={"page": ProbeResult(0, 1, {"manager1": "body: planted"})})
+    assert "planted" not in Recording((Checkpoint("restore", Baseline(seen), seen, ()),)).dump()
+
+
+def test_a_live_recording_has_neither_the_stacks_config_nor_its_secret(good):
+    assert good.observation.contents["secret/app_token"][0].startswith("<digest ")
+    assert not re.search("hello|no secret", repr(good))
+
+
+def with_web(seen, **changes):
+    return replace(seen, services={**seen.services, "app_web": replace(seen.services["app_web"], **changes)})
+
+
+def test_a_server_that_now_exits_at_once_has_not_completed(good):
+    seen = with_web(good.observation, running=(), completed=(TaskRun("t", "manager1", "manager1", 0.1),))
+    assert [each.cause for each in assess(good.baseline, seen).failures] == [Cause.NOT_SERVING]
+
+
+@pytest.mark.parametrize(
+    ("stopped_until", "down_until", "split_until", "causes", "ends"),
+    [
+        pytest.param(0, 170, 0, [], 170, id="slow but good"),
+        pytest.param(6, 0, 0, [], 6, id="an engine started in the background"),
+        pytest.param(999, 0, 999, ["nodes-lost"], 10, id="decided early"),
+        pytest.param(999, 60, 0, ["nodes-lost"], 60, id="a worse verdict is still possible"),
+        pytest.param(0, 999, 999, ["not-serving", "discovery-split"], RECOVERY_SECONDS, id="one deadline"),
+    ],
+)
+def test_when_the_wait_ends(good, pretended_time, monkeypatch, stopped_until, down_until, split_until, causes, ends):
+    monkeypatch.setattr("swarmdrill.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: pretended_time.now))
+    began = pretended_time.now
+
+    def glance():
+        seen, elapsed = good.observation, pretended_time.now - began
+        worker = replace(seen.hosts["worker1"], running=elapsed >= stopped_until)
+        seen = replace(seen, hosts={**seen.hosts, "worker1": worker}, discovery="split" * (elapsed < split_until))
+        return with_web(seen, running=()) if elapsed < down_until else seen
+
+    cluster = Cluster([SimpleNamespace(name="manager1")], Clock(), None, brings_workload=True)
+    observer = Mock(cluster=cluster, glance=glance, complete=lambda seen: seen)
+    found = wait_for_recovery(UNSAID, observer, good.baseline).assess()
+    assert [each.cause for each in found.failures] == causes
+    assert ends <= pretended_time.now - began < ends + 6  # simulated seconds
+
+
+@pytest.mark.parametrize(("explains", "unknown"), [(Cause.NOT_SERVING, True), (Cause.NODES_LOST, False)])
+def test_a_failure_after_a_backup_is_kept_and_attributed_at_once(good, monkeypatch, explains, unknown):
+    monkeypatch.setattr(backup, "recover", lambda *_: replace(good, observation=with_web(good.observation, running=())))
+    monkeypatch.setattr(
+        backup, "drill_health", lambda *_: LabHealth((), (DockerFailure("bug", frozenset({explains})),))
+    )
+    course = Mock(found=[], doubts=[])
+    backup._check_recovery(course, 1, 0)
+    assert ([each.cause for each in course.found], bool(course.doubts)) == ([Cause.CHANGED_THE_SWARM], unknown)
