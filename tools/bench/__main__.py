@@ -21,9 +21,8 @@ from swarmdrill.base.errors import ExitStatus, LabBroken, UsageProblem
 
 # What is asked of a side in a round, in this order; a reset is measured after the boot and after a flow.
 ROUND = ("setup", "imports", "up", "command", "reset", "flow", "reset", "down")
-# Only of HEAD: how fast this computer is now, the same by a shell script, and looks into backups.
+# Only of HEAD: the same flow as a shell script, and the inspection of backups.
 OF_HEAD = (
-    "pace",
     "setup",
     "imports",
     "long_log",

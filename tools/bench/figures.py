@@ -11,27 +11,25 @@ Measured = Mapping[str, Mapping[str, Sequence[float]]]
 
 @dataclass(frozen=True)
 class Figure:
-    """One thing that is measured: `most` is the limit in seconds or MB, `slower` how many times the base it may be.
+    """One measurement. `slower` limits its ratio to the base commit; `most` limits a size or a share of a core.
 
-    A limit in seconds is that of a computer as fast as usual: on a slower one it counts times PACE.
+    Times have no absolute limits: they depend on the host.
     """
 
     name: str
     title: str
     slower: float | None = None
     most: float | None = None
-    # What it is shown in: ms for what takes less than a second; times, MB and % for what is no time.
-    unit: Literal["s", "ms", "times", "MB", "%"] = "s"
+    # What it is shown in: ms for what takes less than a second; MB and % for what is no time.
+    unit: Literal["s", "ms", "MB", "%"] = "s"
     # The figure that it is compared with on its own side, instead of the base; and how many times that it may be.
     against: str = ""
     times: float = 1.0
 
 
-# How many times as long as usual the same work took on this computer, as `.ci/pace` measures it.
-PACE = Figure("pace", "the same work on this computer, times as long as usual", unit="times")
 FIGURES = (
-    Figure("up", "`vagrant up` to a formed swarm of three, image built", slower=1.05, most=12),
-    Figure("reset", "reset to an empty swarm between scenarios", slower=1.05, most=5),
+    Figure("up", "`vagrant up` to a formed swarm of three, image built", slower=1.05),
+    Figure("reset", "reset to an empty swarm between scenarios", slower=1.05),
     Figure("command", "one command on a machine", slower=1.05, unit="ms"),
     Figure("command in a session", "the same in a persistent ssh session", unit="ms"),
     Figure("flow", "full flow: scenario with its report", slower=1.05, against="shell", times=1.10),
@@ -39,32 +37,32 @@ FIGURES = (
     Figure("flow, no stops", "and without the two stops", slower=1.05),
     Figure("shell", "full flow: shell script"),
     Figure("shell, no elections", "the same without the two elections"),
-    Figure("inspect", "`swarmdrill inspect` of a manager's backup, 128 MB", most=0.5, unit="ms"),
-    Figure("long log", "the same of a log of 100,000 entries", most=5),
+    Figure("inspect", "`swarmdrill inspect` of a manager's backup, 128 MB", unit="ms"),
+    Figure("long log", "the same of a log of 100,000 entries"),
     Figure("long log, memory", "and how much memory it takes", most=256, unit="MB"),
     Figure("long log, opening", "and how much of the time goes to what opens the entries", unit="%"),
-    Figure("plugin", "import of the plugin with a lab", most=0.3, unit="ms"),
-    Figure("entry", "import of what pytest loads in every session", most=0.05, unit="ms"),
-    Figure("setup", "second `make setup`", most=2),
-    Figure("certify", "`swarmdrill certify` of the document's procedure, one disaster", most=110),
-    Figure("certify, own", "of that the harness's own", most=10),
+    Figure("plugin", "import of the plugin with a lab", unit="ms"),
+    Figure("entry", "import of what pytest loads in every session", unit="ms"),
+    Figure("setup", "second `make setup`"),
+    Figure("certify", "`swarmdrill certify` of the document's procedure, one disaster"),
+    Figure("certify, own", "of that the harness's own"),
     Figure("certify, discovery", "of that the wait until tasks find each other again"),
-    Figure("certify, four", "four disasters side by side", most=240),
-    Figure("verify", "`swarmdrill verify` of three managers' tars", most=180),
-    Figure("verify, offline", "the same with `--offline`", most=2),
-    Figure("history", "`swarmdrill history` of 2,000 stored runs, one of them new", most=2),
-    Figure("history, no index", "the same after the index was thrown away", most=2),
+    Figure("certify, four", "four disasters side by side"),
+    Figure("verify", "`swarmdrill verify` of three managers' tars"),
+    Figure("verify, offline", "the same with `--offline`"),
+    Figure("history", "`swarmdrill history` of 2,000 stored runs, one of them new"),
+    Figure("history, no index", "the same after the index was thrown away"),
     Figure("probes", "share of a core for 20 pages a second", most=0.05, unit="%"),
     Figure("hosts, three", "six short scenarios on three hosts, a worker each", against="hosts, one", times=1.10),
     Figure("hosts, one", "the same on one host with three workers"),
-    Figure("hosts, start", "from the command to the first scenario on three prepared hosts", most=15),
-    Figure("hosts, start of ten", "the same on one host with ten workers", most=15),
+    Figure("hosts, start", "from the command to the first scenario on three prepared hosts"),
+    Figure("hosts, start of ten", "the same on one host with ten workers"),
     Figure("hosts, controller", "share of a core for controller and ssh, with 10 workers", most=0.05, unit="%"),
-    Figure("replay", "`swarmdrill demo --replay`, to its first page", most=1, unit="ms"),
-    Figure("demo, step", "the most that a demo adds before and after a step", most=1, unit="ms"),
-    Figure("upgrade", "`swarmdrill upgrade` from 26.1.5 to 28.5.2, followers first, quick", most=240),
+    Figure("replay", "`swarmdrill demo --replay`, to its first page", unit="ms"),
+    Figure("demo, step", "the most that a demo adds before and after a step", unit="ms"),
+    Figure("upgrade", "`swarmdrill upgrade` from 26.1.5 to 28.5.2, followers first, quick"),
     Figure("load", "share of a core for its requests", most=0.15, unit="%"),
-    Figure("load, error", "by how much their times are off, of 99 in 100", most=0.005, unit="ms"),
+    Figure("load, error", "by how much their times are off, of 99 in 100", unit="ms"),
     Figure("images", "the images of the four engines", most=2200, unit="MB"),
     Figure("class, up", "`swarmdrill class up --labs=20`: 60 machines, 20 formed swarms"),
     Figure("class, memory", "memory that the host has less available then, for each lab", most=400, unit="MB"),
@@ -73,10 +71,11 @@ FIGURES = (
     Figure("class, idle", "share of a core for a lab in which nobody works", unit="%"),
     Figure("class, login", "a trainee's login, to the answer of a command on a machine"),
     Figure("class, start", "`challenge start missing-manager` of three trainees at once, beside the other labs"),
-    Figure("class, check", "`challenge check` there, with the login", most=5),
+    Figure("class, check", "`challenge check` there, with the login"),
     Figure("class, challenge", "what the processes of a lab hold once that challenge is solved", unit="MB"),
     Figure("class, down", "`swarmdrill class down`"),
-    PACE,
+    Figure("quickstart", "`swarmdrill drill --quick`", against="longer scenario", times=1.25),
+    Figure("longer scenario", "the longer of its two scenarios, run alone"),
 )
 
 
@@ -125,21 +124,18 @@ def _row(figure: Figure, values: Sequence[Sequence[float]], head: Mapping[str, S
                 exceeded.append(f"{figure.title}: {ratio(values[0], now):.2f} times, at most {figure.slower:.2f}")
     if figure.most is not None:
         limits.append(_unit(figure.most, figure))
-        pace = 1.0 if figure.unit == "MB" else statistics.median(head.get(PACE.name, (1.0,)))
-        if statistics.median(now) > figure.most * pace:
-            times = f" times {pace:.2f}" if pace > 1 else ""
-            exceeded.append(f"{figure.title}: {_unit(statistics.median(now), figure)}, at most {limits[-1]}{times}")
-    if figure is PACE:
-        limits.append("those in seconds count times this")
+        if statistics.median(now) > figure.most:
+            exceeded.append(f"{figure.title}: {_unit(statistics.median(now), figure)}, at most {limits[-1]}")
     if figure.against and head.get(figure.against):
-        limits.append(f"{figure.times:.2f} times the {figure.against}")
-        if (found := ratio(head[figure.against], now)) > figure.times:
+        found = ratio(head[figure.against], now)
+        limits.append(f"{figure.times:.2f} times the {figure.against} (measured: {found:.2f})")
+        if found > figure.times:
             exceeded.append(f"{figure.title}: {found:.2f} times the {figure.against}, at most {figure.times:.2f}")
     return Row((*cells, ", ".join(limits)), tuple(exceeded))
 
 
 def _spread(values: Sequence[float], figure: Figure) -> str:
-    scale, digits = {"s": (1, 1), "ms": (1000, 1), "times": (1, 2), "MB": (1, 0), "%": (100, 0)}[figure.unit]
+    scale, digits = {"s": (1, 1), "ms": (1000, 1), "MB": (1, 0), "%": (100, 0)}[figure.unit]
     if figure.unit == "%" and max(values) < 0.01:
         digits = 1
     median, low, high = (f"{scale * each:.{digits}f}" for each in (statistics.median(values), min(values), max(values)))
@@ -152,9 +148,5 @@ def _ratios(base: Sequence[float], head: Sequence[float]) -> str:
     return f"{ratio(base, head):.2f} ({min(pairs):.2f} to {max(pairs):.2f})"
 
 
-def _unit(seconds: float, figure: Figure) -> str:
-    if figure.unit in ("MB", "%"):
-        return f"{seconds:.0f} MB" if figure.unit == "MB" else f"{100 * seconds:.0f} %"
-    return (
-        f"{1000 * seconds:.0f} ms" if figure.unit == "ms" else f"{seconds:g} s" if seconds >= 10 else f"{seconds:.3g} s"
-    )
+def _unit(value: float, figure: Figure) -> str:
+    return f"{value:.0f} MB" if figure.unit == "MB" else f"{100 * value:.0f} %"

@@ -47,6 +47,7 @@ class Table(NamedTuple):
 FLOW = Table("bench")
 # The parts that are measured by themselves, of HEAD; each has a module of its name with `measure(rounds)`.
 PARTS = {
+    Table("quickstart", "--quickstart"): "only `drill --quick`, against its scenarios run alone",
     Table("procedures", "--procedures"): "only `certify` and `verify`",
     Table("hosts", "--hosts"): "only a drill on three hosts, which are containers here",
     Table("history", "--history"): "only `history` of 2,000 stored runs; needs no lab",
@@ -70,7 +71,7 @@ class Bench:
     host: HostRecord
     seconds: Annotated[
         Mapping[str, Mapping[str, tuple[Seconds, ...]]],
-        Field(description="by side, by what was measured: seconds in the order of the rounds; `pace` is a factor"),
+        Field(description="by side, by what was measured: seconds in the order of the rounds"),
     ]
 
     @classmethod

@@ -14,7 +14,6 @@ import pytest
 
 from bench import long_log
 from bench.steps import flow_figures
-from fresh.pace import pace
 from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.settings import Settings, ini_file
 from swarmdrill.base.waiting import Clock
@@ -61,10 +60,6 @@ class Subject:
         """Have the image that machines are made from, so that no boot builds it."""
         check_host(self.settings, labs=1)
         registry.asked_for(self.settings).prepare(releases()[self.settings.engine])
-
-    def pace(self) -> Seconds:
-        """No seconds: how many times as long as usual things take on this computer now."""
-        return {"pace": pace()}
 
     def up(self) -> Seconds:
         """Boot a lab until its swarm is formed."""

@@ -22,7 +22,7 @@ def test_medians_ranges_and_the_ratios_of_rounds() -> None:
     assert "| what | decbe5f | HEAD | ratio | limit |" in found
     row = next(line for line in found.splitlines() if "vagrant up" in line)
     assert "| 10.0 s (9.0 to 11.0, n = 3) | 10.5 s (9.9 to 11.0, n = 3) | 1.05 (1.00 to 1.10) |" in row
-    assert row.endswith("| 1.05 times, 12 s |")
+    assert row.endswith("| 1.05 times |")
     assert "| 4.0 ms (4.0 to 4.0, n = 3) |" in found
 
 
@@ -34,26 +34,18 @@ def test_as_fast_as_before_is_not_above_a_limit() -> None:
     ("name", "values", "words"),
     [
         ("up", [10.6, 10.6, 10.6], "1.06 times, at most 1.05"),
-        ("up", [12.5, 12.5, 12.5], "12.5 s, at most 12 s"),
         ("command", [0.0043] * 3, "one command on a machine: 1.07 times"),
         ("flow", [62.0, 62.0, 62.0], "1.13 times the shell, at most 1.10"),
-        ("plugin", [0.301] * 3, "301 ms, at most 300 ms"),
-        ("entry", [0.051] * 3, "51 ms, at most 50 ms"),
-        ("setup", [2.5] * 3, "2.5 s, at most 2 s"),
+        ("long log, memory", [300.0] * 3, "300 MB, at most 256 MB"),
     ],
 )
 def test_what_is_above_its_limit_is_named(name: str, values: list[float], words: str) -> None:
     assert any(words in reason for reason in over(head(**{name: values}))), over(head(**{name: values}))
 
 
-def test_limits_in_seconds_are_those_of_a_computer_as_fast_as_usual() -> None:
-    slow = {"plugin": [0.4] * 3, "pace": [1.2, 1.4, 3.0]}
-    assert over(head(**slow)) == []
-    assert any("421 ms, at most 300 ms times 1.40" in reason for reason in over(head(**slow | {"plugin": [0.421] * 3})))
-    # What is compared with the base was as slow there.
-    assert over(head(up=[10.6] * 3, pace=[1.4])) != []
-    found = figures.table({"HEAD": head(**slow)}, ["HEAD"])
-    assert "| 1.40 times (1.20 to 3.00, n = 3) | those in seconds count times this |" in found
+def test_the_quickstart_is_limited_by_its_longer_scenario():
+    assert over(head(quickstart=[1240.0], **{"longer scenario": [1000.0]})) == []
+    assert "1.26 times the longer scenario" in over(head(quickstart=[126.0], **{"longer scenario": [100.0]}))[0]
 
 
 def test_one_slow_round_is_no_reason() -> None:
@@ -63,9 +55,7 @@ def test_one_slow_round_is_no_reason() -> None:
 def test_alone_there_is_nothing_to_compare_with() -> None:
     found = figures.table({"HEAD": head()}, ["HEAD"])
     assert "ratio" not in found
-    assert "| 12 s |" in found
-    assert figures.over({"HEAD": head(up=[11.9] * 3)}, ["HEAD"]) == []
-    assert figures.over({"HEAD": head(up=[12.1] * 3)}, ["HEAD"]) != []
+    assert figures.over({"HEAD": head(up=[1000.0] * 3)}, ["HEAD"]) == []
 
 
 def test_what_the_base_does_not_have_is_left_empty() -> None:

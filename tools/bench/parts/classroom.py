@@ -33,11 +33,10 @@ def measure(rounds: int) -> Mapping[str, list[float]]:
         raise UsageProblem(said("a class is up here: `swarmdrill class down` ends it"))
     subject = Subject()
     subject.prepare()
-    return collected(each for _ in range(rounds) for each in _round(subject))
+    return collected(each for _ in range(rounds) for each in _round())
 
 
-def _round(subject: Subject) -> Iterator[Seconds]:
-    yield subject.pace()
+def _round() -> Iterator[Seconds]:
     available = resources.memory("MemAvailable")
     try:
         yield {"class, up": _seconds(*CLASS, "up", f"--labs={LABS}")}

@@ -51,7 +51,6 @@ def _in_turn(scratch: Path, rounds: int) -> Iterator[Seconds]:
         subject.down()
     for number in range(rounds):
         reports = scratch / str(number)
-        yield subject.pace()
         yield {"certify": seconds_of(reports, "certify", str(DOCUMENT), f"--disaster={FOUR[0]}"), **_parts(reports)}
         yield {"verify": seconds_of(reports, "verify", *backups)}
         yield {"verify, offline": seconds_of(reports, "verify", "--offline", *backups)}

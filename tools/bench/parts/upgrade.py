@@ -29,5 +29,4 @@ def _in_turn(scratch: Path, rounds: int) -> Iterator[Seconds]:
     listed = subprocess.check_output([sys.executable, "-m", "swarmdrill", "engines"], cwd=ROOT, text=True)
     yield {"images": sum(map(int, re.findall(r"(\d+) MB", listed)))}
     for number in range(rounds):
-        yield subject.pace()
         yield {"upgrade": seconds_of(scratch / str(number), "upgrade", "--from=26.1.5", "--to=28.5.2")}
