@@ -39,7 +39,7 @@ class BriefOutput:
             progress = Progress(self._total, seconds, parallel_workers(self._config))
             self._display = ProgressDisplay(progress, self._stream, variables())
         with self._display.paused() as progress:
-            progress.start(nodeid)
+            progress.mark_started(nodeid)
 
     @contextmanager
     def finishing(self, nodeid: str, status: ScenarioStatus) -> Iterator[None]:
@@ -48,7 +48,7 @@ class BriefOutput:
             yield
             return
         with self._display.paused() as progress:
-            progress.finish(nodeid, status)
+            progress.mark_finished(nodeid, status)
             yield
 
     @pytest.hookimpl(wrapper=True)

@@ -44,11 +44,11 @@ class Progress:
         # Both begin with the longest scenario, so that one early result cannot swing their ratio.
         self._actual_seconds = self._expected_seconds = max([1.0, *expected.values()])
 
-    def start(self, nodeid: str) -> None:
+    def mark_started(self, nodeid: str) -> None:
         """Record that a test began, or began again on another host."""
         self._started[nodeid] = self._clock()
 
-    def finish(self, nodeid: str, status: ScenarioStatus) -> None:
+    def mark_finished(self, nodeid: str, status: ScenarioStatus) -> None:
         """Record a result. Only passing scenarios calibrate the estimate: the others end early or time out."""
         self._counts[status] += 1
         expected, started = self._unfinished.pop(nodeid, 0.0), self._started.pop(nodeid, None)

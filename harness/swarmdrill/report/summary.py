@@ -47,10 +47,10 @@ def as_brief_text(records: Sequence[ScenarioRecord], width: int) -> str:
             room = width * max(1, LISTED_SCENARIOS // len(listed))
             lines.append(text if columns(text) <= room else f"{cut(text, room - 3)}...")
     if more := len(listed[LISTED_SCENARIOS:]):
-        lines.append(f"  {localized(said('and {number} more, listed above', number=more))}")
+        lines.append("  " + localized(said("and {number} more, listed above", number=more)))
     lines.append(f"  {_count(records)}")
     if bad:
-        lines.append(f"  {localized(said('The report has the evidence. Add -v to print every step and traceback.'))}")
+        lines.append("  " + localized(said("The report has the evidence. Add -v to print every step and traceback.")))
     return "\n".join(lines) + "\n"
 
 

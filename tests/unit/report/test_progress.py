@@ -26,16 +26,16 @@ def test_work_is_shared_but_the_longest_scenario_is_the_minimum(workers, seconds
 def test_a_slow_pass_raises_the_estimate_and_a_timeout_does_not(status, seconds):
     clock = Clock()
     progress = Progress(2, {"a": 100, "b": 100}, 1, clock)
-    progress.start("a")
+    progress.mark_started("a")
     clock.now = 300
-    progress.finish("a", status)
+    progress.mark_finished("a", status)
     assert progress.seconds_left() == seconds
 
 
 def test_an_overdue_scenario_does_not_look_finished():
     clock = Clock()
     progress = Progress(1, {"a": 100}, 1, clock)
-    progress.start("a")
+    progress.mark_started("a")
     clock.now = 1000
     assert progress.share() < 1
     assert progress.describe() == "0/1 done, 1 running, about 1 min left"
@@ -47,7 +47,7 @@ def test_the_bar_stays_below_the_results_and_is_removed_at_the_end():
     clock.now = 120
     for name, status in (("a", "failed"), ("b", "broken")):
         with display.paused() as progress:
-            progress.finish(name, status)
+            progress.mark_finished(name, status)
             terminal.write(f"{name}\n")
     assert terminal.screen == ["a", "b", "[########--------] 2/3 done, 1 failed, 1 broken, about 2 min left"]
     display.close()
