@@ -33,7 +33,7 @@ IMPORTS |= {"time.monotonic", "typing"} | {
     for name in (
         *("backup", "faults", "members", "observe", "procedures", "raft.model", "sequences", "workload"),
         *("base.errors", "base.messages", "base.settings", "base.trace", "base.waiting"),
-        *("machines.capabilities", "pytestplugin.markers", "swarm.shell.CommandFailed"),
+        *("judge.volatile", "machines.capabilities", "pytestplugin.markers", "swarm.shell.CommandFailed"),
         *(f"swarm.{name}" for name in ("clock", "cluster", "files", "formation", "logs", "machine", "replies")),
         *("swarm.snapshots", "swarm.views"),
     )
