@@ -121,6 +121,8 @@ class Remote:
                         config=[str(self.ssh_config)],
                         known_hosts=None,
                         agent_path=None,
+                        # asyncssh's default, ChaCha20, sets up three ciphers per packet: too slow for polling.
+                        encryption_algs="^aes128-gcm@openssh.com",
                         login_timeout=CONNECT_SECONDS,
                         connect_timeout=CONNECT_SECONDS,
                         keepalive_interval=KEEPALIVE_SECONDS,

@@ -53,9 +53,9 @@ _OF_HISTORY = (
 )
 # A line each: the time, whether dockerd runs, whether there is a Raft log, a nested copy. Then the node certificate.
 _HOST = f"""
-date +%s.%N
+echo "${{EPOCHREALTIME/,/.}}"
 pgrep -x dockerd >/dev/null || [ "$(systemctl is-active docker)" = activating ]; echo $?
-ls {SWARM_DIR}/{WAL}/*.wal >/dev/null 2>&1; echo $?
+compgen -G '{SWARM_DIR}/{WAL}/*.wal' >/dev/null; echo $?
 echo "$(find {SWARM_DIR} -mindepth 2 -maxdepth 7 -name docker-state.json -printf '%P' -quit 2>/dev/null)"
 cat {SWARM_DIR}/{identity.CERTIFICATE} 2>/dev/null || true
 """

@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
+from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, HarnessError, LabBroken
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
@@ -274,7 +275,8 @@ def _inside(
         HarnessError: its image has no such program. Then, too, nothing is known of the network.
     """
     line = f"nsenter --target {task.process} --mount --net {command}"
-    done = machine.run(machine.shell.limited(line, limit) if limit else line, why=why, check=False)
+    with trace.polling():
+        done = machine.run(machine.shell.limited(line, limit) if limit else line, why=why, check=False)
     if limit and done.exit_status in TIMED_OUT and not done.stdout:
         raise ProbeSilent(machine.name)
     if done.exit_status in (0, nothing) or (limit and done.exit_status in TIMED_OUT):
