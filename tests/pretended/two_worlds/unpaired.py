@@ -50,5 +50,5 @@ LEFT_OUT: Mapping[str, str] = {
     "test_power_loss_after_the_backup": "the pretended hypervisor cannot cut the power",
     "test_power_loss_during_the_restore": "the pretended hypervisor cannot cut the power",
     "test_random_sequences": "it searches with Hypothesis, so two runs need not play the same sequences",
-    "test_on_failure_stays_down": "the simulated swarm has no restart conditions or container exit codes",
+    "test_on_failure_stays_down": "the simulated swarm has no `docker stop` and no container exit codes",
 }
