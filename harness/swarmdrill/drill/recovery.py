@@ -1,7 +1,8 @@
 """Records a drill's baseline, and compares the swarm with it after each action."""
 
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
+from dataclasses import replace
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import Message, first_line_of, in_turn, said
@@ -91,9 +92,15 @@ def recover(
     *,
     seconds: float = RECOVERY_SECONDS,
     on_observation: Callable[[Observation], None] = lambda _: None,
+    reported: Collection[str] = (),
 ) -> Checkpoint:
     """Wait for recovery and record the checkpoint. Raises LabBroken if nothing failed but required data is missing."""
-    found = wait_for_recovery(stage, observer, baseline, checks, seconds=seconds, on_observation=on_observation)
+    if checks == ALL_CHECKS:
+        longer = max((course.drill.judge.stable_for or 0) - baseline.stable_seconds, 0)
+        baseline, seconds = replace(baseline, stable_seconds=baseline.stable_seconds + longer), seconds + longer
+    found = wait_for_recovery(
+        stage, observer, baseline, checks, seconds=seconds, on_observation=on_observation, reported=reported
+    )
     course.checkpoints.append(found)
     result = found.assess()
     if result.problems and not result.failures:

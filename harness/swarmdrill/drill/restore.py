@@ -17,7 +17,7 @@ from swarmdrill.drill.stage.cast import Cast, leading
 from swarmdrill.drill.starts import StartsSince
 from swarmdrill.drill.watch.canary import DrawnCanaries
 from swarmdrill.judge.observation import Baseline, Observation
-from swarmdrill.judge.reasons import Reason
+from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.judge.state import ClusterState
 from swarmdrill.judge.volatile import Field
 from swarmdrill.observe.logs_held import held_by
@@ -98,12 +98,20 @@ def restore(course: Course, before: Before, *, state_goes_on: bool) -> RestoreRe
     if state_goes_on:
         observer.unrestored = partial(started.unrestored, before.newest)
     with trace.phase("judge what is back"):
-        checkpoint = recover(
-            course, said("restore"), observer, baseline, on_observation=partial(times.record, baseline)
-        )
+        record, reported = partial(times.record, baseline), _reported_after_backups(course)
+        checkpoint = recover(course, said("restore"), observer, baseline, on_observation=record, reported=reported)
     result = RestoreResult([*checkpoint.assess().failures], frozenset(checkpoint.observation.marks or ()))
     course.found += result.reasons
     return result
+
+
+def _reported_after_backups(course: Course) -> set[str]:
+    """Return the keys of the failures that a backup has been blamed for. A rollback is always judged in full."""
+    if not course.struck:
+        return set()
+    blamed = {(each.machine, each.subject) for each in course.found if each.cause is Cause.CHANGED_THE_SWARM}
+    failures = (each for point in course.checkpoints for each in point.assess().failures)
+    return {each.key for each in failures if (each.machine, each.subject) in blamed}
 
 
 def baseline_of(before: Before, worked: Observation, cast: Cast, *, same_ids: bool) -> Baseline:

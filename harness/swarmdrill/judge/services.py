@@ -16,11 +16,11 @@ _LOOP_CRASHES = 2
 
 
 def stable_tasks(service: Service, seconds: float) -> list[TaskRun]:
-    """Return one task for each slot that has outlived the slot's recent crashes by `seconds`."""
+    """Return one task for each slot that has run for `seconds` and outlived the slot's recent crashes."""
 
     def is_stable(task: TaskRun) -> bool:
         crashes = [each.seconds for each in service.crashed if each.slot == task.slot]
-        return task.seconds >= (max(crashes) + STABLE_SECONDS if crashes else seconds)
+        return task.seconds >= max([seconds, *(each + STABLE_SECONDS for each in crashes)])
 
     return list({task.slot: task for task in service.running if is_stable(task)}.values())
 

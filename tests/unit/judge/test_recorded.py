@@ -118,6 +118,32 @@ def test_when_the_wait_ends(good, pretended_time, monkeypatch, stopped_until, do
     assert ends <= pretended_time.now - began < ends + 6  # simulated seconds
 
 
+def observing(seen):
+    cluster = Cluster([SimpleNamespace(name="manager1")], Clock(), None, brings_workload=True)
+    return Mock(cluster=cluster, glance=lambda: seen, complete=lambda seen: seen)
+
+
+@pytest.mark.parametrize(("tasks", "is_reported", "waits"), [(1, True, False), (1, False, True), (0, True, True)])
+def test_a_reported_loss_gets_no_second_deadline(good, pretended_time, monkeypatch, tasks, is_reported, waits):
+    monkeypatch.setattr("swarmdrill.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: pretended_time.now))
+    seen = with_web(good.observation, running=good.observation.services["app_web"].running[:tasks])
+    began, keys = pretended_time.now, [each.key for each in assess(good.baseline, seen).failures if is_reported]
+    found = wait_for_recovery(UNSAID, observing(seen), good.baseline, reported=keys).assess()
+    assert (pretended_time.now - began >= RECOVERY_SECONDS, bool(found.failures)) == (waits, waits)
+    assert waits or "service-degraded" in [each.what for each in found.not_checked]
+
+
+@pytest.mark.parametrize(("stable_for", "causes"), [(None, []), (20, []), (60, [Cause.SERVICE_DEGRADED])])
+def test_tasks_must_stay_up_as_long_as_the_drill_says(good, pretended_time, stable_for, causes):
+    services = {
+        name: replace(each, running=tuple(replace(task, seconds=30) for task in each.running))
+        for name, each in good.observation.services.items()
+    }
+    course = Mock(**{"drill.judge.stable_for": stable_for})
+    found = backup.recover(course, UNSAID, observing(replace(good.observation, services=services)), good.baseline)
+    assert [each.cause for each in found.assess().failures if each.subject == "app_web"] == causes
+
+
 @pytest.mark.parametrize(("explains", "unknown"), [(Cause.NOT_SERVING, True), (Cause.NODES_LOST, False)])
 def test_a_failure_after_a_backup_is_kept_and_attributed_at_once(good, monkeypatch, explains, unknown):
     monkeypatch.setattr(backup, "recover", lambda *_: replace(good, observation=with_web(good.observation, running=())))

@@ -131,6 +131,8 @@ class JudgedBy(_Part):
     """`same`: objects keep their ids, as after a restore. `any`: what is in them decides, as after a re-creation."""
 
     ids: Literal["same", "any"] = "same"
+    stable_for: Duration | None = None
+    """How long tasks must stay up after a restore: 10 s or more. Raise it for services that take longer to crash."""
 
 
 class Targets(_Part):

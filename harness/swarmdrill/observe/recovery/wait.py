@@ -1,16 +1,16 @@
 """The recovery wait: all checks together, under one deadline, stopping early once the verdict cannot change."""
 
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import UNSAID, Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
-from swarmdrill.judge.checks import ALL_CHECKS, Check, assess
+from swarmdrill.judge.checks import ALL_CHECKS, Assessment, Check, assess
 from swarmdrill.judge.observation import Baseline, Observation
-from swarmdrill.judge.reasons import Reason, verdict
+from swarmdrill.judge.reasons import Reason, Severity, verdict
 from swarmdrill.judge.recording import Checkpoint
 from swarmdrill.observe.observer import Observer
 
@@ -18,7 +18,8 @@ from swarmdrill.observe.observer import Observer
 RECOVERY_SECONDS = 210
 # Seconds between complete observations, while the cheap checks pass and while they are still failing.
 _SOON, _RARELY = 3, 15
-_GLANCE_SECONDS = 1
+# The pause after a glance: at least 1 s, and up to 4 s on a busy host or late in a long wait.
+_SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4
 
 
 def wait_for_recovery(
@@ -29,12 +30,14 @@ def wait_for_recovery(
     *,
     seconds: float = RECOVERY_SECONDS,
     on_observation: Callable[[Observation], None] = lambda _: None,
+    reported: Collection[str] = (),
 ) -> Checkpoint:
     """Observe until every check passes, the verdict is decided, or `seconds` (scaled) have passed.
 
-    A failed recovery is not an error. The checkpoint's `assess()` has the findings.
+    A failed recovery is not an error. The checkpoint's `assess()` has the findings. `reported` has the keys of
+    failures that the drill has already failed for, which do not get a second deadline.
     """
-    wait = _Wait(observer, baseline, checks, on_observation)
+    wait = _Wait(observer, baseline, checks, on_observation, reported, time.monotonic())
     try:
         seen = observer.cluster.wait(said("the swarm has recovered"), wait.poll, seconds=seconds)
         stopped_early = bool(assess(baseline, seen, checks).failures)
@@ -53,6 +56,9 @@ class _Wait:
     baseline: Baseline
     checks: Sequence[Check]
     on_observation: Callable[[Observation], None]
+    reported: Collection[str]
+    began: float
+    pause: float = 0.0
     glanced_at: float = float("-inf")
     completed_at: float = float("-inf")
     # When each failure that can become conclusive was first seen without interruption.
@@ -62,15 +68,17 @@ class _Wait:
     def poll(self) -> Answer[Observation]:
         scaled = self.observer.cluster.clock.seconds
         # The swarm needs the processors more than its observer does.
-        if time.monotonic() - self.glanced_at < scaled(_GLANCE_SECONDS):
+        if time.monotonic() - self.glanced_at < self.pause:
             return NotYet(self.why)
         self.glanced_at, seen = time.monotonic(), self.observer.glance()
+        took, waited = time.monotonic() - self.glanced_at, self.glanced_at - self.began
+        self.pause = min(max(scaled(_SHORTEST_PAUSE), 5 * took, waited / 20), scaled(_LONGEST_PAUSE))
         self.on_observation(seen)
         failures = assess(self.baseline, seen, self.checks).failures
         is_starting = bool(failures) and not self.failing_since and not any(each.final_after for each in failures)
         if is_starting and self.completed_at == float("-inf"):
             self.completed_at = self.glanced_at - scaled(_SOON)
-        if time.monotonic() - self.completed_at < scaled(_RARELY if is_starting else _SOON):
+        if time.monotonic() - self.completed_at < max(scaled(_RARELY if is_starting else _SOON), waited / 30):
             self.why = in_turn((each.text for each in failures), none=self.why)
             return NotYet(self.why)
         seen = self.observer.complete(seen)
@@ -78,7 +86,15 @@ class _Wait:
         self.on_observation(seen)
         found = assess(self.baseline, seen, self.checks)
         self.why = in_turn(found.problems)
-        return Done(seen) if not found.problems or self._is_decided(found.failures) else NotYet(self.why)
+        is_over = not found.problems or self._is_decided(found.failures) or self._is_nothing_new(found)
+        return Done(seen) if is_over else NotYet(self.why)
+
+    def _is_nothing_new(self, found: Assessment) -> bool:
+        """Whether everything was read, and only losses that were reported earlier are still pending."""
+        return not any(each.required for each in found.not_checked) and all(
+            each.key in self.reported and each.severity is Severity.LOSS and not each.final_after
+            for each in found.failures
+        )
 
     def _is_decided(self, failures: Sequence[Reason]) -> bool:
         """Whether the conclusive failures alone give the verdict that all failures would."""
