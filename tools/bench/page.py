@@ -19,7 +19,7 @@ from swarmdrill.host.host import this_host
 from swarmdrill.results.records import HostRecord
 
 PAGE = ROOT / "docs" / "performance.md"
-NEVER = "Not measured since this page is written by it."
+NEVER = "Not measured yet."
 Seconds = Annotated[float, Field(ge=0)]
 
 
@@ -49,6 +49,7 @@ FLOW = Table("bench")
 PARTS = {
     Table("quickstart", "--quickstart"): "only `drill --quick`, against its scenarios run alone",
     Table("procedures", "--procedures"): "only `certify` and `verify`",
+    Table("verdicts", "--verdicts"): "only the time to a verdict, against the released version",
     Table("hosts", "--hosts"): "only a drill on three hosts, which are containers here",
     Table("history", "--history"): "only `history` of 2,000 stored runs; needs no lab",
     Table("demo", "--demo"): "only `demo`",

@@ -69,12 +69,10 @@ def seconds_of(reports: Path, *words: str) -> float:
 
 
 def _parts(reports: Path) -> Seconds:
-    """Of the drill whose reports these are: the harness's own time, and how long discovery took to heal."""
+    """Return the harness's own time in the drill that wrote these reports."""
     (file,) = (reports / "results").glob("*.json")
     (scenario,) = json.loads(file.read_bytes())["scenarios"]
-    (disaster,) = json.loads((reports / "certificate.json").read_bytes())["disasters"]
-    discovery = [each["ended"] - each["began"] for each in disaster["phases"] if each["name"] == "discovery whole"]
-    return {"certify, own": scenario["seconds"] - scenario["waited"], "certify, discovery": sum(discovery)}
+    return {"certify, own": scenario["seconds"] - scenario["waited"]}
 
 
 def _probing(machine: Machine) -> float:
