@@ -11,7 +11,7 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.stored import Text
-from swarmdrill.judge.results import BeforeAfter, NotChecked
+from swarmdrill.judge.results import NotChecked
 from swarmdrill.judge.wording import advice_lines, not_checked_lines
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
@@ -155,8 +155,6 @@ class Verification:
     seconds: float = 0.0
     not_checked: Sequence[NotChecked] = ()
     unknown_causes: Sequence[Text] = ()
-    services: Sequence[BeforeAfter] = ()
-    nodes: Sequence[BeforeAfter] = ()
     advice: dict[str, Text] = Field(default_factory=dict)
 
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support a decorated property

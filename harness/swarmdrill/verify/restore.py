@@ -19,7 +19,7 @@ from swarmdrill.judge.checks import SWARM_CHECKS, check_usable
 from swarmdrill.judge.observation import Baseline, Observation
 from swarmdrill.judge.reasons import Cause
 from swarmdrill.judge.recording import Recording
-from swarmdrill.judge.results import BeforeAfter, NotChecked
+from swarmdrill.judge.results import NotChecked
 from swarmdrill.observe.observer import Observer
 from swarmdrill.observe.recovery.wait import wait_for_recovery
 from swarmdrill.swarm.cluster import Cluster
@@ -66,8 +66,6 @@ class RestoredBackup:
         self.objects: list[Restored] = []
         self.traffic = Traffic({}, {})
         self.not_checked: list[NotChecked] = []
-        self.services: Sequence[BeforeAfter] = ()
-        self.nodes: Sequence[BeforeAfter] = ()
         self.advice: dict[str, str] = {}
         self.recording = ""
 

@@ -70,8 +70,6 @@ def _with_restored(offline: Verification, done: RestoredBackup) -> Verification:
         notes=(*offline.notes, *done.notes),
         objects=tuple(done.objects),
         not_checked=tuple(done.not_checked),
-        services=done.services,
-        nodes=done.nodes,
         advice=done.advice,
         tried=tuple(sorted({address for each in done.traffic.tried.values() for address in each})),
         passed=sum(map(len, done.traffic.passed.values())),
