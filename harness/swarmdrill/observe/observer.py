@@ -115,6 +115,7 @@ class Observer:
         recreate: whether to create that service again if it is gone.
         ignored: object fields that are left out.
         probes, unrestored: read those sections of the observation.
+        read_only: skip the scheduling test, which creates a service.
     """
 
     cluster: Cluster
@@ -126,6 +127,7 @@ class Observer:
     probes: Callable[[], Mapping[str, ProbeResult]] = dict
     unrestored: Callable[[], Mapping[str, bool]] = dict
     scheduling: SchedulingTest = field(default_factory=SchedulingTest)
+    read_only: bool = False
     _machines: Mapping[str, _Machine] = field(default_factory=dict)
     _running: Sequence[Container] = ()
     _services: Sequence[Document] = ()
@@ -138,12 +140,10 @@ class Observer:
         with trace.private(), trace.polling():
             seen = self._membership()
             if seen.leader:
+                seen = replace(seen, services=self._read("services", partial(self._read_services, seen)))
+            if seen.leader and not self.read_only:
                 leader, nodes = self.cluster.machine(seen.leader), [seen.hosts[each].node_id for each in seen.eligible]
-                seen = replace(
-                    seen,
-                    services=self._read("services", partial(self._read_services, seen)),
-                    scheduling=self._read("scheduling", partial(self.scheduling.poll, leader, nodes)),
-                )
+                seen = replace(seen, scheduling=self._read("scheduling", partial(self.scheduling.poll, leader, nodes)))
             return replace(seen, probes=self._read("probes", self.probes), unread=dict(self._unread))
 
     def complete(self, seen: Observation) -> Observation:

@@ -11,6 +11,7 @@ from swarmdrill.machines.build import releases
 from swarmdrill.observe.health import read_health
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.training.answers import answers_of, hurried
+from swarmdrill.training.baseline import regressions
 from swarmdrill.training.checker import Checkup
 from swarmdrill.training.facts import facts_of
 from swarmdrill.training.kept import Begun
@@ -34,7 +35,7 @@ def judge(cluster: Cluster, begun: Begun) -> Judged:
     result = Checkup(cluster, begun.state, WEB, releases.release(upgrade).version if upgrade else "").result()
     if any(each.machine and not each.can_pass for each in result.findings):
         _require_working_host(cluster)
-    return _judged(begun, result)
+    return _judged(begun, replace(result, findings=result.findings or regressions(cluster, WEB)))
 
 
 def _require_working_host(cluster: Cluster) -> None:

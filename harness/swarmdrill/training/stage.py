@@ -23,6 +23,7 @@ from swarmdrill.swarm.replies import EngineError, is_silent, leaderless
 from swarmdrill.swarm.shell import CommandFailed
 from swarmdrill.swarm.views import leader_of, view_of
 from swarmdrill.training import props
+from swarmdrill.training.baseline import save_baseline
 from swarmdrill.training.challenge import Challenge, Deed, Script, TrainingStep
 from swarmdrill.workload import stuck_networks
 from swarmdrill.workload.canaries import Canaries
@@ -68,6 +69,7 @@ def _set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
             cluster.wait_ready()
             _wait_running(cluster, service)
             service.wait_whole(cluster)
+    save_baseline(cluster, service)
     return state_of(cluster.client).without(OF_SERVICES)
 
 

@@ -1,0 +1,53 @@
+"""The training checker applies the judge's checks, here to observations recorded on real labs."""
+
+import gzip
+from dataclasses import replace
+from types import SimpleNamespace
+
+import pytest
+
+from nightly.sabotage.__main__ import FIXTURES
+from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.waiting import Clock
+from swarmdrill.judge.recording import read_recordings
+from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.training import baseline
+from swarmdrill.training.stage import WEB
+
+
+@pytest.fixture
+def cluster(tmp_path):
+    hypervisor = SimpleNamespace(lab=SimpleNamespace(directory=tmp_path))
+    return Cluster([SimpleNamespace(name="manager1")], Clock(), hypervisor, brings_workload=True)
+
+
+@pytest.fixture
+def findings(cluster, monkeypatch):
+    def replay(name, **changes):
+        point = read_recordings(gzip.decompress((FIXTURES / f"{name}.json.gz").read_bytes()))[0].checkpoints[-1]
+        seen = iter([point.baseline.seen, replace(point.observation, **changes)])
+        monkeypatch.setattr(baseline, "_observe", lambda *_: next(seen))
+        baseline.save_baseline(cluster, WEB)
+        return [each.what for each in baseline.regressions(cluster, WEB)]
+
+    return replay
+
+
+@pytest.mark.parametrize(
+    ("name", "words"), [("network-drops-large-packets", "full-size"), ("stack-never-restarted", "app_api")]
+)
+def test_a_regression_is_named(findings, name, words):
+    assert sum(words in each for each in findings(name)) == 1
+
+
+def test_what_never_worked_is_no_regression(findings):
+    assert findings("healthy-small-mtu-from-the-start") == []
+
+
+def test_unread_services_are_neither_solved_nor_wrong(findings):
+    with pytest.raises(LabBroken, match="no route"):
+        findings("document", services=None, unread={"services": "no route"})
+
+
+def test_a_challenge_started_without_a_baseline_can_still_be_solved(cluster):
+    assert baseline.regressions(cluster, WEB) == ()
