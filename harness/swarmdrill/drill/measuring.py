@@ -152,6 +152,9 @@ def sampled_phases(pulse: Pulse, confirmed: Sequence[Span], began: float, expect
     ends = {}
     for span in confirmed:
         samples = [each for each in series.get(span.what, ()) if each.at >= began and each.observed]
+        # On a busy host, one slow answer minutes later would otherwise count as the election.
+        if span.what != "users served":
+            samples = [each for each in samples if each.at <= span.ended]
         if span.what == "services run":
             ends[span.what] = _tasks_running_since(pulse.tasks, began, span.ended)
         else:

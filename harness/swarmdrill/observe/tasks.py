@@ -62,6 +62,7 @@ class TaskReader:
 
     _inspected: dict[tuple[str, str], Container] = field(default_factory=dict)
     _failed: set[str] = field(default_factory=set)
+    _unhealthy: set[str] = field(default_factory=set)
     _longest: dict[str, float] = field(default_factory=dict)
 
     def running_on(self, machine: Machine, clock_offset: float) -> list[Container]:
@@ -77,6 +78,7 @@ class TaskReader:
             for each in json.loads(machine.engine.docker("container", "inspect", *new, why=why).stdout or "[]"):
                 self._inspected[each["Id"], each["State"]["Status"]] = _container(machine, each, clock_offset)
         healthy = [each for each in listed if not re.search("unhealthy|health: starting", each["Status"])]
+        self._unhealthy |= {each["Labels"][f"{_LABEL}task.id"] for each in listed if each not in healthy}
         found = (self._inspected.get((each["Id"], "running")) for each in healthy if each["State"] == "running")
         return [each for each in found if each]
 
@@ -91,6 +93,8 @@ class TaskReader:
         ended = [each for each in self._inspected.values() if each.service == name and each.ending]
         crashed = [each for each in ended if each.ending == "other" and each.task in self._failed]
         errors = [each["Status"].get("Err") for each in sorted(tasks, key=lambda each: each["CreatedAt"], reverse=True)]
+        if any(each["ID"] in self._unhealthy and each["Status"]["State"] == "starting" for each in scheduled):
+            errors.insert(0, said("its health check has not passed"))
         return Service(
             "replicated" if "Replicated" in mode else "global" if "Global" in mode else "job",
             mode["Replicated"].get("Replicas", 0) if "Replicated" in mode else len(scheduled),

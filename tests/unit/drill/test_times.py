@@ -79,3 +79,9 @@ def test_a_slow_last_step_delays_neither_the_phases_nor_the_rto():
     assert [(each.began, each.ended) for each in phases] == [(0, 3), (3, 4), (4, 5), (5, 6)]
     assert costs(sampled, {"web": 1}, phases, struck=0).rto == 6
     assert costs(sampled, {}, phases, struck=0).rto == 5
+
+
+def test_a_slow_answer_after_the_recovery_does_not_move_the_election():
+    sampled = pulse(management=samples(".xx....x."), readiness=samples(".xxx....."))
+    confirmed = [Span(said(name), 0, 5) for name in ("leader", "nodes ready")]
+    assert [each.ended for each in measuring.sampled_phases(sampled, confirmed, 0, {})] == [3, 4]
