@@ -26,3 +26,10 @@ def test_a_module_that_never_existed_is_still_an_error():
 def test_current_paths_do_not_load_the_compatibility_package():
     code = "import sys, swarmdrill.certify.run, swarmdrill.upgrade.run; sys.exit('swarmdrill.compat' in sys.modules)"
     assert subprocess.run([sys.executable, "-c", code]).returncode == 0
+
+
+def test_renamed_upgrade_methods_work_under_their_released_names():
+    moves = import_module("swarmdrill.certify.upgrades.moves")
+    roster = moves.Roster(1, 1)
+    assert roster.parts == ("leader", "worker1")
+    assert moves.written(roster.shrunk(roster.read("leader,worker1"), fails=bool)) == "leader"

@@ -29,7 +29,7 @@ from swarmdrill.swarm.api.lists import TASKS
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.views import NodeView
-from swarmdrill.upgrade.comparing import workload_failures
+from swarmdrill.upgrade.comparison import workload_failures
 from swarmdrill.workload.probes import Probed
 
 ALIKE_SECONDS = 30

@@ -9,7 +9,7 @@ from pkgutil import resolve_name
 from types import ModuleType
 from typing import Any
 
-from swarmdrill.compat.moves import MODULES, NAMES
+from swarmdrill.compat.moves import MODULES, NAMES, UPGRADE_MEMBERS
 
 _PREFIX = "swarmdrill."
 
@@ -31,9 +31,19 @@ def find_name(module: str, name: str) -> Any:
     raise AttributeError(f"module {module!r} has no attribute {name!r}")
 
 
+def _alias_upgrade_members() -> None:
+    """Alias on the classes themselves, so that instances created by current code have the released names too."""
+    for target, members in UPGRADE_MEMBERS.items():
+        owner = resolve_name(_PREFIX + target)
+        for released, current in members.items():
+            setattr(owner, released, getattr(owner, current))
+
+
 class _AliasLoader(Loader):
     def exec_module(self, module: ModuleType) -> None:
         path = module.__name__.removeprefix(_PREFIX)
+        if path.startswith("certify.upgrades."):
+            _alias_upgrade_members()
         if path not in MODULES:
             return  # a package: its empty search path sends each submodule back to `find_spec`
         target = import_module(_PREFIX + MODULES[path])

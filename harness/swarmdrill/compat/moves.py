@@ -36,15 +36,15 @@ MODULES = {
     "certify.stage.procedure": "drill.stage.procedure",
     "certify.stage.steps": "drill.stage.steps",
     "certify.taking": "drill.backup",
-    "certify.upgrades.asked": "upgrade.asked",
+    "certify.upgrades.asked": "upgrade.job",
     "certify.upgrades.before.checks": "upgrade.preflight.checks",
     "certify.upgrades.before.facts": "upgrade.preflight.facts",
     "certify.upgrades.before.of_engine": "upgrade.preflight.of_engine",
     "certify.upgrades.carry_out": "upgrade.run",
-    "certify.upgrades.changing": "upgrade.changing",
-    "certify.upgrades.comparing": "upgrade.comparing",
+    "certify.upgrades.changing": "upgrade.engines",
+    "certify.upgrades.comparing": "upgrade.comparison",
     "certify.upgrades.decision": "upgrade.decision",
-    "certify.upgrades.fairness": "upgrade.fairness",
+    "certify.upgrades.fairness": "upgrade.attribution",
     "certify.upgrades.interruptions": "upgrade.interruptions",
     "certify.upgrades.load": "upgrade.load",
     "certify.upgrades.membership": "upgrade.membership",
@@ -95,8 +95,49 @@ NAMES: dict[str, dict[str, str]] = {
     "certify.judging.way_back": {"last_change": "drill.measuring:last_change"},
     "certify.taking": {"SETTLED_SECONDS": "compat.judging:SETTLED_SECONDS"},
     "certify.upgrades.comparing": {
+        "Harm": "upgrade.comparison:Regression",
+        "held": "upgrade.comparison:read_state",
+        "moved": "upgrade.comparison:moved_tasks",
+        "crowded": "upgrade.comparison:unbalanced_services",
         "unserved": "compat.judging:unserved",
         "undiscovered": "compat.judging:undiscovered",
+    },
+    "certify.upgrades.asked": {"AskedUpgrade": "upgrade.job:UpgradeJob", "ASKED": "upgrade.job:PLUGIN_NAME"},
+    "certify.upgrades.changing": {
+        "Administrator": "upgrade.engines:EngineInstaller",
+        "Changed": "upgrade.engines:EngineChange",
+    },
+    "certify.upgrades.decision": {
+        "Decided": "upgrade.decision:UpgradeVerdict",
+        "Circumstances": "upgrade.decision:RunMetadata",
+    },
+    "certify.upgrades.fairness": {
+        "Fairness": "upgrade.attribution:LabGuard",
+        "blamed": "upgrade.attribution:procedure_failures",
+        "require_sound_docker": "upgrade.attribution:require_procedure_at_fault",
+    },
+    "certify.upgrades.load": {
+        "rarer": "upgrade.load:rate_divisor",
+        "is_too_late": "upgrade.load:is_overloaded",
+        "silent": "upgrade.load:unmonitored",
+        "longest": "upgrade.load:longest_outage",
+    },
+    "certify.upgrades.moves": {"written": "upgrade.moves:format_moves"},
+    "certify.upgrades.outcome": {
+        "Way": "upgrade.outcome:RollbackMethod",
+        "TriedWayBack": "upgrade.outcome:RollbackResult",
+    },
+    "certify.upgrades.ways_back": {
+        "WaysBack": "upgrade.rollback:RollbackTester",
+        "backed_up": "upgrade.rollback:take_backup",
+    },
+    "certify.upgrades.carry_out": {"DrilledUpgrade": "upgrade.run:UpgradeRun"},
+    "certify.upgrades.told.page": {
+        "who": "upgrade.report.page:step_title",
+        "costs": "upgrade.report.page:step_impact",
+        "checked": "upgrade.report.page:format_check",
+        "no_return": "upgrade.report.page:rollback_summary",
+        "WAYS": "upgrade.report.page:ROLLBACK_METHODS",
     },
     "certify.watch.serving": {
         "all_run": "compat.serving:all_run",
@@ -115,4 +156,13 @@ NAMES: dict[str, dict[str, str]] = {
         "NO_PORT": "observe.health:NO_PORT",
         "LEAST_FREE_MB": "judge.attribution:LEAST_FREE_MB",
     },
+}
+
+# Class in `upgrade` -> {released name: current name} of its renamed methods and properties.
+UPGRADE_MEMBERS = {
+    "upgrade.run:UpgradeRun": {"carry_out": "execute"},
+    "upgrade.engines:EngineInstaller": {"wait_back": "wait_ready"},
+    "upgrade.attribution:LabGuard": {"words": "confirm"},
+    "upgrade.interruptions:Interrupter": {"tried": "run_cases", "untried": "skipped_cases"},
+    "upgrade.moves:Roster": {"walked": "targets", "shrunk": "shrink", "working": "worker_roles", "parts": "roles"},
 }

@@ -1,1 +1,1 @@
-"""A Docker upgrade drilled before it is done: what it costs, what it breaks, and whether there is a way back."""
+"""Check and rehearse a Docker upgrade: known risks, impact and rollback."""

@@ -1,4 +1,4 @@
-"""What the users of a swarm noticed of an upgrade: requests from outside, and calls to managers."""
+"""Measure an upgrade's impact on HTTP requests and management calls."""
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -13,12 +13,12 @@ from swarmdrill.upgrade.outcome import Requests
 
 # Enough to see an outage of 0.1 s at three machines, with less than a tenth of a processor.
 PER_SECOND = 30.0
-# Three emulated managers on two cores had no processor time left while they were asked 12 times a second.
+# 12 requests a second saturate three emulated managers on two cores.
 _RARER_WHEN_EMULATED = 8.0
-# Without an answer for so long, nobody asks any more.
+# A target without a sample for this long is no longer being monitored.
 SILENCE_SECONDS = 5.0
 EXACT_SECONDS = availability.EXACT_SECONDS
-# By how much a request may be late before the times that it tells are not believed.
+# The largest lag at which measured times are reliable.
 LATE_SECONDS = 0.1
 _MICROSECONDS, _HOUR, _DIGITS = 1_000_000, 3600, 3
 
@@ -26,17 +26,17 @@ _MICROSECONDS, _HOUR, _DIGITS = 1_000_000, 3600, 3
 def requests(
     pulse: Pulse, expected: Mapping[str, int], since: float, until: float, upgraded: Collection[str] = ()
 ) -> Requests:
-    """Add up the requests of a time, in seconds since the epoch; `upgraded` are the machines that were, meanwhile.
+    """Summarize the requests between two Unix times, during which the `upgraded` nodes were changed.
 
-    `expected` is at how many machines each probe has to be good.
+    `expected` is the number of nodes that must answer each probe.
     """
     samples = _pages(pulse)
-    within = [(name, each) for name, each in _of_users(samples, expected) if since <= each.at < until]
+    within = [(name, each) for name, each in _expected_samples(samples, expected) if since <= each.at < until]
     if not within:
         return Requests()
     failed = [name.rpartition(ON) for name, each in within if not each.good]
     late = _histogram(each.late for _, each in within)
-    # From when it was due: a sender that is held up must not hide that users would have waited (coordinated omission).
+    # Latency counts from the scheduled time, to avoid coordinated omission.
     took = _histogram(each.late + each.took for _, each in within if each.good)
     probes = [name for probe, name in pulse.names.items() if probe.http]
     return Requests(
@@ -54,21 +54,21 @@ def requests(
     )
 
 
-def rarer(pace: float) -> float:
-    """How many times less often machines of that pace are asked than ordinary ones."""
+def rate_divisor(pace: float) -> float:
+    """Return the factor by which the request rate is reduced on a lab of this pace."""
     return _RARER_WHEN_EMULATED if pace > 1 else 1.0
 
 
-def is_too_late(late: float, pace: float) -> bool:
-    """Whether the host had too much to do. Emulated machines may be later, as every wait for them is longer."""
+def is_overloaded(late: float, pace: float) -> bool:
+    """Whether the lag indicates an overloaded host. The threshold scales with the lab's pace."""
     return late > LATE_SECONDS * pace
 
 
-def _of_users(samples: Samples, expected: Mapping[str, int]) -> Iterator[tuple[str, Sample]]:
-    """The requests that a user would have made, with their pages' names: none to a machine that is not to answer.
+def _expected_samples(samples: Samples, expected: Mapping[str, int]) -> Iterator[tuple[str, Sample]]:
+    """Yield the samples from nodes that were expected to answer, with their target names.
 
-    A port in host mode is open only where a task runs. So a machine fails where it has answered before, until enough
-    others do.
+    A host-mode port is open only where a task runs. A node's failures count from its first good response
+    until enough other nodes answer.
     """
     served, good = set[str](), set[str]()
     in_turn = sorted(((page, each) for page in samples for each in samples[page]), key=lambda one: one[1].at)
@@ -108,19 +108,19 @@ def _gap(own: Samples, since: float, until: float) -> float:
 
 
 def _outage(samples: Samples, probe: str, since: float, until: float) -> float:
-    """The longest time in which no machine answered that probe: each refused, or kept its requests waiting."""
+    """Return the longest period, in seconds, in which no node answered the probe."""
     periods = availability.service_outages(samples, probe, since, until)
     return round(max((ended - began for began, ended in periods), default=0.0), 2)
 
 
-def longest(samples: Sequence[Sample], since: float, until: float) -> float:
-    """The longest outage of that time, in seconds; what nobody asked any more is none."""
+def longest_outage(samples: Sequence[Sample], since: float, until: float) -> float:
+    """Return the longest outage in the interval, in seconds, up to the last sample."""
     last = min(until, samples[-1].at) if samples else until
     return round(max((ended - began for began, ended in outages(samples, since, last)), default=0.0), 2)
 
 
-def silent(pulse: Pulse, until: float) -> Sequence[str]:
-    """What was no longer asked for by that moment."""
+def unmonitored(pulse: Pulse, until: float) -> Sequence[str]:
+    """Return the targets whose monitoring stopped before `until`."""
     last = {name: answers[-1].at if answers else 0.0 for name, answers in _pages(pulse).items()}
     pages = sorted(name for name, at in last.items() if until - at > SILENCE_SECONDS * pulse.rarer)
     return pages if pulse.is_asking and not _lost_managers(pulse, until) else [*pages, str(said("the managers"))]

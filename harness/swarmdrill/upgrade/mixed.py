@@ -1,4 +1,4 @@
-"""What administrators do while a swarm has engines of two versions, tried through managers of either."""
+"""Test management commands through old and new managers while versions are mixed."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
@@ -20,21 +20,21 @@ from swarmdrill.upgrade.outcome import Call
 
 CALL_SECONDS = 60
 OF_SERVICES = _DEPLOY, _UPDATE, _SCALE = "deploy", "update, and rotate a secret", "scale"
-# Each ends when its tasks run, and they are believed at once.
+# Wait for the tasks to run, with a minimal monitoring period.
 _AT_ONCE = ("--detach=false", "--quiet", "--update-monitor=100ms")
 # The client's own units are masked.
 _SPARE_ENGINE = (
     "systemd-run --quiet --unit=swarmdrill-spare --property=Type=notify --property=Delegate=yes "
     "dockerd --host=unix:///run/docker.sock --host=unix:///run/swarmdrill.sock"
 )
-# What was removed a moment ago still has its name for other managers.
+# Names are not reused: other managers may still list a removed object.
 _numbers = count(1)
 
 
 def calls(name: str, mark_file: str) -> Mapping[str, Sequence[str]]:
-    """The words for the docker client by what they do, in this order; `name` is that of all that is made.
+    """Return the Docker commands to run, in order, by description.
 
-    `mark_file` is what secrets and a config are made of.
+    `name` names the objects that they create. `mark_file` is the content of the secrets and the config.
     """
     update, following = ("service", "update", *_AT_ONCE), f"{name}-next"
     new = ("service", "create", *_AT_ONCE, "--stop-grace-period=1s", f"--network={name}", f"--secret={name}")
@@ -55,34 +55,34 @@ def calls(name: str, mark_file: str) -> Mapping[str, Sequence[str]]:
 
 def start_spare(client: Machine) -> None:
     """Start an engine on the machine outside of the swarm, so that it can join. Raises CommandFailed."""
-    client.run(_SPARE_ENGINE, why=said("an engine that can join the swarm"))
+    client.run(_SPARE_ENGINE, why=said("start a spare engine to join the swarm"))
 
 
 def try_all(cluster: Cluster, managers: Sequence[Machine], spare: Machine, mark_file: str) -> Sequence[Call]:
-    """Do each through all of these managers at the same time, while `spare` joins through the first and goes again.
+    """Run the commands through all `managers` in parallel, while `spare` joins and leaves.
 
-    Nothing is left of it. Raises LabBroken where a machine cannot be reached.
+    Removes what it creates. Raises LabBroken if a node is unreachable.
     """
     names = {each.name: f"{OWN}mixed-{next(_numbers)}" for each in managers}
 
     def work(machine: Machine) -> Sequence[Call]:
         if machine == spare:
-            return tuple(_comes_and_goes(cluster, spare, managers[0]))
-        return tuple(_made(cluster, machine, names[machine.name], mark_file))
+            return tuple(_membership_calls(cluster, spare, managers[0]))
+        return tuple(_object_calls(cluster, machine, names[machine.name], mark_file))
 
-    with trace.phase("what administrators do, by {machines:,}", machines=managers):
+    with trace.phase("test management commands on {machines:,}", machines=managers):
         return [call for each in cluster.on_each(work, [*managers, spare]).values() for call in each]
 
 
-def _made(cluster: Cluster, machine: Machine, name: str, mark_file: str) -> Iterator[Call]:
-    why = said("try it while versions are mixed")
+def _object_calls(cluster: Cluster, machine: Machine, name: str, mark_file: str) -> Iterator[Call]:
+    why = said("test a command while versions are mixed")
     for what, words in calls(name, mark_file).items():
-        call = _tried(what, machine, partial(_typed, machine, words, why))
+        call = _attempt(what, machine, partial(_run_command, machine, words, why))
         if call.problem and what in OF_SERVICES:
             call = replace(call, problem=in_turn([call.problem, *_task_errors(machine, name)]))
         yield call
-    gone, what = partial(_network_removed, machine, name, why), said("the network goes with its last task")
-    yield _tried("remove the network", machine, partial(cluster.wait, what, gone, seconds=CALL_SECONDS))
+    gone, what = partial(_network_removed, machine, name, why), said("the network is removed after its last task")
+    yield _attempt("remove the network", machine, partial(cluster.wait, what, gone, seconds=CALL_SECONDS))
 
 
 def _task_errors(manager: Machine, service: str) -> list[str]:
@@ -94,12 +94,12 @@ def _task_errors(manager: Machine, service: str) -> list[str]:
         return []
 
 
-def _comes_and_goes(cluster: Cluster, spare: Machine, through: Machine) -> Iterator[Call]:
-    """A machine that takes no tasks joins, is promoted and demoted, and leaves."""
+def _membership_calls(cluster: Cluster, spare: Machine, through: Machine) -> Iterator[Call]:
+    """Join a drained node, promote it, demote it and remove it."""
 
     def join() -> None:
         words = ("--availability=drain", f"--token={join_token(through, 'worker')}", f"{through.address}:2377")
-        _typed(spare, ("swarm", "join", f"--advertise-addr={spare.address}", *words), said("join as a worker"))
+        _run_command(spare, ("swarm", "join", f"--advertise-addr={spare.address}", *words), said("join as a worker"))
         membership.wait_worker(cluster, through, spare)
 
     def promote() -> None:
@@ -113,20 +113,20 @@ def _comes_and_goes(cluster: Cluster, spare: Machine, through: Machine) -> Itera
 
     def leave() -> None:
         left = membership.leave(spare)
-        # Whatever it says: a member too many would be taken for the upgrade's doing.
+        # Remove it even if leaving failed: an extra node would be blamed on the upgrade.
         removed = membership.remove(spare.name, through=through, force=True)
         left.or_raise()
         removed.or_raise()
 
-    yield (joined := _tried("join", through, join))
+    yield (joined := _attempt("join", through, join))
     if not joined.problem:
-        yield from (_tried(deed.__name__, through, deed) for deed in (promote, demote))
-    yield _tried("leave", through, leave)
+        yield from (_attempt(action.__name__, through, action) for action in (promote, demote))
+    yield _attempt("leave", through, leave)
 
 
-def _tried(what: str, through: Machine, deed: Callable[[], object]) -> Call:
+def _attempt(what: str, through: Machine, action: Callable[[], object]) -> Call:
     try:
-        deed()
+        action()
     except EngineError as problem:
         return Call(what, through.name, " ".join(problem.stderr.split()) or first_line_of(problem))
     except ConditionNotMet as problem:
@@ -134,11 +134,11 @@ def _tried(what: str, through: Machine, deed: Callable[[], object]) -> Call:
     return Call(what, through.name)
 
 
-def _typed(machine: Machine, words: Sequence[str], why: Message) -> None:
+def _run_command(machine: Machine, words: Sequence[str], why: Message) -> None:
     machine.engine.docker(*words, why=why, timeout=CALL_SECONDS).or_raise()
 
 
 def _network_removed(machine: Machine, name: str, why: Message) -> Answer[None]:
-    """The network is gone; each call tries to remove it."""
+    """Try to remove the network; done once it is gone."""
     reply = machine.engine.docker("network", "rm", name, why=why)
     return Done(None) if reply.done or "not found" in reply.text else NotYet(quoted(reply.text))

@@ -1,7 +1,7 @@
-"""The moves of an upgrade: who gets the next version when. They are drawn, written down, read again, and shrunk.
+"""Generate, parse and shrink upgrade plans.
 
-Members are named by their parts, `leader`, `follower1`, `worker1`, since who leads is known only in the lab. The parts
-are dealt anew whenever all machines have the same version.
+A plan names nodes by role (`leader`, `follower1`, `worker1`), because the leader is known only at run time.
+Roles are reassigned whenever all nodes have the same version.
 """
 
 import random
@@ -15,10 +15,10 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 
 LEADER = "leader"
-# Of random moves: in how many of them a machine is taken back; after how many moves administrators work, or pause.
+# Probabilities in a random plan: a partial rollback per pass; a management test and a pause per move.
 _BACK, _MIXED, _PAUSE = 0.8, 0.6, 0.5
 _LONGEST_PAUSE = 10
-_WRITTEN = re.compile(r"([a-z0-9+]+)(:back)?(:mixed)?(?::(\d{1,4})s)?")
+_MOVE = re.compile(r"([a-z0-9+]+)(:back)?(:mixed)?(?::(\d{1,4})s)?")
 
 
 class MemberOrder(StrEnum):
@@ -32,9 +32,9 @@ class MemberOrder(StrEnum):
 
 @dataclass(frozen=True)
 class Move:
-    """These members get their next version at the same time, or go `back` to the one before.
+    """One step: the nodes in `who` move to the next version together, or `back` to the previous one.
 
-    Then administrators work with the swarm, where it is `mixed`; then nothing is done for `pause` seconds.
+    If `mixed`, management commands are tested next. A pause of `pause` seconds follows.
     """
 
     who: tuple[str, ...]
@@ -52,7 +52,7 @@ Moves = tuple[Move, ...]
 
 @dataclass(frozen=True)
 class Roster:
-    """What moves are made on: so many managers and workers, which each have `passes` upgrades before them."""
+    """The size of the swarm, and the number of upgrades (`passes`) that each node goes through."""
 
     managers: int
     workers: int
@@ -63,28 +63,28 @@ class Roster:
         return tuple(f"follower{number}" for number in range(1, self.managers))
 
     @property
-    def working(self) -> tuple[str, ...]:
-        """The parts of the workers."""
+    def worker_roles(self) -> tuple[str, ...]:
+        """The workers' role names."""
         return tuple(f"worker{number}" for number in range(1, self.workers + 1))
 
     @property
-    def parts(self) -> tuple[str, ...]:
-        return (LEADER, *self.followers, *self.working)
+    def roles(self) -> tuple[str, ...]:
+        return (LEADER, *self.followers, *self.worker_roles)
 
     def moves(self, order: MemberOrder, seed: int = 0) -> Moves:
-        """The moves of a whole upgrade in that order; `seed` draws random ones, the same again and again."""
+        """Return a complete plan in this order. `seed` makes a random order reproducible."""
         if order is MemberOrder.RANDOM:
             chance = random.Random(seed)
-            return tuple(move for _ in range(self.passes) for move in self._drawn(chance))
+            return tuple(move for _ in range(self.passes) for move in self._random_moves(chance))
         turns: dict[MemberOrder, list[tuple[str, ...]]] = {
-            MemberOrder.FOLLOWERS_FIRST: [(each,) for each in (*self.followers, LEADER, *self.working)],
-            MemberOrder.LEADER_FIRST: [(each,) for each in self.parts],
-            MemberOrder.TOGETHER: [(LEADER, *self.followers), self.working],
+            MemberOrder.FOLLOWERS_FIRST: [(each,) for each in (*self.followers, LEADER, *self.worker_roles)],
+            MemberOrder.LEADER_FIRST: [(each,) for each in self.roles],
+            MemberOrder.TOGETHER: [(LEADER, *self.followers), self.worker_roles],
         }
         return tuple(Move(who, mixed=True) for who in turns[order] if who) * self.passes
 
-    def _drawn(self, chance: random.Random) -> Iterator[Move]:
-        moves = [Move((each,)) for each in chance.sample(self.parts, len(self.parts))]
+    def _random_moves(self, chance: random.Random) -> Iterator[Move]:
+        moves = [Move((each,)) for each in chance.sample(self.roles, len(self.roles))]
         if chance.random() < _BACK:
             # While versions are mixed, if there are two members to mix them.
             at = chance.randint(1, max(len(moves) - 1, 1))
@@ -94,62 +94,66 @@ class Roster:
             pause = chance.randint(1, _LONGEST_PAUSE) if chance.random() < _PAUSE else 0
             yield replace(move, mixed=chance.random() < _MIXED, pause=pause)
 
-    def walked(self, moves: Sequence[Move]) -> Iterator[tuple[Move, int]]:
-        """Each move with the number of the version that it leads to, 0 for the first one.
+    def targets(self, moves: Sequence[Move]) -> Iterator[tuple[Move, int]]:
+        """Yield each move with the index of its target version.
 
-        Raises ValueError for one that names nobody or anybody twice, leads to no version, or to two.
+        Raises ValueError if a move has an unknown or repeated role, or no single valid target.
         """
         at = Counter[str]()
         for move in moves:
             at.update(dict.fromkeys(move.who, -1 if move.back else 1))
             (reached,) = {at[each] for each in move.who}
-            if len({*move.who} & {*self.parts}) < len(move.who) or not 0 <= reached <= self.passes:
+            if len({*move.who} & {*self.roles}) < len(move.who) or not 0 <= reached <= self.passes:
                 raise ValueError(move)
             yield move, reached
 
     def allows(self, moves: Sequence[Move]) -> bool:
-        """Whether these moves can be made, and are any."""
+        """Whether the plan is valid and not empty."""
         try:
-            return bool(list(self.walked(moves)))
+            return bool(list(self.targets(moves)))
         except ValueError:
             return False
 
     def is_finished_by(self, moves: Sequence[Move]) -> bool:
-        """Whether every member has the last version after them."""
-        last = {who: reached for move, reached in self.walked(moves) for who in move.who}
-        return all(last.get(each) == self.passes for each in self.parts)
+        """Whether the plan leaves every node on the last version."""
+        last = {who: reached for move, reached in self.targets(moves) for who in move.who}
+        return all(last.get(each) == self.passes for each in self.roles)
 
     def read(self, text: str) -> Moves:
-        """The moves that `written` wrote. Raises UsageProblem where they are none, or cannot be made."""
+        """Parse the value of --moves. Raises UsageProblem if it is invalid."""
         moves: list[Move] = []
         for word in text.split(","):
-            if found := _WRITTEN.fullmatch(word):
+            if found := _MOVE.fullmatch(word):
                 moves.append(Move(tuple(found[1].split("+")), bool(found[2]), bool(found[3]), int(found[4] or 0)))
             if not found or not self.allows(moves):
                 form = "WHO[+WHO][:back][:mixed][:5s]"
-                what = said("a move is {form} and leads to a version; there are {parts:,}", form=form, parts=self.parts)
+                what = said(
+                    "a move is {form} and must stay within the given versions; the roles are {parts:,}",
+                    form=form,
+                    parts=self.roles,
+                )
                 raise UsageProblem(said("--moves {word!r}: {problem}", word=word, problem=what))
         return tuple(moves)
 
-    def shrunk(self, moves: Moves, fails: Callable[[Moves], bool]) -> Moves:
-        """Moves that still fail, and of which no move, no two in a row, no pause and no work can be left out.
+    def shrink(self, moves: Moves, fails: Callable[[Moves], bool]) -> Moves:
+        """Minimize a failing plan by dropping moves, pauses and management tests.
 
-        `fails` is asked once for each; these here are known to.
+        `fails` is called at most once for each candidate.
         """
         asked = {moves}
-        while less := next((each for each in _less(moves) if each not in asked and self.allows(each)), None):
+        while less := next((each for each in _smaller_plans(moves) if each not in asked and self.allows(each)), None):
             asked.add(less)
             moves = less if fails(less) else moves
         return moves
 
 
-def written(moves: Sequence[Move]) -> str:
-    """As `--moves` takes them: `follower1:mixed,follower1:back:5s,leader+follower2`."""
+def format_moves(moves: Sequence[Move]) -> str:
+    """Format a plan for --moves: `follower1:mixed,follower1:back:5s,leader+follower2`."""
     return ",".join(map(str, moves))
 
 
-def _less(moves: Moves) -> Iterator[Moves]:
-    """The same with something left out, the most first: each costs a lab."""
+def _smaller_plans(moves: Moves) -> Iterator[Moves]:
+    """Yield smaller plans, the smallest first, because each attempt boots a lab."""
     bare = tuple(Move(each.who, each.back) for each in moves)
     yield from (bare[:length] for length in range(1, len(moves) + 1))
     for length in (2, 1):

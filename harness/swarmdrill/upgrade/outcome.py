@@ -1,4 +1,4 @@
-"""`upgrade.json`: what an upgrade came to in a lab, and the decision."""
+"""The format of `upgrade.json`."""
 
 from collections.abc import Sequence
 from datetime import datetime
@@ -15,7 +15,7 @@ _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
 
 class Decision(StrEnum):
-    """Whether to upgrade; UNKNOWN where the lab broke, or this run cannot say."""
+    """Whether to upgrade. UNKNOWN means that the lab failed or the run was inconclusive."""
 
     GO = "go"
     NO_GO = "no-go"
@@ -24,7 +24,7 @@ class Decision(StrEnum):
 
 @dataclass(frozen=True, config=_CLOSED)
 class StoredCheck:
-    """A check before the upgrade; `of` is what was looked at: the lab, a context, a backup, an engine."""
+    """A preflight check. `of` is its source: the lab, a context, a backup, a stack or an engine."""
 
     id: str
     result: CheckResult
@@ -34,24 +34,23 @@ class StoredCheck:
 
     @classmethod
     def stored(cls, check: Check) -> "StoredCheck":
-        """The same as it is stored."""
+        """Convert a check to its stored form."""
         return cls(check.id, check.result, check.found, check.advice, check.of)
 
 
 @dataclass(frozen=True, config=_CLOSED)
 class Requests:
-    """Requests at fixed times from outside, whether earlier ones were answered or not.
+    """Statistics of the HTTP requests, which are sent on a fixed schedule. Times are in seconds.
 
     Args:
-        sent, failed: how many.
-        elsewhere: of the failed, those to machines that were not upgraded at the time.
-        outages: for how many seconds at a time nobody answered at the longest, by what was asked for.
-        late: by how many seconds a request was late, of 99 in 100; it says whether the rest can be believed.
-        median, slow: seconds from when it was due until a good answer came: of half of them, and of 99 in 100.
-        failures: how many failed, by what was asked for.
-        histogram: all those times in microseconds, as HdrHistogram encodes them (V2, compressed, base64).
-        latest: by how many seconds the latest one was late: for so long nobody looked.
-        gap: the most seconds between two requests for the same: an outage that is shorter can be missed.
+        sent, failed: request counts.
+        elsewhere: failed requests to nodes that were not being upgraded.
+        outages: the longest outage, by probe.
+        late, latest: the load generator's lag: 99th percentile and maximum.
+        median, slow: latency from the scheduled time: 50th and 99th percentile.
+        failures: failed requests, by probe.
+        histogram: latencies in microseconds, as an HdrHistogram (V2, compressed, base64).
+        gap: the longest interval between two requests of a probe. A shorter outage can be missed.
     """
 
     sent: int = 0
@@ -68,13 +67,13 @@ class Requests:
 
     @property
     def longest(self) -> float:
-        """The longest outage of any."""
+        """The longest outage of any probe."""
         return max((self.outages or {}).values(), default=0.0)
 
 
 @dataclass(frozen=True, config=_CLOSED)
 class Call:
-    """What an administrator does while versions are mixed: through which machine, and the words where it is refused."""
+    """A management command, the manager that ran it, and its error, if any."""
 
     name: str
     through: str
@@ -83,22 +82,22 @@ class Call:
 
 @dataclass(frozen=True, config=_CLOSED)
 class UpgradeStep:
-    """Machines that got a version at the same time.
+    """The result of changing the version of one or more nodes. Problem fields are empty on success.
 
     Args:
-        seconds: until every manager was ready again.
-        leaderless: seconds until the others had another leader; None where they held no election.
-        problem: why it did not come back; empty where it did.
-        unmanaged: for how many seconds at a time nobody could manage the swarm, at the longest.
-        discovery: which tasks do not find each other; empty where all do.
-        serving: which probe is no good after it, or which task does not run; empty where all is well.
-        moved: how many tasks run on another machine than before, by service.
-        exchanged: why the machines were exchanged for others with their state; empty where packages were replaced.
-        back: whether they were taken back to an earlier version, as the plan said.
-        members: which members are not listed under their ids after it; empty where all are.
-        ingress: which of them have not joined the ingress network again; None where none had joined it before.
-        led: whether one of them was the leader when the step began.
-        failures: the checks that failed after it, by reason id.
+        seconds: time until every manager was ready again.
+        leaderless: seconds without a leader; None if there was no election.
+        problem: why the nodes did not recover.
+        unmanaged: the longest management outage, in seconds.
+        discovery: service discovery failures.
+        serving: failed probes and missing tasks.
+        moved: the number of tasks that changed nodes, by service.
+        exchanged: why the nodes were replaced; empty if the packages were installed in place.
+        back: whether the step was a planned downgrade.
+        members: nodes that are no longer listed under their ids.
+        ingress: nodes that did not rejoin the ingress network; None if none had joined it before.
+        led: whether the step included the leader.
+        failures: the checks that failed after the step, by reason id.
     """
 
     machines: Sequence[str]
@@ -121,12 +120,12 @@ class UpgradeStep:
 
     @property
     def is_mixed(self) -> bool:
-        """Whether managers of two versions were asked after it."""
+        """Whether commands were tested on managers of two versions."""
         return len({call.through for call in self.calls}) > 1
 
     @property
     def findings(self) -> dict[str, str]:
-        """What is wrong after it, by the id of each cause."""
+        """The problems after this step, by cause id."""
         found = {
             "not-back": self.problem,
             "discovery-split": self.discovery,
@@ -138,8 +137,8 @@ class UpgradeStep:
         return {cause: text for cause, text in found.items() if text}
 
 
-class Way(StrEnum):
-    """A way back to the old engines: with what the new ones left, by the backup of before, by one of afterwards."""
+class RollbackMethod(StrEnum):
+    """A downgrade alone, or followed by a restore of the pre-upgrade backup or of a later one."""
 
     ENGINES = "engines"
     BACKUP = "backup"
@@ -147,14 +146,14 @@ class Way(StrEnum):
 
 
 @dataclass(frozen=True, config=_CLOSED)
-class TriedWayBack:
-    """A way back that was tried `after` so many steps, whether it leads there, and what was seen where it does not.
+class RollbackResult:
+    """The result of a rollback from step number `after`.
 
-    Of the engines alone `read` says whether they came up with every object of before the upgrade, even if users are
-    not served then; it is None for the other ways, and where that could not be told.
+    For a downgrade alone, `read` is whether the old engines loaded every object, even if services then failed.
+    It is None for the other methods, or if unknown.
     """
 
-    way: Way
+    way: RollbackMethod
     after: int
     works: bool
     found: Text
@@ -164,10 +163,7 @@ class TriedWayBack:
 
 @dataclass(frozen=True, config=_CLOSED)
 class Interruption:
-    """An upgrade of one machine that did not go through: what was `left`, and the `repair` that was tried.
-
-    `problem` is what is not as before after that; empty where all is.
-    """
+    """An interrupted upgrade: the state that it `left`, the `repair`, and any remaining `problem`."""
 
     name: Text
     machine: str
@@ -179,20 +175,21 @@ class Interruption:
 
 @dataclass(frozen=True, config=_CLOSED)
 class UpgradeOutcome:
-    """The whole file.
+    """The content of upgrade.json.
 
     Args:
-        reasons: why the verdict is none but GO; `causes` has the ids of those that speak against the upgrade.
-        engines: where each of the `versions` is from.
-        moves: the plan, as `--moves` takes it.
-        files: the SHA-256 of what was drilled, by name.
-        previous: that of the upgrade.json that lay here before; empty without one.
-        elections: how many there were.
-        compared: whether all that the swarm held was compared with before.
-        changes: what is not as before, by kind and name, and changes that were acknowledged and lost.
-        crowded: the services whose tasks are on fewer machines than before.
-        docker: lines of engines that say that Docker itself failed.
-        not_covered: what this run says nothing of.
+        reasons: why the verdict is not GO. `causes` has the ids of the NO-GO reasons.
+        engines: the package source of each version.
+        moves: the plan, in --moves syntax.
+        files: the SHA-256 of each input file.
+        previous: the SHA-256 of the upgrade.json that this one replaced, if any.
+        elections: the number of leader elections.
+        compared: whether the comparison with the baseline was completed.
+        changes: differences from the baseline, including lost acknowledged writes.
+        crowded: the services that run on fewer nodes than before.
+        way_back: the rollbacks that were tested.
+        docker: engine log lines that show a Docker failure.
+        not_covered: what this run did not test.
     """
 
     format: str
@@ -218,7 +215,7 @@ class UpgradeOutcome:
     compared: bool
     changes: Sequence[Text]
     crowded: Sequence[Text]
-    way_back: Sequence[TriedWayBack]
+    way_back: Sequence[RollbackResult]
     interruptions: Sequence[Interruption]
     docker: Sequence[Text]
     not_covered: Sequence[Text]
@@ -232,23 +229,23 @@ class UpgradeOutcome:
 
     @property
     def no_return(self) -> int | None:
-        """The first step after which no way back works, not even by the backup; None where there is no such step."""
-        steps = sorted({each.after for each in self.way_back if each.way is Way.BACKUP})
+        """The first step after which every rollback failed, including the restore; None if there is none."""
+        steps = sorted({each.after for each in self.way_back if each.way is RollbackMethod.BACKUP})
         return next((n for n in steps if not any(each.works for each in self.way_back if each.after == n)), None)
 
     @property
     def tried(self) -> int:
-        """How many calls administrators made after the steps."""
+        """The number of management commands that were tested."""
         return sum(len(step.calls) for step in self.steps)
 
     @property
     def mixed(self) -> bool:
-        """Whether managers of two versions were asked in one step: not where all were upgraded at the same time."""
+        """Whether any step tested commands on managers of two versions."""
         return any(step.is_mixed for step in self.steps)
 
     @property
     def refused(self) -> Sequence[Call]:
-        """What administrators could not do while versions were mixed."""
+        """The management commands that failed."""
         return [call for step in self.steps for call in step.calls if call.problem]
 
 

@@ -1,4 +1,4 @@
-"""What `swarmdrill upgrade` is asked for."""
+"""The parameters of an upgrade rehearsal."""
 
 from dataclasses import dataclass, field
 from enum import StrEnum
@@ -7,7 +7,7 @@ from swarmdrill.upgrade.moves import Move
 
 
 class Depth(StrEnum):
-    """How much is tried: `full` has every way back after every step, and upgrades that are interrupted."""
+    """How much to test. `full` adds interruptions and rollback from every step."""
 
     QUICK = "quick"
     FULL = "full"
@@ -15,13 +15,13 @@ class Depth(StrEnum):
 
 @dataclass(frozen=True)
 class UpgradeRequest:
-    """An upgrade from the first of `versions` to the last, by way of those between; they are names of engines.
+    """An upgrade through `versions`, which are engine names.
 
     Args:
-        moves: what is done, in this order.
-        order, seed: what they were made from, for people.
-        max_outage, max_failed: the seconds and the requests that the user can lose; None where that decides nothing.
-        daemon_json: the user's configuration of every engine; empty without one.
+        moves: the steps, in order.
+        order, seed: how the steps were generated, for the report.
+        max_outage, max_failed: limits in seconds and in requests; None for no limit.
+        daemon_json: the user's daemon configuration, if any.
     """
 
     versions: tuple[str, ...]

@@ -1,4 +1,4 @@
-"""The ways back from an upgrade: the old engines on what the new ones left, and backups restored on the old engines."""
+"""Test rollbacks: a downgrade alone, and a downgrade followed by a restore."""
 
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -16,40 +16,42 @@ from swarmdrill.drill.stage.cast import Cast, leader_of
 from swarmdrill.drill.stage.disasters import Scene, strike
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.state import ClusterState
-from swarmdrill.upgrade.changing import Administrator
-from swarmdrill.upgrade.comparing import Harm, changes, settle
-from swarmdrill.upgrade.fairness import Fairness, blamed, require_sound_docker
-from swarmdrill.upgrade.outcome import TriedWayBack, Way
+from swarmdrill.upgrade.attribution import LabGuard, procedure_failures, require_procedure_at_fault
+from swarmdrill.upgrade.comparison import Regression, changes, settle
+from swarmdrill.upgrade.engines import EngineInstaller
+from swarmdrill.upgrade.outcome import RollbackMethod, RollbackResult
 
-Problems = Sequence[Harm]
+Problems = Sequence[Regression]
 
 
-def backed_up(course: Course) -> Before:
-    """Run the user's backup; what has to be back after its restore.
+def take_backup(course: Course) -> Before:
+    """Run the user's backup and return the state that a restore must recover.
 
-    Raises ConditionNotMet where nobody leads then, LabBroken where Docker itself failed on it.
+    Raises ConditionNotMet if there is no leader afterwards, and LabBroken if Docker itself failed.
     """
     course.found = []
     if not back_up(course, len(course.backups) + 1, restored=True):
-        why = [each.text for each in blamed(course)]
+        why = [each.text for each in procedure_failures(course)]
         raise ConditionNotMet(said("the swarm cannot be managed after the backup: {why:;}", why=why))
     if course.doubts:
-        raise LabBroken(said("{problems:;}", problems=[*course.doubts, *(each.text for each in blamed(course))]))
+        raise LabBroken(
+            said("{problems:;}", problems=[*course.doubts, *(each.text for each in procedure_failures(course))])
+        )
     return known(course)
 
 
 @dataclass
-class WaysBack:
-    """Tries them; each ends with the `first` engine on every machine. What came of each is added to `tried`.
+class RollbackTester:
+    """Rolls every node back to the `first` engine and appends the results to `tried`.
 
-    A procedure restores its last backup, wherever it keeps that. So each way by a backup has a backup of its own.
+    A procedure always restores its latest backup, so each restore test takes its own.
     """
 
-    administrator: Administrator
-    fairness: Fairness
+    administrator: EngineInstaller
+    fairness: LabGuard
     first: str
-    tried: list[TriedWayBack]
-    # What the engines alone have just come to, as `TriedWayBack.read` has it.
+    tried: list[RollbackResult]
+    # `RollbackResult.read` of the latest downgrade.
     _read: bool | None = None
 
     @property
@@ -57,36 +59,33 @@ class WaysBack:
         return self.administrator.course
 
     def from_here(self, after: int, before: Before) -> bool:
-        """From where the swarm is `after` so many steps: the engines alone, then the backup of `before`.
-
-        Returns whether the swarm is as it was then.
-        """
+        """Downgrade from step `after`, then restore the backup. Return whether the swarm matches `before`."""
         self._read = None
-        self._try(Way.ENGINES, after, lambda: self._engines(before.state))
+        self._try(RollbackMethod.ENGINES, after, lambda: self._engines(before.state))
         self.tried[-1] = replace(self.tried[-1], read=self._read)
-        return self._try(Way.BACKUP, after, lambda: self._restored(before))
+        return self._try(RollbackMethod.BACKUP, after, lambda: self._restored(before))
 
     def from_step(self, after: int, has: Mapping[str, str]) -> bool:
-        """The same from an earlier step, at which machines had these engines. Raises ConditionNotMet."""
-        before = backed_up(self._course)
+        """Upgrade to the engines in `has`, then test both rollbacks. Raises ConditionNotMet."""
+        before = take_backup(self._course)
         self._upgrade(has)
         return self.from_here(after, before)
 
     def by_later_backup(self, after: int, has: Mapping[str, str]) -> bool:
-        """A backup that is made while machines have these engines, on the old one. Raises ConditionNotMet."""
+        """Take a backup on the engines in `has` and restore it on the old version. Raises ConditionNotMet."""
 
         def back() -> Problems:
-            later = backed_up(self._course)
-            if problems := blamed(self._course):
+            later = take_backup(self._course)
+            if problems := procedure_failures(self._course):
                 return problems
-            # Whether they work on what is there does not matter: that is replaced.
+            # The downgrade itself may fail: the restore replaces the state.
             with suppress(ConditionNotMet):
-                if not self._give_first():
+                if not self._downgrade():
                     settle(self._course)
             return self._restored(later)
 
         self._upgrade(has)
-        return self._try(Way.LATER_BACKUP, after, back)
+        return self._try(RollbackMethod.LATER_BACKUP, after, back)
 
     def _upgrade(self, has: Mapping[str, str]) -> None:
         cluster = self._course.cast.cluster
@@ -94,19 +93,19 @@ class WaysBack:
         for engine in dict.fromkeys(has[each.name] for each in wrong):
             self.administrator.change_and_settle([each for each in wrong if has[each.name] == engine], engine)
 
-    def _give_first(self) -> Message:
-        """All machines get the first engine again; why they are not back then."""
+    def _downgrade(self) -> Message:
+        """Downgrade every node to the first engine. Return the problem, if any."""
         cluster, has = self._course.cast.cluster, self.administrator.has
         changed = [each for each in cluster.machines if has[each.name] != self.first]
         return self.administrator.change(changed, self.first).problem
 
     def _engines(self, before: ClusterState) -> Problems:
-        """They have to lead to what was `before` the upgrade: an option that the other version hid is there again."""
-        if problem := self._give_first():
-            # An engine that runs may be away for any reason; one that has ended has not taken what it was left.
+        """Downgrade and compare with `before`. Options that the other version hid must reappear."""
+        if problem := self._downgrade():
+            # Only an engine that exited shows that it rejected the state.
             is_installed = {*self.administrator.has.values()} == {self.first}
             self._read = False if is_installed and not all(map(processes, self._course.cast.cluster.managers)) else None
-            return [Harm(problem, waited=True)]
+            return [Regression(problem, waited=True)]
         found = list(changes(self._course, before))
         self._read = all(each.waited for each in found)
         return found
@@ -115,15 +114,15 @@ class WaysBack:
         course = self._course
         cluster = course.cast.cluster
         if others := [name for name, engine in self.administrator.has.items() if engine != self.first]:
-            text = said("{machines:,} did not get Docker {version} again", machines=others, version=self.first)
-            return [Harm(text, waited=True)]
+            text = said("{machines:,} could not be downgraded to Docker {version}", machines=others, version=self.first)
+            return [Regression(text, waited=True)]
         taken = course.backups[-1]
         later = {each.name for each in course.pulse.marks if taken.ended < each.asked}
         course.found = []
-        # Without a leader the parts stay as they were: a restore stops all managers anyway.
+        # Without a leader, keep the previous roles: a restore stops all managers anyway.
         if leader_of(cluster):
             course.cast = Cast.now(cluster, course.client, course.cast.any_follower)
-            if not course.same_ids:  # else nothing tells whether anything was restored
+            if not course.same_ids:  # otherwise a restore that does nothing would pass
                 scene = Scene(course.cast, tuple(course.order.stacks), before.state)
                 course.cast = strike(Disaster.STACK_REMOVED, scene)
         earlier = len(course.steps.runs)
@@ -131,19 +130,22 @@ class WaysBack:
         course.pulse.forget(
             {each.name for each in course.pulse.marks if each.acknowledged >= taken.began} - judge.marks
         )
-        # The user's objects are the same after an upgrade as before it: they tell nothing of a restore.
+        # An upgrade leaves the user's objects unchanged, so only the marks prove a restore.
         if course.same_ids and (left := later & judge.marks):
-            return [*blamed(course), Harm(said("it restored nothing: {n} later changes are there", n=len(left)))]
-        require_sound_docker(course, course.steps.runs[earlier:])
-        return blamed(course)
+            return [
+                *procedure_failures(course),
+                Regression(said("it restored nothing: {n} changes made after the backup still exist", n=len(left))),
+            ]
+        require_procedure_at_fault(course, course.steps.runs[earlier:])
+        return procedure_failures(course)
 
-    def _try(self, way: Way, after: int, deed: Callable[[], Problems]) -> bool:
+    def _try(self, way: RollbackMethod, after: int, action: Callable[[], Problems]) -> bool:
         began = time.time()
-        with trace.phase("the way back after step {number}: {way}", number=after, way=way.value):
+        with trace.phase("test rollback after step {number}: {way}", number=after, way=way.value):
             try:
-                problems = deed()
+                problems = action()
             except (ConditionNotMet, UsageProblem) as problem:
-                problems = [Harm(first_line_of(problem), waited=isinstance(problem, ConditionNotMet))]
-            found = self.fairness.words(problems, began)
-        self.tried.append(TriedWayBack(way, after, not problems, found, round(time.time() - began, 1)))
+                problems = [Regression(first_line_of(problem), waited=isinstance(problem, ConditionNotMet))]
+            found = self.fairness.confirm(problems, began)
+        self.tried.append(RollbackResult(way, after, not problems, found, round(time.time() - began, 1)))
         return not problems

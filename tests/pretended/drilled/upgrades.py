@@ -3,12 +3,12 @@
 from typing import Any
 
 from swarmdrill.base.messages import UNSAID, said
-from swarmdrill.upgrade.decision import Circumstances, decide, outcome
+from swarmdrill.upgrade.decision import RunMetadata, decide, outcome
 from swarmdrill.upgrade.moves import Move, Roster
-from swarmdrill.upgrade.outcome import Requests, TriedWayBack, UpgradeOutcome, UpgradeStep, Way
+from swarmdrill.upgrade.outcome import Requests, RollbackMethod, RollbackResult, UpgradeOutcome, UpgradeStep
 from swarmdrill.upgrade.preflight.checks import Check, CheckResult
 from swarmdrill.upgrade.request import UpgradeRequest
-from swarmdrill.upgrade.run import DrilledUpgrade
+from swarmdrill.upgrade.run import UpgradeRun
 
 VERSIONS, MOVES = ("26.1.5", "28.5.2"), (Move(("leader",)),)
 REQUESTS = Requests(900, 12, {"http://{node}/": 0.4}, 0.002, 0.003, 0.02)
@@ -20,7 +20,7 @@ def step(**changed: Any) -> UpgradeStep:
     return UpgradeStep(["manager2"], "28.5.2", **{**said_, **changed})
 
 
-def done(**changed: Any) -> DrilledUpgrade:
+def done(**changed: Any) -> UpgradeRun:
     """An upgrade that went well, but for what a test changes."""
     request = changed.pop("request", UpgradeRequest(VERSIONS, MOVES))
     found = {
@@ -28,16 +28,16 @@ def done(**changed: Any) -> DrilledUpgrade:
         "steps": [step()],
         "requests": REQUESTS,
         "way_back": [
-            TriedWayBack(Way.ENGINES, 1, False, "refused"),
-            TriedWayBack(Way.BACKUP, 1, True, ""),
+            RollbackResult(RollbackMethod.ENGINES, 1, False, "refused"),
+            RollbackResult(RollbackMethod.BACKUP, 1, True, ""),
         ],
         "limit": 60.0,
         "compared": True,
     }
-    return DrilledUpgrade(request, **{"roster": Roster(1, 0), **found, **changed})
+    return UpgradeRun(request, **{"roster": Roster(1, 0), **found, **changed})
 
 
-def decided(upgrade: DrilledUpgrade, broke: str = "") -> UpgradeOutcome:
+def decided(upgrade: UpgradeRun, broke: str = "") -> UpgradeOutcome:
     """What is stored of it."""
-    around = Circumstances({"provider": "docker"}, "swarmdrill upgrade", 200)
+    around = RunMetadata({"provider": "docker"}, "swarmdrill upgrade", 200)
     return outcome(upgrade, decide(upgrade, said(broke) if broke else UNSAID), around)

@@ -188,7 +188,7 @@ def test_a_matrix_has_each_pair_and_seed_once_and_a_no_go_is_red(
         (("certify", *DRILLS, DRILLS[0]), "two jobs have the name blog"),
         (("certify", *DRILLS, "absent.yaml"), "absent.yaml"),
         (("certify", *DRILLS, "--profile=pytest.toml"), "pytest.toml: jobs"),
-        (("upgrade", "--pair=26.1.5"), "say two engines"),
+        (("upgrade", "--pair=26.1.5"), "expected two versions"),
         (("upgrade", *PAIRS, "--pair=26.1.5,99"), "99"),
         (("upgrade", *PAIRS, "--to=28.5.2"), "not both"),
     ],

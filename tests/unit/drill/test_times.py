@@ -59,7 +59,7 @@ def test_unobserved_time_neither_misses_nor_meets_a_target():
 
 @pytest.mark.parametrize(("text", "is_blind"), [(".???????.", True), (".?.......", False), (".x??????.", False)])
 def test_an_upgrade_notices_that_it_lost_sight_of_the_managers(text, is_blind):
-    assert bool(load.silent(pulse(management=samples(text)), 9)) is is_blind
+    assert bool(load.unmonitored(pulse(management=samples(text)), 9)) is is_blind
 
 
 def test_one_node_down_is_degraded_and_all_nodes_down_is_an_outage():

@@ -18,14 +18,14 @@ from nightly.upgrades.troubles import TROUBLES, verdicts
 from pretended.drilled.upgrades import VERSIONS, decided, done, step
 from swarmdrill.base.messages import said
 from swarmdrill.drill.request.drill_file import read_drill
-from swarmdrill.upgrade.comparing import Harm
+from swarmdrill.upgrade.comparison import Regression
 from swarmdrill.upgrade.moves import Roster
-from swarmdrill.upgrade.outcome import Call, Decision, TriedWayBack, UpgradeOutcome, Way
+from swarmdrill.upgrade.outcome import Call, Decision, RollbackMethod, RollbackResult, UpgradeOutcome
 from swarmdrill.upgrade.request import UpgradeRequest
 
 FOUR = ("20.10.5", "20.10.24", "26.1.5", "28.5.2")
 ROSTER = Roster(2, 0)
-BY_BACKUP = TriedWayBack(Way.BACKUP, 2, True, "")
+BY_BACKUP = RollbackResult(RollbackMethod.BACKUP, 2, True, "")
 
 
 def drilled(first: dict[str, Any] | None = None, last: dict[str, Any] | None = None, **changed: Any) -> UpgradeOutcome:
@@ -35,13 +35,13 @@ def drilled(first: dict[str, Any] | None = None, last: dict[str, Any] | None = N
         "request": UpgradeRequest(VERSIONS, ROSTER.read("follower1,leader")),
         "roster": ROSTER,
         "steps": [step(**well | (first or {})), step(**well | (last or {}))],
-        "way_back": [TriedWayBack(Way.ENGINES, 2, True, "", read=True), BY_BACKUP],
+        "way_back": [RollbackResult(RollbackMethod.ENGINES, 2, True, "", read=True), BY_BACKUP],
     }
     return decided(done(**found | changed))
 
 
-def engines(*, read: bool | None) -> list[TriedWayBack]:
-    return [TriedWayBack(Way.ENGINES, 2, False, "refused", read=read), BY_BACKUP]
+def engines(*, read: bool | None) -> list[RollbackResult]:
+    return [RollbackResult(RollbackMethod.ENGINES, 2, False, "refused", read=read), BY_BACKUP]
 
 
 OTHER_WORLDS = {
@@ -50,8 +50,8 @@ OTHER_WORLDS = {
     "moby#36712": drilled(steps=[step(problem="docker does not start")]),
     "moby#38124": drilled({"calls": [Call("promote", "manager1", "no leader")]}),
     "swarmsible#11": drilled({"members": "the id of manager1 is listed for manager2"}),
-    "swarmkit#2284": drilled(compared=False, changes=[Harm(said("nobody manages the swarm"))]),
-    "moby#38014": drilled(changes=[Harm(said("service/oom is another one"))]),
+    "swarmkit#2284": drilled(compared=False, changes=[Regression(said("nobody manages the swarm"))]),
+    "moby#38014": drilled(changes=[Regression(said("service/oom is another one"))]),
     "moby#47331": drilled(last={"serving": "host-bits does not run"}),
 }
 
@@ -80,7 +80,7 @@ class TestTroubles:
     def test_what_was_not_tried_has_no_verdict(self) -> None:
         assert verdicts(OTHER_WORLDS["moby#36712"], Variant.LEADER_FIRST) == {"moby#36712": True}
         assert verdicts(drilled(silent=["the page"]), Variant.LEADER_FIRST) == {}
-        lost = drilled(changes=[Harm(said("config/page is lost"))], way_back=engines(read=False))
+        lost = drilled(changes=[Regression(said("config/page is lost"))], way_back=engines(read=False))
         assert "E4" not in verdicts(lost, Variant.LEADER_LAST)
         assert "swarmsible#11" not in verdicts(drilled(), Variant.LEADER_LAST)
         assert verdicts(replace(drilled(), versions=VERSIONS[::-1]), Variant.LEADER_LAST) == {"E4": False}

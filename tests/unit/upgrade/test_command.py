@@ -14,7 +14,7 @@ from swarmdrill.base.messages import said
 from swarmdrill.base.places import STATE_VARIABLE
 from swarmdrill.cli import main
 from swarmdrill.cli.upgrades import options, trials
-from swarmdrill.upgrade.moves import MemberOrder, Roster, written
+from swarmdrill.upgrade.moves import MemberOrder, Roster, format_moves
 from swarmdrill.upgrade.outcome import Decision
 from swarmdrill.upgrade.preflight.checks import Check, CheckResult
 
@@ -44,7 +44,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from={here} --to={here}", "the versions must be different"),
         ("--from=26.1.5 --to=28.5.2 --plan --api-client=traefik", "expected NAME=API"),
         ("--from=26.1.5 --to=28.5.2 --plan --backup={here}/none", "none: there is no such file"),
-        ("--from=26.1.5 --to=28.5.2 --plan --http-port=80", "--http-port is a port of --stack"),
+        ("--from=26.1.5 --to=28.5.2 --plan --http-port=80", "--http-port requires --stack"),
         ("--from=26.1.5 --to=28.5.2 --max-failed=-1", "--max-failed -1: 0 or more"),
     ],
 )
@@ -117,11 +117,11 @@ def test_trials_end_as_the_worst_and_a_no_go_is_shrunk_for_its_own_cause(
         assert "--trials" not in " ".join(words)
         option, _, value = words[-1].partition("=")
         if option == "--seed":
-            moves = written(roster.moves(MemberOrder.RANDOM, int(value)))
+            moves = format_moves(roster.moves(MemberOrder.RANDOM, int(value)))
             return SimpleNamespace(verdict=Decision(verdicts[int(value)]), moves=moves, causes=["changed"])
         return SimpleNamespace(steps=value.split(","), causes=["changed" if "leader" in value else "check"])
 
-    monkeypatch.setattr(trials, "_drilled", drilled)
+    monkeypatch.setattr(trials, "_run_trial", drilled)
     settings: Any = SimpleNamespace(reports_dir=Path("r"))
     typed = ["upgrade", "--from=a", "--order", "random", "--trials=2", "--docker-host=ssh://anna:word@vault"]
     assert trials.run(typed, roster, range(2), settings) == status

@@ -14,7 +14,7 @@ from swarmdrill.base.messages import said
 from swarmdrill.base.places import STATE_VARIABLE
 from swarmdrill.cli import main
 from swarmdrill.drill import signature
-from swarmdrill.upgrade.comparing import Harm
+from swarmdrill.upgrade.comparison import Regression
 from swarmdrill.upgrade.decision import ONLY_FULL
 from swarmdrill.upgrade.moves import Roster
 from swarmdrill.upgrade.outcome import (
@@ -23,9 +23,9 @@ from swarmdrill.upgrade.outcome import (
     Decision,
     Interruption,
     Requests,
-    TriedWayBack,
+    RollbackMethod,
+    RollbackResult,
     UpgradeOutcome,
-    Way,
 )
 from swarmdrill.upgrade.preflight.checks import Check, CheckResult
 from swarmdrill.upgrade.report import page
@@ -62,19 +62,19 @@ class TestDecision:
             ({"steps": [step(problem="no leader")]}, "manager2 to 28.5.2: no leader"),
             ({"steps": [step(discovery="worker1 does not find web.1")]}, "does not find web.1"),
             ({"steps": [step(serving="web does not run")]}, "manager2 to 28.5.2: web does not run"),
-            ({"steps": [step(members="manager1 is no member")]}, "manager2 to 28.5.2: manager1 is no member"),
+            ({"steps": [step(members="manager1 is not a member")]}, "manager2 to 28.5.2: manager1 is not a member"),
             ({"steps": [step(ingress="not joined")]}, "manager2 to 28.5.2: not joined"),
-            ({"interruptions": [Interruption("it dies", "m", "", "", "no leader", 1)]}, "not repaired: no leader"),
-            ({"changes": [Harm(said("config/page is lost"))]}, "config/page is lost"),
+            ({"interruptions": [Interruption("it dies", "m", "", "", "no leader", 1)]}, "the repair failed: no leader"),
+            ({"changes": [Regression(said("config/page is lost"))]}, "config/page is lost"),
             (
-                {"way_back": [TriedWayBack(Way.BACKUP, 1, False, "no leader")]},
-                "no way back by the backup: no leader",
+                {"way_back": [RollbackResult(RollbackMethod.BACKUP, 1, False, "no leader")]},
+                "rollback from the backup failed after step 1: no leader",
             ),
             (
                 {"request": UpgradeRequest(VERSIONS, MOVES, max_outage=0.3)},
-                "nobody answered for 0.4 s, 0.3 s are allowed",
+                "outage of 0.4 s exceeds the limit of 0.3 s",
             ),
-            ({"request": UpgradeRequest(VERSIONS, MOVES, max_failed=11)}, "12 requests failed, 11 are allowed"),
+            ({"request": UpgradeRequest(VERSIONS, MOVES, max_failed=11)}, "12 requests failed; the limit is 11"),
         ],
     )
     def test_what_speaks_against_it(self, changed: dict[str, Any], reason: str) -> None:
@@ -85,23 +85,23 @@ class TestDecision:
     @pytest.mark.parametrize(
         ("changed", "reason"),
         [
-            ({"steps": []}, "0 of 1 steps were done"),
-            ({"roster": Roster(3, 0)}, "these moves do not upgrade every machine"),
-            ({"cut_short": said("no leader")}, "did not come to its end: no leader"),
-            ({"requests": Requests()}, "nobody sent a request"),
-            ({"silent": ["the page on manager1"]}, "not asked for to the end: the page on manager1"),
+            ({"steps": []}, "0 of 1 steps were completed"),
+            ({"roster": Roster(3, 0)}, "the plan does not upgrade every node"),
+            ({"cut_short": said("no leader")}, "ended early: no leader"),
+            ({"requests": Requests()}, "no requests were sent"),
+            ({"silent": ["the page on manager1"]}, "monitoring stopped early for the page on manager1"),
             (
-                {"way_back": [TriedWayBack(Way.ENGINES, 1, False, "refused")]},
-                "the backup of before was not",
+                {"way_back": [RollbackResult(RollbackMethod.ENGINES, 1, False, "refused")]},
+                "the pre-upgrade backup was not",
             ),
             (
                 {
                     "requests": Requests(9, 9, {"page": 99.0}, late=0.4),
                     "request": UpgradeRequest(VERSIONS, MOVES, max_failed=0),
                 },
-                "this host is too busy",
+                "this host is overloaded",
             ),
-            ({"requests": Requests(900, 0, {}, late=0.4)}, "this host is too busy"),
+            ({"requests": Requests(900, 0, {}, late=0.4)}, "this host is overloaded"),
             ({"requests": Requests(900, 0, {}, late=9), "steps": [step(problem="not ready")]}, "28.5.2: not ready"),
             ({"requests": HELD_UP, "request": UpgradeRequest(VERSIONS, MOVES, max_outage=0.5)}, "sent for 1.9 s"),
             ({"requests": HELD_UP, "request": UpgradeRequest(VERSIONS, MOVES, max_outage=2.0)}, "sent for 1.9 s"),
@@ -120,11 +120,15 @@ class TestDecision:
         assert decided(done(requests=replace(HELD_UP, outages={"page": 5.0}), request=far)).verdict is Decision.NO_GO
 
     def test_a_busy_host_explains_a_wait_and_no_loss(self) -> None:
-        late, waited, lost = Requests(900, late=9), Harm(said("b does not run"), waited=True), Harm(said("a is lost"))
+        late, waited, lost = (
+            Requests(900, late=9),
+            Regression(said("b does not run"), waited=True),
+            Regression(said("a is lost")),
+        )
         only_waited, both = (decided(done(requests=late, changes=each)) for each in ([waited], [waited, lost]))
         assert (only_waited.verdict, "b does not run" in only_waited.reasons) == (Decision.UNKNOWN, True)
         assert (both.verdict, both.reasons[0]) == (Decision.NO_GO, "a is lost")
-        assert decided(done(requests=late, steps=[step(members="m is no member")])).causes == ["members-changed"]
+        assert decided(done(requests=late, steps=[step(members="m is not a member")])).causes == ["members-changed"]
 
     @pytest.mark.parametrize(("late", "verdict"), [(0.3, Decision.GO), (0.5, Decision.UNKNOWN)])
     def test_emulated_machines_may_be_later_by_their_pace(self, late: float, verdict: Decision) -> None:
@@ -132,7 +136,9 @@ class TestDecision:
 
     def test_a_lab_that_breaks_hides_nothing_that_was_seen(self) -> None:
         assert decided(done(), "ssh: no route").verdict is Decision.UNKNOWN
-        assert decided(done(changes=[Harm(said("config/page is lost"))]), "ssh: no route").verdict is Decision.NO_GO
+        assert (
+            decided(done(changes=[Regression(said("config/page is lost"))]), "ssh: no route").verdict is Decision.NO_GO
+        )
 
 
 @pytest.mark.parametrize(
@@ -172,7 +178,10 @@ def test_rare_requests_decide_no_limit_near_them(outage: float, verdict: Decisio
 
 
 def test_no_point_of_no_return_without_a_backup_that_was_judged() -> None:
-    assert page.no_return(decided(done(way_back=[TriedWayBack(Way.ENGINES, 1, False, "refused")]))) == ""
+    assert (
+        page.rollback_summary(decided(done(way_back=[RollbackResult(RollbackMethod.ENGINES, 1, False, "refused")])))
+        == ""
+    )
 
 
 @pytest.mark.parametrize("wrong", ["--backup={}/none", "--api-client=x", "--max-failed=-1"])
@@ -188,22 +197,22 @@ def test_a_refused_request_leaves_no_earlier_decision(
 
 
 def test_a_restore_that_failed_in_its_own_time_is_not_excused_by_the_moves() -> None:
-    ways = [TriedWayBack(Way.BACKUP, 1, False, "secret/token is lost")]
-    assert decided(done(requests=Requests(900, late=0.11), way_back=ways)).causes == ["no-way-back"]
+    rollbacks = [RollbackResult(RollbackMethod.BACKUP, 1, False, "secret/token is lost")]
+    assert decided(done(requests=Requests(900, late=0.11), way_back=rollbacks)).causes == ["no-way-back"]
 
 
 @pytest.mark.parametrize(("through", "is_covered"), [("manager1", False), ("manager2", True)])
 def test_calls_by_one_version_are_not_mixed(through: str, is_covered: bool, tmp_path: Path) -> None:
     found = decided(done(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", through)])]))
     write(found, tmp_path)
-    assert ("what administrators do while versions are mixed" not in found.not_covered) == is_covered
-    assert ("2 calls by managers of either version" in (tmp_path / page.MARKDOWN).read_text()) == is_covered
+    assert ("management commands while versions are mixed" not in found.not_covered) == is_covered
+    assert ("2 commands on managers of either version" in (tmp_path / page.MARKDOWN).read_text()) == is_covered
 
 
 def test_what_nobody_tried_is_not_covered() -> None:
     assert {*ONLY_FULL} < {*decided(done()).not_covered}
     full = UpgradeRequest(VERSIONS, MOVES, depth=Depth.FULL)
-    assert "the drill ended before them" in decided(done(request=full)).not_covered[0]
+    assert "the drill ended early" in decided(done(request=full)).not_covered[0]
     assert decided(done(request=full, untried=[said("a power cut")])).not_covered[1] == "a power cut"
 
 
@@ -217,13 +226,17 @@ def test_what_nobody_tried_is_not_covered() -> None:
     ],
 )
 def test_the_point_of_no_return(works: dict[int, tuple[bool, bool]], words: str) -> None:
-    ways = [TriedWayBack(way, n, ok, "") for n, both in works.items() for way, ok in zip(Way, both, strict=False)]
-    assert page.no_return(decided(done(steps=[step(), step()], way_back=ways))).startswith(words)
+    rollbacks = [
+        RollbackResult(way, n, ok, "")
+        for n, both in works.items()
+        for way, ok in zip(RollbackMethod, both, strict=False)
+    ]
+    assert page.rollback_summary(decided(done(steps=[step(), step()], way_back=rollbacks))).startswith(words)
 
 
 @pytest.mark.parametrize("changed", [None, page.JSON, page.HTML, page.MARKDOWN])
 def test_it_is_signed(changed: str | None, tmp_path: Path) -> None:
-    write(decided(done(changes=[Harm(said("config/page is lost"))])), tmp_path)
+    write(decided(done(changes=[Regression(said("config/page is lost"))])), tmp_path)
     if changed:
         (tmp_path / changed).write_text("GO", encoding="utf-8")
     status = main.main(["verify-certificate", str(tmp_path / page.ENVELOPE), f"--key={tmp_path}.key.pub"])
@@ -232,7 +245,7 @@ def test_it_is_signed(changed: str | None, tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("through", "words"),
-    [(["manager1", "manager2"], "by managers of either version"), (["manager1"], "none had the old version")],
+    [(["manager1", "manager2"], "on managers of either version"), (["manager1"], "none had the old version")],
 )
 def test_versions_are_mixed_only_where_there_were_two(tmp_path: Path, through: list[str], words: str) -> None:
     calls = [Call("deploy", each) for each in through]
@@ -255,7 +268,7 @@ def test_the_decision_is_written_for_people_and_programs(tmp_path: Path) -> None
     found = decided(
         done(
             steps=[step(calls=[refused], leaderless=12.0, unmanaged=11.5, led=True)],
-            changes=[Harm(said("a <b> is lost"))],
+            changes=[Regression(said("a <b> is lost"))],
         )
     )
     write(found, tmp_path)

@@ -58,12 +58,12 @@ class TestRequests:
         assert load.requests(pulse(one="....."), {PAGE: 1}, 5, 9).sent == 0
 
     def test_a_generator_that_stopped_is_noticed(self) -> None:
-        assert load.silent(pulse(one="....", two="." * 80), 8) == ["http://{node}/ on one"]
+        assert load.unmonitored(pulse(one="....", two="." * 80), 8) == ["http://{node}/ on one"]
 
     def test_so_is_that_nobody_asks_the_managers(self) -> None:
         asked = pulse(one="." * 80)
         asked.is_asking = False
-        assert load.silent(asked, 8) == ["the managers"]
+        assert load.unmonitored(asked, 8) == ["the managers"]
 
     @pytest.mark.parametrize(("waiting", "outage"), [(("one", "two"), 1.9), (("one",), 0.0)])
     def test_answers_that_all_keep_waiting_are_an_outage(self, waiting: tuple[str, ...], outage: float) -> None:

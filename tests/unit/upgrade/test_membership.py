@@ -46,5 +46,5 @@ def test_a_member_with_the_name_of_another(pretended_time: PretendedTime) -> Non
 def test_a_member_that_is_gone_and_one_that_never_had_ingress(pretended_time: PretendedTime) -> None:
     _, cluster = lab(pretended_time, managers=3, workers=0)
     membership = Membership(cluster, {"another id": "worker1"}, "", ())
-    assert membership.misnamed() == "worker1 is no member of the swarm"
+    assert membership.misnamed() == "worker1 is not a member of the swarm"
     assert membership.without_ingress(cluster.managers) is None

@@ -21,7 +21,7 @@ def calls(status, stderr):
 
     tasks = SimpleNamespace(documents=lambda: [{"Status": {"Err": BUSY}}, {"Status": {}}])
     manager = SimpleNamespace(name="manager1", engine=SimpleNamespace(docker=docker, listed=lambda *_, **__: tasks))
-    return [*mixed._made(Mock(), manager, "web", "file")]
+    return [*mixed._object_calls(Mock(), manager, "web", "file")]
 
 
 def test_a_killed_client_is_not_a_mixed_version_failure():

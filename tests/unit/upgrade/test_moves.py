@@ -3,8 +3,8 @@
 import pytest
 
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.upgrade import comparing
-from swarmdrill.upgrade.moves import MemberOrder, Moves, Roster, written
+from swarmdrill.upgrade import comparison
+from swarmdrill.upgrade.moves import MemberOrder, Moves, Roster, format_moves
 from swarmdrill.upgrade.report import plan
 from swarmdrill.upgrade.request import UpgradeRequest
 
@@ -20,7 +20,7 @@ ROSTER = Roster(3, 1)
     ],
 )
 def test_who_is_upgraded_when(order: MemberOrder, expected: str) -> None:
-    assert written(ROSTER.moves(order)).replace(":mixed", "") == expected
+    assert format_moves(ROSTER.moves(order)).replace(":mixed", "") == expected
     assert all(each.mixed for each in ROSTER.moves(order))
 
 
@@ -29,11 +29,11 @@ def test_random_moves_upgrade_all_and_can_be_made_again(roster: Roster) -> None:
     for seed in range(100):
         moves = roster.moves(MemberOrder.RANDOM, seed)
         assert roster.is_finished_by(moves)
-        assert roster.read(written(moves)) == moves == roster.moves(MemberOrder.RANDOM, seed)
+        assert roster.read(format_moves(moves)) == moves == roster.moves(MemberOrder.RANDOM, seed)
 
 
 def test_most_random_moves_take_a_machine_back() -> None:
-    drawn = [written(ROSTER.moves(MemberOrder.RANDOM, seed)) for seed in range(100)]
+    drawn = [format_moves(ROSTER.moves(MemberOrder.RANDOM, seed)) for seed in range(100)]
     assert 50 < sum(":back" in each for each in drawn) < 100
     assert len(set(drawn)) > 90
 
@@ -59,10 +59,10 @@ def test_failing_moves_are_shrunk_and_none_is_drilled_twice(needed: list[str], s
 
     def fails(moves: Moves) -> bool:
         asked.append(moves)
-        return all(each in written(moves) for each in needed)
+        return all(each in format_moves(moves) for each in needed)
 
     moves = ROSTER.read("follower2:mixed:3s,follower1:7s,follower2:back:mixed,follower2,leader:mixed:2s,worker1")
-    assert written(ROSTER.shrunk(moves, fails)) == shortest
+    assert format_moves(ROSTER.shrink(moves, fails)) == shortest
     assert len(asked) == len(set(asked)) < 30
     assert all(map(ROSTER.allows, asked))
 
@@ -72,7 +72,7 @@ def test_the_plan_names_versions_and_elections() -> None:
     request = UpgradeRequest(("20.10.24", "26.1.5", "28.5.2"), roster.moves(MemberOrder.LEADER_FIRST))
     text = "\n".join(plan.lines(request, roster, ["http://{node}/"]))
     assert "leader to 26.1.5: one election;" in text
-    assert "follower1 to 26.1.5: an election if it leads by then;" in text
+    assert "follower1 to 26.1.5: an election if it has become the leader;" in text
     assert "worker1 to 26.1.5: no election;" in text
     assert "leader to 28.5.2: one election;" in text
     assert "downgrade to 20.10.24" in text
@@ -81,5 +81,5 @@ def test_the_plan_names_versions_and_elections() -> None:
 def test_what_moved_and_what_is_crowded() -> None:
     before = {"web": {"a": 1, "b": 1}, "db": {"a": 1}, "all": {"a": 1, "b": 1}}
     after = {"web": {"b": 2}, "db": {"c": 1}, "all": {"a": 1, "b": 1}}
-    assert comparing.moved(before, after) == {"web": 1, "db": 1}
-    assert comparing.crowded(before, after) == ["web"]
+    assert comparison.moved_tasks(before, after) == {"web": 1, "db": 1}
+    assert comparison.unbalanced_services(before, after) == ["web"]

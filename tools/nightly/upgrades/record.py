@@ -12,7 +12,7 @@ from nightly.record import ROOT
 from nightly.upgrades import troubles
 from nightly.upgrades.plans import PlannedPair, Variant
 from swarmdrill.base.stored import OPEN, Text
-from swarmdrill.upgrade.outcome import Decision, UpgradeOutcome, Way
+from swarmdrill.upgrade.outcome import Decision, RollbackMethod, UpgradeOutcome
 
 KEPT = ROOT / "docs" / "measured" / "upgrades.json"
 
@@ -52,7 +52,7 @@ def of(plan: PlannedPair, commit: str, found: UpgradeOutcome | str) -> DrilledPa
         refused=_anywhere(f"{each.name}: {each.problem}" for each in found.refused),
         unmanaged=max((step.unmanaged for step in found.steps), default=None),
         outage=found.requests.longest if found.requests.sent else None,
-        back=next((each.found for each in found.way_back if each.way is Way.ENGINES), None),
+        back=next((each.found for each in found.way_back if each.way is RollbackMethod.ENGINES), None),
         seconds=found.seconds,
         exchanged=any(step.exchanged for step in found.steps),
         seen=troubles.verdicts(found, plan.variant),

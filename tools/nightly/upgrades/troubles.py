@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from nightly.upgrades.plans import ORDERS, Variant
 from swarmdrill.host.tools import as_numbers
-from swarmdrill.upgrade.outcome import Decision, UpgradeOutcome, Way
+from swarmdrill.upgrade.outcome import Decision, RollbackMethod, UpgradeOutcome
 
 _GITHUB = "https://github.com"
 _MANAGER = {"join", "promote", "demote"}
@@ -34,7 +34,7 @@ def _unless_through(found: UpgradeOutcome, *, seen: bool) -> bool | None:
 
 def _other_version_is_refused(found: UpgradeOutcome) -> bool | None:
     """All managers start at the same time on the directories that another version wrote, as after a restore."""
-    read = next((each.read for each in found.way_back if each.way is Way.ENGINES), None)
+    read = next((each.read for each in found.way_back if each.way is RollbackMethod.ENGINES), None)
     # What was lost on the way up cannot be back.
     return None if read is None or found.changes or not _is_through(found) else not read
 

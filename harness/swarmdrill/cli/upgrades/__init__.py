@@ -1,1 +1,1 @@
-"""`swarmdrill upgrade`: what it is asked for, one drill of it, and many random ones."""
+"""`swarmdrill upgrade`: options, offline checks, rehearsals and random trials."""

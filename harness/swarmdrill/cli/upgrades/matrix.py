@@ -18,9 +18,9 @@ from swarmdrill.upgrade.moves import Roster
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Check the whole matrix, then drill this shard's part. `--plan` prints the partition alone."""
     if arguments.pair and (arguments.before or arguments.after or arguments.via):
-        raise UsageProblem(said("say --pair or --from and --to, not both"))
+        raise UsageProblem(said("use --pair or --from and --to, not both"))
     if wrong := [pair for pair in arguments.pair if pair.count(",") != 1 or not all(pair.split(","))]:
-        raise UsageProblem(said("--pair {pair}: say two engines, as 26.1.5,28.5.2", pair=wrong[0]))
+        raise UsageProblem(said("--pair {pair}: expected two versions, such as 26.1.5,28.5.2", pair=wrong[0]))
     pairs = [pair.split(",") for pair in arguments.pair] or [[arguments.before, arguments.after]]
     asked = [vars(arguments) | {"before": before, "after": after} | batches.WHOLE for before, after in pairs]
     jobs = [job for each in asked for job in _jobs(argparse.Namespace(**each), settings)]

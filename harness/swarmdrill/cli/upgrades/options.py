@@ -1,4 +1,4 @@
-"""The options of `swarmdrill upgrade`, and what they come to. Nothing boots here."""
+"""Define and validate the options of `swarmdrill upgrade`."""
 
 import argparse
 import re
@@ -41,7 +41,7 @@ Choice = TypeVar("Choice", MemberOrder, Depth)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    """From where to where, how, and with which stack."""
+    """Add the command's options."""
     parser.usage = said("{prog} --from=ENGINE --to=ENGINE [options]", prog=parser.prog)
     add = parser.add_argument
     add_file = partial(add, metavar="FILE", type=places.at_home)
@@ -108,14 +108,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def engines(arguments: argparse.Namespace, settings: Settings) -> tuple[str, ...]:
-    """The names of the engines, from the first to the last. Raises UsageProblem."""
+    """Return the engine names in upgrade order. Raises UsageProblem."""
     words = (arguments.before, *arguments.via, arguments.after)
     if None in words or arguments.engine or arguments.engine_from:
         there = releases.known()
         raise UsageProblem(
             said("specify --from=VERSION and --to=VERSION; available versions: {versions:,}", versions=there)
         )
-    # Files are copied when they get their name: not for a request that is refused anyway.
+    # Naming an engine copies its files, so reject duplicates first.
     differ = len(set(words)) == len(words)
     names = tuple(engine_choice.named(word, arguments.base, settings) for word in words) if differ else words
     if len(set(names)) < len(names):
@@ -124,7 +124,7 @@ def engines(arguments: argparse.Namespace, settings: Settings) -> tuple[str, ...
 
 
 def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roster) -> UpgradeRequest:
-    """What is asked for. Raises UsageProblem."""
+    """Build the upgrade request. Raises UsageProblem."""
     if (arguments.max_failed or 0) < 0:
         raise UsageProblem(said("--max-failed {number}: 0 or more", number=arguments.max_failed))
     longest = None
@@ -149,7 +149,7 @@ def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roste
 
 
 def require_own(arguments: argparse.Namespace) -> None:
-    """Raise UsageProblem where the user's clients are miswritten, or his backups are not there."""
+    """Raise UsageProblem if an --api-client is malformed or a --backup is missing."""
     if wrong := [each for each in arguments.api_client if not _CLIENT.fullmatch(each)]:
         raise UsageProblem(said("--api-client {word}: expected NAME=API, such as traefik=1.24", word=wrong[0]))
     if missing := [each for each in arguments.backup if not each.exists()]:
@@ -194,7 +194,7 @@ def _daemon_json(arguments: argparse.Namespace) -> str:
     file = Path(arguments.daemon_json)
     text = read_text(file)
     if not isinstance(parse_json(text, file), dict):
-        raise UsageProblem(said("{file} is no JSON object", file=arguments.daemon_json))
+        raise UsageProblem(said("{file}: expected a JSON object", file=arguments.daemon_json))
     return text
 
 
@@ -203,7 +203,7 @@ def drill(arguments: argparse.Namespace, settings: Settings) -> ReadDrill:
     if arguments.drill and arguments.stack:
         raise UsageProblem(said("use --drill or --stack, not both"))
     if arguments.http_port and not arguments.stack:
-        raise UsageProblem(said("--http-port is a port of --stack: a drill names its probes"))
+        raise UsageProblem(said("--http-port requires --stack; a drill file defines its own probes"))
     if not arguments.stack:
         return read_drill(Path(arguments.drill) if arguments.drill else WORKLOAD / "drill.yaml")
     ports = [port.first for port in read_compose(Path(arguments.stack), {}).ports() if not port.udp]

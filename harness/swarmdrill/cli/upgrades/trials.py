@@ -1,4 +1,4 @@
-"""Random upgrades, seed after seed, each in a process and a lab of its own; the first no-go is shrunk."""
+"""Run random upgrade plans, each in its own process and lab, and shrink the first NO-GO."""
 
 import argparse
 import sys
@@ -13,7 +13,7 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import of_error, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.cli import batches
-from swarmdrill.upgrade.moves import Moves, Roster, written
+from swarmdrill.upgrade.moves import Moves, Roster, format_moves
 from swarmdrill.upgrade.outcome import STORED, Decision, UpgradeOutcome
 from swarmdrill.upgrade.report import page
 
@@ -22,37 +22,37 @@ STATUSES = {
     Decision.NO_GO: ExitStatus.FAILED,
     Decision.UNKNOWN: ExitStatus.LAB_BROKE,
 }
-# On emulated machines and in full, one takes hours.
+# A full-depth trial on emulated VMs takes hours.
 TRIAL_SECONDS = 12 * 3600
 _SET_HERE = ("--order", "--seed", "--trials", "--reports-dir")
 
 
 def run(words: Sequence[str], roster: Roster, seeds: range, settings: Settings) -> ExitStatus:
-    """Drill the command of these `words` with each seed. Every drill has its reports below those of the settings."""
+    """Run the command line `words` once per seed, each with its own reports subdirectory."""
     parser = argparse.ArgumentParser(allow_abbrev=False, add_help=False)
     for option in _SET_HERE:
         parser.add_argument(option)
     _, others = parser.parse_known_args(words)
     verdicts = Counter[Decision]()
     for seed in seeds:
-        found = _drilled([*others, "--order=random", f"--seed={seed}"], settings.reports_dir / f"seed-{seed}")
+        found = _run_trial([*others, "--order=random", f"--seed={seed}"], settings.reports_dir / f"seed-{seed}")
         verdicts[found.verdict] += 1
         if found.verdict is Decision.NO_GO:
-            again = _Again(others, settings.reports_dir / f"seed-{seed}-shrunk", found.causes)
-            shortest = roster.shrunk(roster.read(found.moves), again)
+            again = _Reproducer(others, settings.reports_dir / f"seed-{seed}-shrunk", found.causes)
+            shortest = roster.shrink(roster.read(found.moves), again)
             print(
                 localized(
                     said(
-                        "the shortest moves that failed so: {command} --moves={moves}",
+                        "shortest failing plan: {command} --moves={moves}",
                         command=batches.shown(others),
-                        moves=written(shortest),
+                        moves=format_moves(shortest),
                     )
                 )
             )
             print(
                 localized(
                     said(
-                        "  {drills} other plans were drilled, each once; of {undecided} nobody knows",
+                        "  {drills} smaller plans were tested once each; {undecided} were inconclusive",
                         drills=again.drills,
                         undecided=again.undecided,
                     )
@@ -77,8 +77,8 @@ def run(words: Sequence[str], roster: Roster, seeds: range, settings: Settings) 
 
 
 @dataclass
-class _Again:
-    """Whether other moves are a no-go for one of the same `causes`; `undecided` counts those whose labs broke."""
+class _Reproducer:
+    """Tests whether a plan fails with one of the same `causes`. `undecided` counts lab failures."""
 
     words: Sequence[str]
     reports: Path
@@ -89,8 +89,8 @@ class _Again:
     def __call__(self, moves: Moves) -> bool:
         self.drills += 1
         try:
-            found = _drilled([*self.words, f"--moves={written(moves)}"], self.reports / str(self.drills))
-        except (LabBroken, UsageProblem) as problem:  # the no-go that is shrunk stays one
+            found = _run_trial([*self.words, f"--moves={format_moves(moves)}"], self.reports / str(self.drills))
+        except (LabBroken, UsageProblem) as problem:  # the original NO-GO stands
             print(f"{localized(page.SIGNS[Decision.UNKNOWN])} {localized(of_error(problem))}", flush=True)
             self.undecided += 1
             return False
@@ -98,13 +98,13 @@ class _Again:
         return bool(set(found.causes) & set(self.causes))
 
 
-def _drilled(words: Sequence[str], reports: Path) -> UpgradeOutcome:
-    """Raises UsageProblem and LabBroken with the last words of a drill that came to no page."""
+def _run_trial(words: Sequence[str], reports: Path) -> UpgradeOutcome:
+    """Run one rehearsal. Raises UsageProblem or LabBroken if it writes no report."""
     command = [sys.executable, "-m", "swarmdrill", *words, f"--reports-dir={reports}"]
     ended = programs.run(command, timeout=TRIAL_SECONDS)
     if ended.status not in STATUSES.values() or not (reports / page.JSON).exists():
         kind = UsageProblem if ended.status == ExitStatus.BAD_REQUEST else LabBroken
-        raise kind(said("{command} came to no decision", command=batches.shown(words)), ended.stderr.strip())
+        raise kind(said("{command} ended without a decision", command=batches.shown(words)), ended.stderr.strip())
     found = STORED.validate_json((reports / page.JSON).read_bytes())
     print(
         f"{localized(page.SIGNS[found.verdict])} {found.moves}: {reports / page.HTML}",

@@ -1,4 +1,4 @@
-"""`swarmdrill upgrade`: go or no-go for another version of Docker, what it costs, and the way back."""
+"""`swarmdrill upgrade`: check or rehearse a Docker upgrade."""
 
 import argparse
 import dataclasses
@@ -21,29 +21,29 @@ from swarmdrill.fleet import batch
 from swarmdrill.judge.recording import Recording, write_recordings
 from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
-from swarmdrill.upgrade.asked import AskedUpgrade
-from swarmdrill.upgrade.decision import Circumstances, decide, outcome
+from swarmdrill.upgrade.decision import RunMetadata, decide, outcome
+from swarmdrill.upgrade.job import UpgradeJob
 from swarmdrill.upgrade.moves import Roster
 from swarmdrill.upgrade.outcome import StoredCheck
 from swarmdrill.upgrade.preflight.checks import CheckResult, no_backup
 from swarmdrill.upgrade.report import page, plan
 from swarmdrill.upgrade.request import Depth
-from swarmdrill.upgrade.run import DrilledUpgrade
+from swarmdrill.upgrade.run import UpgradeRun
 
 SCENARIO = launcher.SCENARIOS / "upgraded.py"
 add_arguments = options.add_arguments
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Drill the upgrade, write the page, and say the decision."""
+    """Run the offline checks or the rehearsal, and print the result."""
     looks = (arguments.check_context, arguments.backup, arguments.daemon_json, arguments.api_client)
-    only_looks = arguments.before is None and not arguments.pair and any(looks)
-    # First of all: a request that is refused must not leave the last decision.
-    previous = "" if arguments.plan or only_looks else page.remove(settings.reports_dir)
-    if not (arguments.plan or only_looks):
+    checks_only = arguments.before is None and not arguments.pair and any(looks)
+    # Do this first: a rejected request must not leave the previous decision behind.
+    previous = "" if arguments.plan or checks_only else page.remove(settings.reports_dir)
+    if not (arguments.plan or checks_only):
         batch.forget(settings.reports_dir)
     options.require_own(arguments)
-    if only_looks:
+    if checks_only:
         return _check(arguments, settings)
     if arguments.pair or settings.shard or settings.profile:
         return matrix.run(arguments, settings)
@@ -51,7 +51,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     own = settings_of(drill, arguments, engine=names[0])
     shape = dataclasses.replace(own, engine=names[0], reuse=False, keep="never", repeat=1)
     roster = Roster(shape.managers, shape.workers, len(names) - 1)
-    done = DrilledUpgrade(options.request(arguments, names, roster), roster)
+    done = UpgradeRun(options.request(arguments, names, roster), roster)
     stacks = stacks_of(drill, shape, as_host=arguments.publish_as_host)
     if not (pages := [probe.http for probe in drill.drill.probes if probe.http]):
         raise drill.file.problem((), said("an upgrade drill needs at least one http probe"))
@@ -66,30 +66,30 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         *([] if arguments.backup else [no_backup()]),
     ]
     key = files.signing_key(arguments.key, shape.state_dir)
-    return _drill(arguments, AskedUpgrade(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
+    return _drill(arguments, UpgradeJob(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
 
 
-def _drill(arguments: argparse.Namespace, asked: AskedUpgrade, shape: Settings, key: Path, previous: str) -> ExitStatus:
+def _drill(arguments: argparse.Namespace, asked: UpgradeJob, shape: Settings, key: Path, previous: str) -> ExitStatus:
     inputs, began = check_inputs(asked.drill, asked.stacks, shape), time.monotonic()
-    job = Job[AskedUpgrade, DrilledUpgrade](asked)
+    job = Job[UpgradeJob, UpgradeRun](asked)
     status = launcher.run_job(job, SCENARIO, shape, arguments)
     # If no lab booted, the preflight checks are all that is known.
     done = job.results[0] if job.results else asked.done
-    # A check that is an error decides by itself, and may well say why nothing could be upgraded.
+    # A failed check is a NO-GO by itself, and may explain why the upgrade could not start.
     if done.refused and not any(check.result is CheckResult.ERROR for check in done.checks):
         raise UsageProblem(done.refused)
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not done.refused:
         return status
     inputs.require_unchanged()
     digests = {each.name: each.sha256 for each in inputs.signed}
-    # The scenario ends as the decision does, unless something went wrong beside it.
+    # The scenario's status matches the decision unless something else failed.
     is_whole = done.is_over and status == STATUSES[decide(done).verdict]
     broke = UNSAID if is_whole else launcher.why_no_result(job, shape)
     broke = said("the lab broke: {problem}", problem=done.broke) if done.broke else done.refused or broke
     engines = {name: releases.release(name).source for name in done.request.versions}
     repeat = batches.shown(arguments.command_line)
-    around = Circumstances(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
-    found = outcome(done, decide(done, broke), around)
+    metadata = RunMetadata(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
+    found = outcome(done, decide(done, broke), metadata)
     page.write(found, shape.reports_dir, key)
     write_recordings(shape.reports_dir, [Recording(tuple(done.checkpoints)).dump()])
     print(*map(localized, page.lines(found, shape.reports_dir)), sep="\n")
@@ -109,7 +109,7 @@ def _check(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         raise UsageProblem(said("these options require --from=VERSION; without it only the preflight checks run"))
     wanted = [engine_choice.named(arguments.after, arguments.base, settings)] if arguments.after else []
     found = options.own_checks(arguments, settings, wanted)
-    print(*(page.checked(StoredCheck.stored(each)) for each in found), sep="\n")
+    print(*(page.format_check(StoredCheck.stored(each)) for each in found), sep="\n")
     if any(check.result is CheckResult.ERROR for check in found):
         return ExitStatus.FAILED
     return ExitStatus.LAB_BROKE if any(each.is_unanswered for each in found) else ExitStatus.GOOD

@@ -12,17 +12,17 @@ from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.pytestplugin.procedures.channel import job_of
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.upgrade.asked import ASKED, AskedUpgrade
 from swarmdrill.upgrade.decision import decide
+from swarmdrill.upgrade.job import PLUGIN_NAME, UpgradeJob
 from swarmdrill.upgrade.outcome import Decision
 
 
 @scenario(id="upgrade", title=said("The swarm is upgraded, and taken back"), restarts=8)
 def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Deploys the stack, changes the engines turn after turn, and goes the way back."""
-    job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(ASKED))
+    job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))
     asked = job.request
-    assert isinstance(asked, AskedUpgrade)
+    assert isinstance(asked, UpgradeJob)
     cluster.lab.use_up()
     assert cluster.outside is not None, "the lab was booted without a client"
     order = Order(
@@ -34,7 +34,7 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     )
     # Returned first, so that the findings so far survive a lab failure.
     job.results.append(asked.done)
-    asked.done.carry_out(order, cluster, cluster.outside)
+    asked.done.execute(order, cluster, cluster.outside)
     decision = decide(asked.done)
     if decision.verdict is not Decision.GO:
         told = said("{verdict}: {reasons:;}", verdict=decision.verdict.value, reasons=decision.reasons)

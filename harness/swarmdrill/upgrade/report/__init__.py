@@ -1,1 +1,1 @@
-"""An upgrade for people: its plan before, its page afterwards."""
+"""Render an upgrade's plan and report."""

@@ -1,4 +1,4 @@
-"""The decision for people: a page to print, the same as Markdown for a change ticket, and lines for a terminal."""
+"""Render the decision as HTML, Markdown and terminal output."""
 
 import hashlib
 import json
@@ -10,7 +10,7 @@ from swarmdrill.base.messages import said
 from swarmdrill.drill import signature
 from swarmdrill.judge.wording import advice_lines, not_checked_lines
 from swarmdrill.report import last_run, templates
-from swarmdrill.upgrade.outcome import STORED, Decision, StoredCheck, UpgradeOutcome, UpgradeStep, Way
+from swarmdrill.upgrade.outcome import STORED, Decision, RollbackMethod, StoredCheck, UpgradeOutcome, UpgradeStep
 from swarmdrill.upgrade.preflight.checks import CheckResult
 
 JSON, HTML, MARKDOWN, ENVELOPE = "upgrade.json", "upgrade.html", "upgrade.md", "upgrade.dsse.json"
@@ -22,17 +22,17 @@ RESULTS = {
     CheckResult.ERROR: said("ERROR"),
     CheckResult.UNKNOWN: said("UNKNOWN"),
 }
-WAYS = {
-    Way.ENGINES: said("downgrade only"),
-    Way.BACKUP: said("downgrade and restore the pre-upgrade backup"),
-    Way.LATER_BACKUP: said("downgrade and restore a backup taken after that step"),
+ROLLBACK_METHODS = {
+    RollbackMethod.ENGINES: said("downgrade only"),
+    RollbackMethod.BACKUP: said("downgrade and restore the pre-upgrade backup"),
+    RollbackMethod.LATER_BACKUP: said("downgrade and restore a backup taken after that step"),
 }
 
 
 def remove(directory: Path) -> str:
-    """Remove the last decision before a run: one that comes to nothing must not leave it. Returns its SHA-256, if any.
+    """Remove the previous report, so that a failed run cannot leave it behind. Return its SHA-256, if any.
 
-    Raises UsageProblem where something else has its name.
+    Raises UsageProblem if a user's file has a report's name.
     """
     last = (directory / JSON).read_bytes() if (directory / JSON).is_file() else b""
     last_run.remove_documents(directory, (JSON, HTML, MARKDOWN, ENVELOPE))
@@ -40,17 +40,17 @@ def remove(directory: Path) -> str:
 
 
 def write(found: UpgradeOutcome, directory: Path, key: Path) -> None:
-    """Write all three, and the envelope in which the private `key` signs them."""
+    """Write the JSON, HTML and Markdown reports and sign them with the private `key`."""
     environment = templates.environment("swarmdrill.upgrade.report", "page", spoken())
-    # One look for whatever is printed and filed.
+    # Shared with certificates.
     style = templates.environment("swarmdrill.certify.certificate", "page").get_template("style.css")
     words = {
         "signs": SIGNS,
         "marks": MARKS,
         "results": RESULTS,
-        "ways": WAYS,
-        "who": who,
-        "no_return": no_return(found),
+        "rollbacks": ROLLBACK_METHODS,
+        "who": step_title,
+        "no_return": rollback_summary(found),
     }
     parts = {
         JSON: STORED.dump_json(found, indent=2) + b"\n",
@@ -63,18 +63,18 @@ def write(found: UpgradeOutcome, directory: Path, key: Path) -> None:
         (directory / name).write_bytes(content)
 
 
-def who(step: UpgradeStep) -> str:
-    """Which machines got which version."""
+def step_title(step: UpgradeStep) -> str:
+    """Name a step by its nodes and version."""
     if step.back:
         return said("{machines:,} back to {version}", machines=step.machines, version=step.version)
     return said("{machines:,} to {version}", machines=step.machines, version=step.version)
 
 
-def no_return(found: UpgradeOutcome) -> str:
-    """Where there is no way back, in one line; empty where nothing is known of that."""
+def rollback_summary(found: UpgradeOutcome) -> str:
+    """Summarize after which steps rollback works; empty if unknown."""
     if (number := found.no_return) is not None:
         step = (
-            said("step {number} ({who})", number=number, who=who(found.steps[number - 1]))
+            said("step {number} ({who})", number=number, who=step_title(found.steps[number - 1]))
             if number
             else said("step {number}", number=number)
         )
@@ -92,8 +92,8 @@ def no_return(found: UpgradeOutcome) -> str:
     return said("Rollback works after every step.") if steps else ""
 
 
-def costs(step: UpgradeStep) -> str:
-    """What a step cost, in one line."""
+def step_impact(step: UpgradeStep) -> str:
+    """Summarize a step's impact in one line."""
     parts = [
         said("{seconds:.0f} s", seconds=step.seconds),
         said("node replaced") if step.exchanged else said("packages replaced"),
@@ -108,7 +108,7 @@ def costs(step: UpgradeStep) -> str:
     failed = said("{failed} of {sent} requests failed", failed=step.requests.failed, sent=step.requests.sent)
     elsewhere = step.requests.elsewhere
     parts.append(
-        said("{failed}, {elsewhere} of them to other machines", failed=failed, elsewhere=elsewhere)
+        said("{failed}, {elsewhere} of them on other nodes", failed=failed, elsewhere=elsewhere)
         if elsewhere
         else failed
     )
@@ -119,7 +119,7 @@ def costs(step: UpgradeStep) -> str:
     return said("{each:,}", each=parts)
 
 
-def checked(check: StoredCheck) -> str:
+def format_check(check: StoredCheck) -> str:
     """A check in one line."""
     advice = f" ({localized(check.advice)})" if check.advice and check.result is not CheckResult.PASSING else ""
     return f"{MARKS[check.result]} {check.id}, {localized(check.of)}: {localized(check.found)}{advice}"
@@ -128,7 +128,13 @@ def checked(check: StoredCheck) -> str:
 def _steps(found: UpgradeOutcome) -> Iterator[str]:
     for number, step in enumerate(found.steps, 1):
         mark = "✗" if step.findings else "✓"
-        yield said("{mark} step {number}, {who}: {costs}", mark=mark, number=number, who=who(step), costs=costs(step))
+        yield said(
+            "{mark} step {number}, {who}: {costs}",
+            mark=mark,
+            number=number,
+            who=step_title(step),
+            costs=step_impact(step),
+        )
 
 
 def _calls(found: UpgradeOutcome) -> Iterator[str]:
@@ -138,7 +144,7 @@ def _calls(found: UpgradeOutcome) -> Iterator[str]:
             if found.mixed
             else said("an upgraded manager (none had the old version)")
         )
-        yield said("{tried} calls by {by}; {refused} refused", tried=found.tried, by=by, refused=len(found.refused))
+        yield said("{tried} commands on {by}; {refused} failed", tried=found.tried, by=by, refused=len(found.refused))
     yield from _refused(found)
 
 
@@ -176,14 +182,14 @@ def _afterwards(found: UpgradeOutcome) -> Iterator[str]:
     yield from (said("! Docker itself failed: {line}", line=line) for line in found.docker)
 
 
-def _ways(found: UpgradeOutcome) -> Iterator[str]:
+def _rollbacks(found: UpgradeOutcome) -> Iterator[str]:
     for each in sorted(found.way_back, key=lambda each: each.after):
         seen = said("{seconds:.0f} s", seconds=each.seconds) if each.works else each.found
         yield said(
             "{mark} rollback after step {after}, {way}: {seen}",
             mark="✓" if each.works else "✗",
             after=each.after,
-            way=WAYS[each.way],
+            way=ROLLBACK_METHODS[each.way],
             seen=seen,
         )
 
@@ -196,7 +202,7 @@ def _interruptions(found: UpgradeOutcome) -> Iterator[str]:
             else said("repaired by: {repair}", repair=each.repair)
         )
         yield said(
-            "{mark} {name} on {machine}; left: {left}; {came}",
+            "{mark} {name} on {machine}; result: {left}; {came}",
             mark="✗" if each.problem else "✓",
             name=each.name,
             machine=each.machine,
@@ -206,10 +212,10 @@ def _interruptions(found: UpgradeOutcome) -> Iterator[str]:
 
 
 def lines(found: UpgradeOutcome, directory: Path) -> Iterator[str]:
-    """What a terminal shows at the end."""
+    """Yield the terminal summary."""
     yield said("upgrade: {name}, {order}", name=found.name, order=found.order)
-    yield from (f"  {checked(each)}" for each in found.checks if each.result is not CheckResult.PASSING)
-    for part in (_steps, _refused, _afterwards, _ways, _interruptions):
+    yield from (f"  {format_check(each)}" for each in found.checks if each.result is not CheckResult.PASSING)
+    for part in (_steps, _refused, _afterwards, _rollbacks, _interruptions):
         yield from (f"  {localized(line)}" for line in part(found))
     yield from (f"  {localized(line)}" for line in not_checked_lines(found.not_checked))
     yield said("  not covered:")
@@ -217,10 +223,10 @@ def lines(found: UpgradeOutcome, directory: Path) -> Iterator[str]:
     yield SIGNS[found.verdict]
     yield from (
         f"  {localized(each)}"
-        for each in (*found.reasons, *([no_return(found)] if found.no_return is not None else []))
+        for each in (*found.reasons, *([rollback_summary(found)] if found.no_return is not None else []))
     )
     yield from (f"  {localized(line)}" for line in advice_lines(found.advice))
-    yield said("  the page: {page}; for a change ticket: {ticket}", page=directory / HTML, ticket=directory / MARKDOWN)
+    yield said("  report: {page}; for a change ticket: {ticket}", page=directory / HTML, ticket=directory / MARKDOWN)
 
 
 def _markdown(found: UpgradeOutcome) -> Iterator[str]:
@@ -236,11 +242,11 @@ def _markdown(found: UpgradeOutcome) -> Iterator[str]:
         lab=lab,
     )
     parts = {
-        said("Preflight checks"): map(checked, found.checks),
+        said("Preflight checks"): map(format_check, found.checks),
         said("Impact of each step"): _steps(found),
         said("While versions are mixed"): _calls(found),
         said("After the upgrade"): _afterwards(found),
-        said("Rollback"): [*_ways(found), *filter(None, [no_return(found)])],
+        said("Rollback"): [*_rollbacks(found), *filter(None, [rollback_summary(found)])],
         said("Interrupted"): _interruptions(found),
         said("Not covered"): [*not_checked_lines(found.not_checked), *found.not_covered],
         said("Engines"): [f"{name}: {source}" for name, source in found.engines.items()],

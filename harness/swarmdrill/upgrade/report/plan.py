@@ -1,25 +1,25 @@
-"""The plan of an upgrade as a tree, before any machine is there."""
+"""Render an upgrade plan as a tree."""
 
 from collections.abc import Iterator, Sequence
 from functools import reduce
 
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
-from swarmdrill.upgrade.moves import LEADER, Move, Roster, written
+from swarmdrill.upgrade.moves import LEADER, Move, Roster, format_moves
 from swarmdrill.upgrade.request import Depth, UpgradeRequest
 
-# Japanese has them in ASCII: its terminals draw these as wide as they like.
+# Translated to ASCII in Japanese, where these characters have ambiguous width.
 _TREE = (said("├── "), said("└── "), said("│   "))
 _INTERRUPTIONS = (
-    said("daemon.json is refused"),
+    said("daemon.json is invalid"),
     said("packages are half installed"),
-    said("the power is cut, where machines are virtual ones"),
-    said("the machine dies, with its disk"),
+    said("the power is cut (VMs only)"),
+    said("the node and its disk are lost"),
 )
 
 
 def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iterator[str]:
-    """What will be done, the `pages` that will be asked for, and the elections to expect."""
+    """Yield the steps, the URLs to probe (`pages`) and the expected elections."""
     first, is_full = request.versions[0], request.depth is Depth.FULL
     back = [
         said("downgrade to {version}, keeping the state", version=first),
@@ -27,7 +27,7 @@ def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iter
         *([said("restore a post-upgrade backup on {version}", version=first)] if is_full else []),
     ]
     parts: list[tuple[Message, Sequence[Message]]] = [
-        (said("the stack has to serve {pages:,}", pages=pages), ()),
+        (said("deploy the stack and probe {pages:,}", pages=pages), ()),
         (said("run preflight checks and take a backup"), ()),
         (
             said("upgrade under load, checking the swarm after each step"),
@@ -37,7 +37,7 @@ def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iter
         (said("test rollback from every step") if is_full else said("test rollback from the last step"), back),
     ]
     if is_full:
-        parts.append((said("an upgrade that is interrupted"), _INTERRUPTIONS))
+        parts.append((said("test interrupted upgrades"), _INTERRUPTIONS))
     way = reduce(lambda old, new: said("{old} to {new}", old=old, new=new), request.versions)
     swarm = said("{managers} managers, {workers} workers", managers=roster.managers, workers=roster.workers)
     yield said(
@@ -52,13 +52,13 @@ def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iter
         sign, stem = (last, "    ") if number == len(parts) else (branch, trunk)
         yield f"{sign}{localized(text)}"
         yield from (f"{stem}{last if n == len(below) else branch}{localized(each)}" for n, each in enumerate(below, 1))
-    yield said("the same moves again: --moves={moves}", moves=written(request.moves))
+    yield said("repeat this plan: --moves={moves}", moves=format_moves(request.moves))
 
 
 def _moves(request: UpgradeRequest, roster: Roster) -> Iterator[Message]:
-    """Who leads is known until the leader's turn, and again once all have the same version."""
-    at, leader_is_known = dict.fromkeys(roster.parts, 0), True
-    for move, number in roster.walked(request.moves):
+    """Describe each move. The leader is known until it is upgraded, and again once versions match."""
+    at, leader_is_known = dict.fromkeys(roster.roles, 0), True
+    for move, number in roster.targets(request.moves):
         leader_is_known |= len(set(at.values())) == 1
         after = [
             _elections(move, roster, leader_is_known=leader_is_known),
@@ -75,9 +75,9 @@ def _moves(request: UpgradeRequest, roster: Roster) -> Iterator[Message]:
 
 
 def _elections(move: Move, roster: Roster, *, leader_is_known: bool) -> Message:
-    managers = [each for each in move.who if each not in roster.working]
+    managers = [each for each in move.who if each not in roster.worker_roles]
     if 2 * len(managers) >= roster.managers and managers:
-        return said("one election, and nobody manages the swarm meanwhile")
+        return said("one election, with a management outage")
     if managers and not leader_is_known:
-        return said("an election if it leads by then")
+        return said("an election if it has become the leader")
     return said("one election") if LEADER in managers else said("no election")

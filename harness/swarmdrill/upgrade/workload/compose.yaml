@@ -1,4 +1,4 @@
-# What is upgraded where nobody names a stack of his own: a service on every machine and one with several tasks, with
+# The default stack: a global service and a replicated one, with
 # published ports, a secret, a config, labels and limits.
 version: "3.8"
 

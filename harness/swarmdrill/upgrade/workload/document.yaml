@@ -1,4 +1,4 @@
-# How a user's own compose file is backed up and restored where he has no drill: as Docker's documentation says.
+# The backup and restore procedure for --stack: a cold copy, as in Docker's documentation.
 version: 1
 name: the upgrade
 stack: compose.yaml

@@ -1,4 +1,4 @@
-# What is upgraded where nobody names a stack of his own: a locked swarm with settings that are not Docker's own.
+# The default drill: a locked swarm with non-default settings.
 version: 1
 name: the upgrade
 stack: compose.yaml

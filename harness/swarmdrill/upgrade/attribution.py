@@ -1,4 +1,4 @@
-"""Before a way back or a repair is said not to work: whether the lab, or a known failure of Docker's, can be why."""
+"""Rule out the lab and known Docker failures before reporting a failed rollback or repair."""
 
 import time
 from collections.abc import Sequence
@@ -12,40 +12,40 @@ from swarmdrill.drill.stage.steps import StepRun
 from swarmdrill.judge.attribution import BY_WAITING, attribute
 from swarmdrill.judge.reasons import Cause, Severity
 from swarmdrill.upgrade import load
-from swarmdrill.upgrade.comparing import Harm
+from swarmdrill.upgrade.comparison import Regression
 
-# A step of a procedure has waits of its own, and so has the docker client.
+# A step can also fail by timeout, in the user's script or in the Docker client.
 _OR_BY_WAITING = {*BY_WAITING, Cause.STEP_FAILED}
 
 
-def blamed(course: Course) -> list[Harm]:
-    """What the last backup or restore did wrong."""
+def procedure_failures(course: Course) -> list[Regression]:
+    """Return the failures of the last backup or restore."""
     serious = (each for each in course.found if each.severity is not Severity.WARNING)
-    return [Harm(each.text, waited=each.cause in _OR_BY_WAITING) for each in serious]
+    return [Regression(each.text, waited=each.cause in _OR_BY_WAITING) for each in serious]
 
 
-def require_sound_docker(course: Course, runs: Sequence[StepRun]) -> None:
+def require_procedure_at_fault(course: Course, runs: Sequence[StepRun]) -> None:
     """Raise LabBroken if a failed restore is attributed to the lab or to Docker.
 
     `runs` are the steps of that restore.
     """
     causes = {each.cause for each in course.found if each.severity is not Severity.WARNING}
     if causes and (why := attribute(causes, drill_health(course.cast.cluster, course.found, runs)).why):
-        raise LabBroken(in_turn([*why, *(each.text for each in blamed(course))]))
+        raise LabBroken(in_turn([*why, *(each.text for each in procedure_failures(course))]))
 
 
 @dataclass(frozen=True)
-class Fairness:
-    """Of machines of this `pace`; requests were `late` by so many seconds while they were upgraded."""
+class LabGuard:
+    """Rules out lab failures. `pace` is the lab's slowdown factor, `late` the load generator's lag in seconds."""
 
     course: Course
     pace: float
     late: float
 
-    def words(self, found: Sequence[Harm], since: float) -> str:
-        """What was `found` since that moment, in seconds since the epoch, in one line; empty where nothing was.
+    def confirm(self, found: Sequence[Regression], since: float) -> str:
+        """Return the regressions found since a Unix time as one line; empty if there are none.
 
-        Raises LabBroken where an engine was killed, or where only waits ran out and the host was too busy.
+        Raises LabBroken if an engine was killed, or if all are timeouts and the host was overloaded.
         """
         if not found:
             return ""
@@ -57,8 +57,8 @@ class Fairness:
 
     def _busy(self, since: float) -> Message | None:
         late = max(self.late, load.requests(self.course.pulse, self.course.expected, since, time.time()).late)
-        if load.is_too_late(late, self.pace):
-            return said("requests were late by {seconds:.2f} s: this host is too busy", seconds=late)
+        if load.is_overloaded(late, self.pace):
+            return said("requests were late by {seconds:.2f} s: this host is overloaded", seconds=late)
         if names := overloaded(self.course.cast.cluster):
             return said("{machines:,} are overloaded, by this host or by the procedure", machines=names)
         return None

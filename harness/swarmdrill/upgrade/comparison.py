@@ -1,4 +1,4 @@
-"""What is not as it was: objects, members, changes that were acknowledged, users who are not served."""
+"""Compare an upgraded swarm with its baseline."""
 
 import time
 from collections import Counter
@@ -26,38 +26,35 @@ from swarmdrill.workload.services import Placement, what_runs
 
 
 @dataclass(frozen=True)
-class Harm:
-    """Something that is not as before. It was read from the swarm, or is a wait that ran out: then it is `waited`.
-
-    A host that is too busy makes waits run out, and changes nothing of what is read.
-    """
+class Regression:
+    """A difference from the baseline. `waited` marks a timeout, which an overloaded host can also cause."""
 
     text: Message
     waited: bool = False
 
     @classmethod
-    def of(cls, reason: Reason) -> "Harm":
+    def of(cls, reason: Reason) -> "Regression":
         """Convert a failed check."""
         return cls(reason.text, waited=reason.cause in BY_WAITING and not reason.final_after)
 
 
-def held(course: Course) -> ClusterState:
-    """What the managers hold of the user's now, as engines of any version say it. Raises ConditionNotMet."""
+def read_state(course: Course) -> ClusterState:
+    """Return the user's objects without version-specific fields. Raises ConditionNotMet."""
     return users_state(through(course.cast.cluster)).without(course.aside)
 
 
 def changes(
     course: Course, before: ClusterState, replaced: Collection[str] = (), *, seconds: float = RECOVERY_SECONDS
-) -> Iterator[Harm]:
+) -> Iterator[Regression]:
     """Run every check against `before`. The `replaced` machines have new node ids.
 
     Raises ConditionNotMet, after the findings, if the swarm's objects cannot be read.
     """
     seen = replace(course.baseline, state=before, marks=tuple(each.name for each in course.pulse.marks))
-    stage = said("compare the swarm with before the upgrade")
+    stage = said("compare the swarm with the baseline")
     checkpoint = recover(course, stage, observer_of(course, time.time()), Baseline(seen), seconds=seconds)
-    yield from map(Harm.of, checkpoint.assess().failures)
-    yield from map(Harm, new_members(before, checkpoint.observation.state or held(course), replaced))
+    yield from map(Regression.of, checkpoint.assess().failures)
+    yield from map(Regression, new_members(before, checkpoint.observation.state or read_state(course), replaced))
 
 
 def workload_failures(
@@ -68,15 +65,15 @@ def workload_failures(
     return {one.cause.value: in_turn(each.text for each in failures if each.cause is one.cause) for one in failures}
 
 
-def lost_volumes(course: Course, before: Collection[str]) -> list[Harm]:
-    """The cluster volumes of `before` that are not listed any more. Raises ConditionNotMet."""
+def lost_volumes(course: Course, before: Collection[str]) -> list[Regression]:
+    """Report the cluster volumes of `before` that are missing. Raises ConditionNotMet."""
     lost = {*before} - {*cluster_volumes(through(course.cast.cluster))}
-    return [Harm(said("{object} is lost", object=f"volume/{name}")) for name in sorted(lost)]
+    return [Regression(said("{object} is lost", object=f"volume/{name}")) for name in sorted(lost)]
 
 
 def placements(course: Course) -> Mapping[str, Placement]:
-    """Where the machines themselves run the tasks of each of the user's services; nothing where one cannot tell."""
-    with trace.step("see where the tasks run"):
+    """Return the task count per node for each user service; empty if it cannot be read."""
+    with trace.step("read the task placement"):
         found = what_runs(course.cast.cluster, through(course.cast.cluster))
     if not isinstance(found, Done):
         return {}
@@ -84,22 +81,22 @@ def placements(course: Course) -> Mapping[str, Placement]:
     return {name: found.value.placement(name) for name in services}
 
 
-def moved(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> dict[str, int]:
-    """How many tasks of each service run on another machine than before; only of those that have any."""
+def moved_tasks(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> dict[str, int]:
+    """Count the tasks that changed nodes, for each service that has any."""
     both = {name: (Counter(was), Counter(after[name])) for name, was in before.items() if name in after}
     numbers = {name: min((was - now).total(), (now - was).total()) for name, (was, now) in both.items()}
     return {name: number for name, number in numbers.items() if number}
 
 
-def crowded(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> list[str]:
-    """The services whose tasks are on fewer machines than before: a swarm never spreads them again by itself."""
-    return [name for name in moved(before, after) if len(after[name]) < len(before[name])]
+def unbalanced_services(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> list[str]:
+    """Return the services that run on fewer nodes than before. Swarm does not rebalance them."""
+    return [name for name in moved_tasks(before, after) if len(after[name]) < len(before[name])]
 
 
 def settle(course: Course) -> None:
-    """Wait until all tasks run, serve and are found. Raises ConditionNotMet.
+    """Wait for the workload to recover. Raises ConditionNotMet.
 
-    An engine that is stopped while it starts tasks can run them without their names (docs/findings.md).
+    Stopping an engine while it starts tasks can leave them without DNS records (docs/findings.md).
     """
     if failures := workload_failures(course, said("the swarm has recovered"), time.time()):
         raise ConditionNotMet(in_turn(failures.values()))
