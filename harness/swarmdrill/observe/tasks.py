@@ -36,7 +36,8 @@ class Container:
         addresses: its IPv4 address by network id.
         ports: the TCP ports that it exposes.
         directory: where the engine keeps its files, under whatever data root.
-        ending: `completed` if it exited 0 unprompted, `interrupted` if it went down with its engine.
+        ending: `completed` if it exited 0 unprompted, `interrupted` if it went down with its engine, `unhealthy`
+            if it was stopped while its health check was failing.
     """
 
     machine: str
@@ -49,7 +50,7 @@ class Container:
     directory: str
     started: float
     finished: float | None = None
-    ending: Literal["", "completed", "interrupted", "other"] = ""
+    ending: Literal["", "completed", "interrupted", "unhealthy", "other"] = ""
 
     def run(self) -> TaskRun:
         """Return its run so far."""
@@ -92,8 +93,10 @@ class TaskReader:
         self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected.values() if each.service == name and each.ending]
         crashed = [each for each in ended if each.ending == "other" and each.task in self._failed]
+        unhealthy = [each for each in ended if each.ending == "unhealthy" and each.started >= since]
         errors = [each["Status"].get("Err") for each in sorted(tasks, key=lambda each: each["CreatedAt"], reverse=True)]
-        if any(each["ID"] in self._unhealthy and each["Status"]["State"] == "starting" for each in scheduled):
+        starting = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
+        if unhealthy or starting & self._unhealthy:
             errors.insert(0, said("its health check has not passed"))
         return Service(
             "replicated" if "Replicated" in mode else "global" if "Global" in mode else "job",
@@ -103,7 +106,7 @@ class TaskReader:
             scheduled=len(scheduled),
             running=runs,
             completed=tuple(each.run() for each in ended if each.ending == "completed"),
-            crashed=tuple(each.run() for each in crashed if each.started >= since),
+            crashed=tuple(each.run() for each in (*crashed, *unhealthy) if each.started >= since),
             longest_run=self._longest[name],
             error=next(filter(None, errors), ""),
         )
@@ -135,6 +138,9 @@ def _container(machine: Machine, inspected: Document, clock_offset: float) -> Co
     found = replace(found, finished=finished - clock_offset)
     if not was_up:
         return replace(found, ending="interrupted")
+    # Swarm reports such a task as complete, with no error, if the container exits 0 on SIGTERM.
+    if status != "0" and (state.get("Health") or {}).get("FailingStreak"):
+        return replace(found, ending="unhealthy")
     return replace(found, ending="completed" if state["ExitCode"] == 0 and status == "0" else "other")
 
 

@@ -115,7 +115,7 @@ def test_the_last_drill_of_each_counts_and_none_is_lost(tmp_path: Path, monkeypa
     assert "- sensitivity: 1 of 2 bad procedures" in page
     assert "- specificity: 1 of 1 drills of good ones" in page
     assert "- of all 5 recorded drills 2 did not come out as was expected" in page
-    assert "- never drilled, " in page
+    assert "- without a stored result, " in page
     assert "`y` at its last drill (2026-12-20): wrongly said: nodes-lost" in page
     assert "hot-copy" not in page
 

@@ -112,7 +112,7 @@ def history(records: Sequence[JudgedCase]) -> Iterable[str]:
     known, drilled = [*cases()], {each.case for each in records}
     named = {
         "changed after a drill (`revised` says how)": [each.name for each in known if each.revised],
-        "never drilled": [each.name for each in known if each.name not in drilled],
+        "without a stored result": [each.name for each in known if each.name not in drilled],
     }
     for what, names in named.items():
         if names:
@@ -132,10 +132,12 @@ def check() -> bool:
 
 def _lines(records: Sequence[JudgedCase]) -> Iterable[str]:
     last = last_of_each(records)
+    variants = {each.name for each in cases() if each.change}
+    examples = [each for each in last if each.good and each.case not in variants]
     yield "| Procedure | Recovered from | Management outage | Degraded | Size | Restore |"
     yield "|---|---|---|---|---|---|"
     for file in sorted(GOOD.glob("*/drill.yaml")):
-        drills = [each for each in last if each.good and (each.of or each.case) == file.parent.name]
+        drills = [each for each in examples if (each.of or each.case) == file.parent.name]
         yield f"| {' | '.join(_cells(file, [each for each in drills if not each.problem]))} |"
     yield "\n## Accuracy of the verdicts\n"
     yield "The same suite runs sabotaged variants of these procedures. Its expected verdicts are model-labelled.\n"
