@@ -78,6 +78,7 @@ nav:
       - inspect.md
       - verify.md
       - upgrade.md
+      - upgrade-risks.md
       - scenarios.md
   - Operate:
       - labs.md

@@ -77,6 +77,8 @@ FIGURES = (
     Figure("class, check", "`challenge check` there, with the login"),
     Figure("class, challenge", "what the processes of a lab hold once that challenge is solved", unit="MB"),
     Figure("class, down", "`swarmdrill class down`"),
+    Figure("risks", "`swarmdrill upgrade --to=29.0.0 --backup`", against="risks, inspect", times=2),
+    Figure("risks, inspect", "`swarmdrill inspect` of the same backup"),
     Figure("quickstart", "`swarmdrill drill --quick`", against="longer scenario", times=1.25),
     Figure("longer scenario", "the longer of its two scenarios, run alone"),
 )

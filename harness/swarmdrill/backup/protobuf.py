@@ -165,9 +165,10 @@ def parse(name: str, content: bytes) -> Any:
         raise NoMessage(f"these bytes are no {name}") from problem
 
 
-def _classes() -> dict[str, Any]:
+def message_classes(messages: Mapping[str, Mapping[str, tuple[int, str]]]) -> dict[str, Any]:
+    """Build protobuf classes, by name, from a table in the format of `_MESSAGES`."""
     file = FileDescriptorProto(name=f"{_PACKAGE}.proto", package=_PACKAGE, syntax="proto3")
-    for name, fields in _MESSAGES.items():
+    for name, fields in messages.items():
         message = file.message_type.add(name=_python_name(name))
         for field, (number, kind) in fields.items():
             is_repeated, type_ = kind.startswith("["), kind.strip("[]|")
@@ -185,7 +186,7 @@ def _classes() -> dict[str, Any]:
     pool.AddSerializedFile(file.SerializeToString())
     return {
         name: message_factory.GetMessageClass(pool.FindMessageTypeByName(f"{_PACKAGE}.{_python_name(name)}"))
-        for name in _MESSAGES
+        for name in messages
     }
 
 
@@ -193,4 +194,4 @@ def _python_name(name: str) -> str:
     return name.replace(".", "_")
 
 
-_CLASSES = _classes()
+_CLASSES = message_classes(_MESSAGES)

@@ -26,6 +26,8 @@ def noted(words: Sequence[str], command: Callable[[Sequence[str]], int]) -> int:
         given, rest = parser.parse_known_args(words)
     if not rest or rest[0] not in _SHARED or _ONLY_LOOKS.intersection(rest):
         return command(words)
+    if _is_preflight(rest) and unchecked("shard", vars(given), _ini) == "all":
+        return command(words)
     from swarmdrill.report import attempts  # noqa: PLC0415  (other commands start without pydantic)
 
     try:
@@ -38,6 +40,15 @@ def noted(words: Sequence[str], command: Callable[[Sequence[str]], int]) -> int:
     status = command(words)
     attempts.end(attempt, reports, status)
     return status
+
+
+def _is_preflight(words: Sequence[str]) -> bool:
+    """Whether this is `upgrade` with checks only, which must leave the last rehearsal's result valid."""
+    options = {word.partition("=")[0] for word in words}
+    has_input = (
+        options & {"--backup", "--check-context", "--daemon-json", "--api-client"} or {"--stack", "--to"} <= options
+    )
+    return words[0] == "upgrade" and bool(has_input) and not options & {"--from", "--pair"}
 
 
 def _ini(key: str) -> str | None:

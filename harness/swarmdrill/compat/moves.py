@@ -39,7 +39,7 @@ MODULES = {
     "certify.upgrades.asked": "upgrade.job",
     "certify.upgrades.before.checks": "upgrade.preflight.checks",
     "certify.upgrades.before.facts": "upgrade.preflight.facts",
-    "certify.upgrades.before.of_engine": "upgrade.preflight.of_engine",
+    "certify.upgrades.before.of_engine": "upgrade.preflight.engine",
     "certify.upgrades.carry_out": "upgrade.run",
     "certify.upgrades.changing": "upgrade.engines",
     "certify.upgrades.comparing": "upgrade.comparison",
@@ -76,6 +76,18 @@ MODULES = {
 # A module that still exists at its released path needs `__getattr__ = released_names(__name__)`.
 NAMES: dict[str, dict[str, str]] = {
     "cli.procedures.certify": {"Outcomes": "compat.outcomes:Outcomes"},
+    "cli.upgrades.options": {
+        "add_arguments": "cli.upgrades.flags:add_arguments",
+        "own_checks": "cli.upgrades.preflight:run_checks",
+        "require_own": "cli.upgrades.preflight:validate_inputs",
+    },
+    "cli.upgrades.upgrade": {"SCENARIO": "cli.upgrades.rehearsal:SCENARIO"},
+    "certify.upgrades.before.facts": {
+        "of_backups": "compat.preflight:of_backups",
+        "of_context": "upgrade.preflight.sources.context:read_context",
+        "of_lab": "upgrade.preflight.sources.lab:read_lab",
+        "cluster_volumes": "upgrade.preflight.sources.lab:cluster_volumes",
+    },
     "certify.doubts": {
         "DOCKER_FAILED": "judge.attribution:DOCKER_FAILED",
         "BY_WAITING": "judge.attribution:BY_WAITING",

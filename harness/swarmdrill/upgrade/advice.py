@@ -12,6 +12,6 @@ ADVICE = {
     "quorum-lost": said("Upgrade one manager at a time, and wait until it is reachable before you continue."),
     "changed": said("Compare the listed differences with the release notes, and fix them in the lab first."),
     "no-way-back": said("Fix the restore procedure with swarmdrill certify before you rely on it for a rollback."),
-    "not-repaired": said("Plan to replace the node if its upgrade is interrupted."),
-    "over-limit": said("Spread more replicas across the nodes, upgrade fewer nodes at once, or relax the limit."),
+    "not-repaired": said("Back up each node's volumes first: an interrupted upgrade may require a new node."),
+    "over-limit": said("Add replicas to stateless services only, upgrade fewer nodes at once, or relax the limit."),
 }

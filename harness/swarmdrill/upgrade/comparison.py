@@ -21,7 +21,7 @@ from swarmdrill.judge.reasons import Reason
 from swarmdrill.observe.observer import users_state
 from swarmdrill.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill.observe.state import ClusterState
-from swarmdrill.upgrade.preflight.facts import cluster_volumes
+from swarmdrill.upgrade.preflight.sources.lab import cluster_volumes
 from swarmdrill.workload.services import Placement, what_runs
 
 

@@ -32,7 +32,7 @@ from swarmdrill.upgrade.membership import Membership
 from swarmdrill.upgrade.moves import Move, Roster
 from swarmdrill.upgrade.outcome import Call, Interruption, Requests, RollbackResult, UpgradeStep
 from swarmdrill.upgrade.preflight.checks import Check, checks
-from swarmdrill.upgrade.preflight.facts import of_lab
+from swarmdrill.upgrade.preflight.sources.lab import read_lab
 from swarmdrill.upgrade.request import Depth, UpgradeRequest
 from swarmdrill.upgrade.rollback import RollbackTester, take_backup
 
@@ -137,7 +137,7 @@ class UpgradeRun:
             begin(course)
             if course.drill.lab.autolock:
                 installer.key = autolock.key(leading(cluster))
-            facts = of_lab(cluster)
+            facts = read_lab(cluster)
             self.checks, self._volumes = (*self.checks, *checks(facts, *self.request.versions[1:])), facts.volumes
             before = take_backup(course)
         except ConditionNotMet as problem:

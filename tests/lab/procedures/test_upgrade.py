@@ -108,7 +108,7 @@ def test_a_cluster_volume_is_lost_on_an_engine_that_knows_none(product: Product)
     """The check says so before, and the comparison afterwards."""
     drill = drill_with(product, prepare=[{"run": PREPARED[Variant.CLUSTER_VOLUME][0], "on": "manager1"}])
     found = upgraded(product, drill, "--order=together", "--from=28.5.2", "--to=20.10.24")
-    assert "known: Docker 20.10.24 does not know volume/data" in found["reasons"]
+    assert "known: Docker 20.10.24 does not support volume/data" in found["reasons"]
     assert "volume/data is lost" in found["changes"]
 
 

@@ -10,7 +10,7 @@ from pretended.logs.written_backup import UNLOCK_KEY, WrittenBackup
 from swarmdrill.cli.backups import restoring
 from swarmdrill.cli.batches import command_option
 from swarmdrill.cli.main import main
-from swarmdrill.cli.upgrades import options
+from swarmdrill.cli.upgrades import preflight
 
 STORED = "-o=swarmdrill_command=swarmdrill"
 
@@ -31,7 +31,7 @@ def test_each_tells_pytest_its_command(typed: str, tmp_path: Path, monkeypatch: 
     WrittenBackup(days=36500).put(tmp_path / "backup")
     monkeypatch.setattr("swarmdrill.cli.drills.arguments.named_files", lambda _: [])
     monkeypatch.setattr(restoring, "require_whole", lambda _: None)
-    monkeypatch.setattr(options, "own_checks", lambda *_: [])
+    monkeypatch.setattr(preflight, "run_checks", lambda *_: [])
     monkeypatch.setattr(pytest, "main", interrupt)
     main([*typed.split(), f"--reports-dir={tmp_path / 'reports'}"])
     assert f"{STORED} {typed}" in told

@@ -15,7 +15,7 @@ from swarmdrill.base.places import STATE_VARIABLE
 from swarmdrill.cli import main
 from swarmdrill.machines.build import releases
 from swarmdrill.machines.containers import engine_trial
-from swarmdrill.upgrade.preflight import of_engine
+from swarmdrill.upgrade.preflight import engine
 from swarmdrill.upgrade.preflight.checks import CheckResult, checks, other_versions
 from swarmdrill.upgrade.preflight.facts import SwarmFacts
 
@@ -62,7 +62,7 @@ class TestChecks:
         ("planted", "check", "result", "found"),
         [
             ({"nodes": [node("a"), node("b"), node("c", reachable=False)]}, "quorum", "error", "c"),
-            ({"nodes": [node("a")]}, "quorum", "warning", "1 managers"),
+            ({"nodes": [node("a")], "services": []}, "quorum", "warning", "managers: 1"),
             (
                 {"nodes": [*GOOD["nodes"], node("d", version="20.10.24")]},
                 "engines-alike",
@@ -98,6 +98,7 @@ def results(facts: SwarmFacts, *wanted: str) -> dict[str, str]:
     [
         ({"OomScoreAdj": -100}, "26.1.5", "27.0.1"),
         ({"Mounts": [{"VolumeOptions": {"Subpath": "a"}}]}, "25.0.3", "26.1.5+3fa9c1d2e4b7"),
+        ({"Mounts": [{"TmpfsOptions": {"Options": [["exec"]]}}]}, "26.1.5", "27.0.1"),
         ({"Healthcheck": {"StartInterval": 5}}, "24.0.7", "25.0.0"),
     ],
 )
@@ -153,7 +154,7 @@ def backed_up(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...]
     [
         ({}, "backup", "passing"),
         ({}, "certificates", "passing"),
-        ({}, "constraints", "unknown"),
+        ({}, "constraints", "passing"),
         ({"hours": 30}, "backup", "warning"),
         ({"fatal": ("it has no log",)}, "backup", "error"),
         ({"days_left": 3}, "certificates", "warning"),
@@ -164,8 +165,10 @@ def test_of_a_backup(planted: dict[str, Any], check: str, result: str) -> None:
     assert results(backed_up(**planted))[check] == result
 
 
-def test_a_backup_does_not_say_that_an_older_engine_knows_all() -> None:
-    assert [results(backed_up(), each)["known"] for each in ("26.1.5", "28.5.2")] == ["unknown", "passing"]
+def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
+    spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"Resources": {"SwapBytes": 0}}}
+    facts = SwarmFacts(**GOOD | {"services": [{"Spec": spec}]})
+    assert [results(facts, each)["known"] for each in ("28.5.2", "29.0.0")] == ["error", "passing"]
 
 
 @pytest.mark.parametrize(
@@ -184,7 +187,7 @@ def test_of_the_engine_to_come(
     monkeypatch.setattr(engine_trial, "parts", lambda *_: engine_trial.EngineParts("1", "1", "1.24", "1.51"))
     monkeypatch.setattr(engine_trial, "refusal", lambda _, __, text: "no such key" if "gone" in text else "")
     containers: Any = SimpleNamespace(answers=lambda: answers, prepare=lambda _: "image", host=None)
-    found = of_engine.checks(releases.release("28.5.2"), containers, daemon_json, clients)
+    found = engine.checks(releases.release("28.5.2"), containers, daemon_json, clients)
     assert {each.id: each.result.value for each in found} == expected
 
 
@@ -192,7 +195,7 @@ def test_another_version_than_the_users_is_not_covered() -> None:
     own = SwarmFacts([node("a", version="26.1.5+dfsg1")], (), ())
     assert not [*other_versions(own, "26.1.5+mine")]
     found = decided(done(checks=[*other_versions(own, "20.10.5")]))
-    assert "your machines have Docker 26.1.5, and 20.10.5 is drilled" in found.not_covered
+    assert "your nodes run Docker 26.1.5, but the rehearsal starts from 20.10.5" in found.not_covered
 
 
 @pytest.mark.parametrize(("copies", "lost", "mark"), [("a", ".none", "✓"), ("a", ".wal", "✗"), ("ab", ".none", "!")])

@@ -13,7 +13,7 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.messages import said
 from swarmdrill.base.places import STATE_VARIABLE
 from swarmdrill.cli import main
-from swarmdrill.cli.upgrades import options, trials
+from swarmdrill.cli.upgrades import preflight, trials
 from swarmdrill.upgrade.moves import MemberOrder, Roster, format_moves
 from swarmdrill.upgrade.outcome import Decision
 from swarmdrill.upgrade.preflight.checks import Check, CheckResult
@@ -95,7 +95,7 @@ def test_a_check_that_is_an_error_decides_where_nothing_could_be_upgraded(
         return pytest.ExitCode.USAGE_ERROR
 
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
-    monkeypatch.setattr(options, "own_checks", lambda *_: [Check("live-restore", result, said("it is on"))])
+    monkeypatch.setattr(preflight, "run_checks", lambda *_: [Check("live-restore", result, said("it is on"))])
     monkeypatch.setattr(pytest, "main", refuse)
     assert main.main([*UPGRADE, f"--reports-dir={tmp_path}"]) == status
     printed = "".join(capsys.readouterr())

@@ -118,6 +118,10 @@ class Replay:
         objects = tuple(read_object(kind, message, digest) for (kind, _), message in found.items())
         return StoredState(end, objects, tuple(members.values()))
 
+    def messages(self) -> Mapping[tuple[ObjectKind, str], bytes]:
+        """Return each committed object's protobuf message by kind and id, secrets included. Raises as `state` does."""
+        return self._up_to(self._log.state.commit)[0]
+
     def ca_key(self) -> bytes:
         """The private key of the swarm's CA, in PEM; empty with an external CA. Raises as `state` does."""
         found, _ = self._up_to(self._log.state.commit)

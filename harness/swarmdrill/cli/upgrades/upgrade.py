@@ -1,115 +1,22 @@
 """`swarmdrill upgrade`: check or rehearse a Docker upgrade."""
 
 import argparse
-import dataclasses
-import time
-from collections.abc import Mapping
-from pathlib import Path
 
-from swarmdrill.base.errors import ExitStatus, UsageProblem
-from swarmdrill.base.languages import localized
-from swarmdrill.base.messages import UNSAID, said
+from swarmdrill.base.errors import ExitStatus
+from swarmdrill.base.released import released_names
 from swarmdrill.base.settings import Settings
-from swarmdrill.certify.certificate import files
-from swarmdrill.cli import batches, engine_choice, launcher
-from swarmdrill.cli.procedures.inputs import check_inputs
-from swarmdrill.cli.procedures.shape import settings_of, stacks_of
-from swarmdrill.cli.upgrades import matrix, options, trials
-from swarmdrill.cli.upgrades.trials import STATUSES
-from swarmdrill.drill.job import Job
-from swarmdrill.fleet import batch
-from swarmdrill.judge.recording import Recording, write_recordings
-from swarmdrill.machines import registry
-from swarmdrill.machines.build import releases
-from swarmdrill.upgrade.decision import RunMetadata, decide, outcome
-from swarmdrill.upgrade.job import UpgradeJob
-from swarmdrill.upgrade.moves import Roster
-from swarmdrill.upgrade.outcome import StoredCheck
-from swarmdrill.upgrade.preflight.checks import CheckResult, no_backup
-from swarmdrill.upgrade.report import page, plan
-from swarmdrill.upgrade.request import Depth
-from swarmdrill.upgrade.run import UpgradeRun
+from swarmdrill.cli.upgrades import flags, preflight
 
-SCENARIO = launcher.SCENARIOS / "upgraded.py"
-add_arguments = options.add_arguments
+add_arguments = flags.add_arguments
+__getattr__ = released_names(__name__)
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Run the offline checks or the rehearsal, and print the result."""
-    looks = (arguments.check_context, arguments.backup, arguments.daemon_json, arguments.api_client)
-    checks_only = arguments.before is None and not arguments.pair and any(looks)
-    # Do this first: a rejected request must not leave the previous decision behind.
-    previous = "" if arguments.plan or checks_only else page.remove(settings.reports_dir)
-    if not (arguments.plan or checks_only):
-        batch.forget(settings.reports_dir)
-    options.require_own(arguments)
-    if checks_only:
-        return _check(arguments, settings)
-    if arguments.pair or settings.shard or settings.profile:
-        return matrix.run(arguments, settings)
-    names, drill = options.engines(arguments, settings), options.drill(arguments, settings)
-    own = settings_of(drill, arguments, engine=names[0])
-    shape = dataclasses.replace(own, engine=names[0], reuse=False, keep="never", repeat=1)
-    roster = Roster(shape.managers, shape.workers, len(names) - 1)
-    done = UpgradeRun(options.request(arguments, names, roster), roster)
-    stacks = stacks_of(drill, shape, as_host=arguments.publish_as_host)
-    if not (pages := [probe.http for probe in drill.drill.probes if probe.http]):
-        raise drill.file.problem((), said("an upgrade drill needs at least one http probe"))
-    if arguments.trials and not arguments.plan:
-        words = [*arguments.command_line, f"--lang={arguments.lang}"]
-        return trials.run(words, roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
-    print(*map(localized, plan.lines(done.request, roster, pages)), sep="\n", flush=True)
-    if arguments.plan:
-        return ExitStatus.GOOD
-    done.checks = [
-        *options.own_checks(arguments, shape, names[1:], names[0]),
-        *([] if arguments.backup else [no_backup()]),
-    ]
-    key = files.signing_key(arguments.key, shape.state_dir)
-    return _drill(arguments, UpgradeJob(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
+    """Run the rehearsal, or only the preflight checks if there is no --from."""
+    has_input = arguments.check_context or arguments.backup or arguments.daemon_json or arguments.api_client
+    checks_stack = arguments.stack and arguments.after and not (settings.shard or settings.profile)
+    if arguments.before is None and not arguments.pair and (has_input or checks_stack):
+        return preflight.run(arguments, settings)
+    from swarmdrill.cli.upgrades import rehearsal  # noqa: PLC0415  (importing it takes longer than the checks)
 
-
-def _drill(arguments: argparse.Namespace, asked: UpgradeJob, shape: Settings, key: Path, previous: str) -> ExitStatus:
-    inputs, began = check_inputs(asked.drill, asked.stacks, shape), time.monotonic()
-    job = Job[UpgradeJob, UpgradeRun](asked)
-    status = launcher.run_job(job, SCENARIO, shape, arguments)
-    # If no lab booted, the preflight checks are all that is known.
-    done = job.results[0] if job.results else asked.done
-    # A failed check is a NO-GO by itself, and may explain why the upgrade could not start.
-    if done.refused and not any(check.result is CheckResult.ERROR for check in done.checks):
-        raise UsageProblem(done.refused)
-    if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED) and not done.refused:
-        return status
-    inputs.require_unchanged()
-    digests = {each.name: each.sha256 for each in inputs.signed}
-    # The scenario's status matches the decision unless something else failed.
-    is_whole = done.is_over and status == STATUSES[decide(done).verdict]
-    broke = UNSAID if is_whole else launcher.why_no_result(job, shape)
-    broke = said("the lab broke: {problem}", problem=done.broke) if done.broke else done.refused or broke
-    engines = {name: releases.release(name).source for name in done.request.versions}
-    repeat = batches.shown(arguments.command_line)
-    metadata = RunMetadata(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
-    found = outcome(done, decide(done, broke), metadata)
-    page.write(found, shape.reports_dir, key)
-    write_recordings(shape.reports_dir, [Recording(tuple(done.checkpoints)).dump()])
-    print(*map(localized, page.lines(found, shape.reports_dir)), sep="\n")
-    return STATUSES[found.verdict]
-
-
-def _lab(shape: Settings) -> Mapping[str, str]:
-    lab = {name: str(getattr(shape, name)) for name in ("provider", "managers", "workers")}
-    is_emulated = registry.asked_for(shape).pace() > 1
-    return lab | ({"processors": "emulated, so seconds are an order of magnitude"} if is_emulated else {})
-
-
-def _check(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Print what can be known without a lab."""
-    of_a_drill = ("via", "stack", "http_port", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
-    if arguments.depth != Depth.QUICK or any(vars(arguments)[each] for each in of_a_drill) or arguments.max_failed == 0:
-        raise UsageProblem(said("these options require --from=VERSION; without it only the preflight checks run"))
-    wanted = [engine_choice.named(arguments.after, arguments.base, settings)] if arguments.after else []
-    found = options.own_checks(arguments, settings, wanted)
-    print(*(page.format_check(StoredCheck.stored(each)) for each in found), sep="\n")
-    if any(check.result is CheckResult.ERROR for check in found):
-        return ExitStatus.FAILED
-    return ExitStatus.LAB_BROKE if any(each.is_unanswered for each in found) else ExitStatus.GOOD
+    return rehearsal.run(arguments, settings)

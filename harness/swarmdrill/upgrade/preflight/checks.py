@@ -1,4 +1,4 @@
-"""What can be known to go wrong before anything is upgraded. Each check only looks."""
+"""General preflight checks of a swarm. Version-specific problems are rules in `upgrade.risks`."""
 
 import ipaddress
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,14 +11,15 @@ from swarmdrill.backup.inspector import identity
 from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.messages import UNSAID, Message, in_turn, said
 from swarmdrill.host.tools import as_numbers
-from swarmdrill.upgrade.preflight.facts import SwarmFacts
+from swarmdrill.upgrade.preflight.facts import SwarmFacts, constraints, engine_version, subnets
 
-_BOUND, _LABEL = ("node.id", "node.hostname"), "node.labels."
+LIVE_RESTORE_ADVICE = said("Remove live-restore from daemon.json: Docker cannot start in swarm mode with it.")
+_NO_TEMPLATES = said("not checked: the service definitions are incomplete")
 # SwarmKit renews a certificate when half to four fifths of its life are over; one that lasts 90 days has 18 left then.
 SOON = timedelta(days=14)
 FRESH = timedelta(days=1)
 FROM_VERSION = "from-version"
-# What services can have, by the first version of Docker that knows it (the Engine API's version history), as paths.
+# Service options by the first Docker version that supports them (Engine API version history).
 _SINCE = {
     "20.10": ("Mode.ReplicatedJob", "Mode.GlobalJob"),
     "25": (
@@ -26,15 +27,16 @@ _SINCE = {
         *("BindOptions.ReadOnlyNonRecursive", "BindOptions.ReadOnlyForceRecursive"),
     ),
     "26": ("VolumeOptions.Subpath",),
-    "27": ("ContainerSpec.OomScoreAdj",),
+    "27": ("ContainerSpec.OomScoreAdj", "TmpfsOptions.Options"),
+    "29": ("Resources.SwapBytes", "Resources.MemorySwappiness"),
 }
 _CLUSTER_VOLUMES = "23"
-# These refuse a subnet with host bits in a network that is there already (moby#47331; mended by moby#47482).
+# These reject existing networks whose subnet has host bits (moby#47331; fixed by moby#47482).
 _STRICT_SUBNETS = ("25.0.0", "25.0.1", "25.0.2", "25.0.3")
 
 
 class CheckResult(StrEnum):
-    """What a check comes to."""
+    """The result of a check. UNKNOWN means not checked."""
 
     PASSING = "passing"
     WARNING = "warning"
@@ -44,7 +46,7 @@ class CheckResult(StrEnum):
 
 @dataclass(frozen=True)
 class Check:
-    """A check by its `id`: what was found, and what to do where it is not passing; `of` is what was looked at."""
+    """The finding of one check, with advice unless it passed. `of` names its source."""
 
     id: str
     result: CheckResult
@@ -54,40 +56,45 @@ class Check:
 
     @property
     def is_unanswered(self) -> bool:
-        """Whether it was asked for by name, and is unknown. What no manager tells is unknown of every swarm."""
+        """Whether the user explicitly requested this check and it could not run."""
         return self.result is CheckResult.UNKNOWN and self.id in ("daemon-json", "clients")
 
 
 def checks(facts: SwarmFacts, *wanted: str) -> Iterator[Check]:
-    """Every check, in the order in which a person would look; `wanted` are the versions to come, if they are known."""
-    if not facts.nodes:
+    """Run every check that the source allows. `wanted` are the target versions, if known."""
+    if facts.is_unreadable:
         return iter([replace(_backups(facts), of=facts.of)])
-    found = [_quorum(facts), _alike(facts), _available(facts), _subnets(facts, wanted), _single(facts)]
+    found = [_quorum(facts), _same_versions(facts), _available(facts)] if facts.nodes else [*_stack_limits(facts)]
+    found += [_subnets(facts, wanted), _single_replicas(facts)]
     if facts.backups:
         found += [_backups(facts), _certificates_of(facts)]
-        unread = said("not checked in backups; use --check-context")
-        found += [Check(name, CheckResult.UNKNOWN, unread) for name in ("constraints", "updates")]
+    if not _has_task_templates(facts):
+        found += [Check(name, CheckResult.UNKNOWN, _NO_TEMPLATES) for name in ("constraints", "updates")]
     else:
-        found += [_bound(facts), _updating(facts)]
+        found += [_pinned(facts), _updating(facts)] if facts.nodes else [_pinned(facts)]
     if facts.asked is not None:
         found += [_live_restore(facts.asked), _certificates()]
     if wanted:
-        found.append(_known(facts, min(wanted, key=as_numbers)))
+        found.append(_supported(facts, min(wanted, key=as_numbers)))
     return (replace(each, of=facts.of) for each in found)
 
 
 def other_versions(facts: SwarmFacts, drilled: str) -> Iterator[Check]:
-    """A warning where the user's machines have another version than the one from which the upgrade is `drilled`."""
-    if others := sorted({_version(node).partition("+")[0] for node in facts.nodes} - {drilled.partition("+")[0]}):
+    """Warn if the user's nodes do not run `drilled`, the version that the rehearsal starts from."""
+    if others := sorted({engine_version(node).partition("+")[0] for node in facts.nodes} - {drilled.partition("+")[0]}):
         found = said(
-            "your machines have Docker {versions:,}, and {drilled} is drilled", versions=others, drilled=drilled
+            "your nodes run Docker {versions:,}, but the rehearsal starts from {drilled}",
+            versions=others,
+            drilled=drilled,
         )
-        yield Check(FROM_VERSION, CheckResult.WARNING, found, said("name their packages with --from"), facts.of)
+        yield Check(
+            FROM_VERSION, CheckResult.WARNING, found, said("Pass the path to their packages as --from."), facts.of
+        )
 
 
 def no_backup() -> Check:
-    """What is known of the user's own backups where he names none."""
-    advice = said("name it with --backup, and restore it with `swarmdrill verify`")
+    """Return the result for a rehearsal without --backup."""
+    advice = said("Pass one with --backup, and test it with `swarmdrill verify`.")
     return Check("backup", CheckResult.UNKNOWN, said("no backup of your swarm was checked"), advice, said("your swarm"))
 
 
@@ -96,12 +103,14 @@ def _backups(facts: SwarmFacts) -> Check:
         return Check("backup", CheckResult.ERROR, in_turn(bad), said("take a new backup: a rollback depends on it"))
     if not facts.agree:
         found = said("the backups are from different times or swarms")
-        return Check("backup", CheckResult.WARNING, found, said("`swarmdrill inspect` says what a restore leads to"))
+        return Check(
+            "backup", CheckResult.WARNING, found, said("Run `swarmdrill inspect` to see the effect of restoring them.")
+        )
     if closed := [each.name for each in facts.backups if not each.state]:
-        return Check("backup", CheckResult.UNKNOWN, said("what the backup holds cannot be read: {why:;}", why=closed))
+        return Check("backup", CheckResult.UNKNOWN, said("the backup cannot be read: {why:;}", why=closed))
     age = datetime.now(UTC) - min(each.written for each in facts.backups)
     found = said(
-        "{number} can be read, the oldest of {hours:.0f} hours ago",
+        "{number} readable; the oldest is {hours:.0f} h old",
         number=len(facts.backups),
         hours=age / timedelta(hours=1),
     )
@@ -123,8 +132,8 @@ def _certificates_of(facts: SwarmFacts) -> Check:
     return Check("certificates", CheckResult.WARNING if left > timedelta(0) else CheckResult.ERROR, found, advice)
 
 
-def _known(facts: SwarmFacts, wanted: str) -> Check:
-    """Whether the version to come knows all that the swarm holds. An older one drops the rest when it writes it."""
+def _supported(facts: SwarmFacts, wanted: str) -> Check:
+    """Check that the target supports every option in use. An older engine drops the others on the next write."""
     later = [path for since, paths in _SINCE.items() if as_numbers(wanted) < as_numbers(since) for path in paths]
     unknown = [
         f"{each['Spec']['Name']} ({path})" for each in facts.services for path in later if _has(each["Spec"], path)
@@ -132,17 +141,17 @@ def _known(facts: SwarmFacts, wanted: str) -> Check:
     if as_numbers(wanted) < as_numbers(_CLUSTER_VOLUMES):
         unknown += [f"volume/{name}" for name in facts.volumes]
     if unknown:
-        found = said("Docker {version} does not know {things:,}", version=wanted, things=unknown)
+        found = said("Docker {version} does not support {things:,}", version=wanted, things=unknown)
         return Check(
             "known",
             CheckResult.ERROR,
             found,
             said("choose a version that supports these features; an older engine discards them (moby#38014)"),
         )
-    if later and facts.backups:
-        return Check("known", CheckResult.UNKNOWN, said("not checked in backups; use --check-context"))
+    if later and not _has_task_templates(facts):
+        return Check("known", CheckResult.UNKNOWN, _NO_TEMPLATES)
     return Check(
-        "known", CheckResult.PASSING, said("nothing that is newer than Docker {version} is used", version=wanted)
+        "known", CheckResult.PASSING, said("no known option requires a version newer than {version}", version=wanted)
     )
 
 
@@ -153,7 +162,8 @@ def _has(value: Any, path: str) -> bool:
     if not isinstance(value, Mapping):
         return False
     parent, _, name = path.partition(".")
-    here = isinstance(value.get(parent), Mapping) and value[parent].get(name) not in (None, 0, "")
+    unset = (None,) if parent == "Resources" else (None, 0, "")  # zero disables swap
+    here = isinstance(value.get(parent), Mapping) and value[parent].get(name) not in unset
     return here or any(_has(each, path) for each in value.values())
 
 
@@ -161,31 +171,31 @@ def _quorum(facts: SwarmFacts) -> Check:
     managers = [node for node in facts.nodes if node["Spec"]["Role"] == "manager"]
     gone = [_name(node) for node in managers if (node.get("ManagerStatus") or {}).get("Reachability") != "reachable"]
     if gone:
-        advice = said("bring it back first: while another one is upgraded, the majority can be lost")
+        advice = said("Recover these managers first, or upgrading another one may lose the quorum.")
         return Check("quorum", CheckResult.ERROR, said("not reachable: {names:,}", names=gone), advice)
-    found = said("{number} managers, all reachable", number=len(managers))
+    found = said("managers: {number}, all reachable", number=len(managers))
     if len(managers) < 3:
-        advice = said("nobody can manage the swarm while a manager is upgraded")
+        advice = said("Expect a management outage while a manager is upgraded.")
         return Check("quorum", CheckResult.WARNING, found, advice)
     return Check("quorum", CheckResult.PASSING, found)
 
 
-def _alike(facts: SwarmFacts) -> Check:
-    versions = sorted({_version(node) for node in facts.nodes})
+def _same_versions(facts: SwarmFacts) -> Check:
+    versions = sorted({engine_version(node) for node in facts.nodes})
     if len(versions) == 1:
         return Check(
-            "engines-alike", CheckResult.PASSING, said("every machine has Docker {version}", version=versions[0])
+            "engines-alike", CheckResult.PASSING, said("every node runs Docker {version}", version=versions[0])
         )
-    advice = said("end the earlier upgrade first: three versions at the same time are not drilled")
+    advice = said("Finish the previous upgrade first: a mix of three versions is not tested.")
     return Check("engines-alike", CheckResult.WARNING, said("Docker {versions:,}", versions=versions), advice)
 
 
 def _available(facts: SwarmFacts) -> Check:
     away = [_name(node) for node in facts.nodes if not _takes_tasks(node)]
     if not away:
-        return Check("availability", CheckResult.PASSING, said("every machine takes tasks"))
-    advice = said("the others carry its tasks, and are upgraded too")
-    return Check("availability", CheckResult.WARNING, said("takes no tasks: {names:,}", names=away), advice)
+        return Check("availability", CheckResult.PASSING, said("every node accepts tasks"))
+    advice = said("The remaining nodes must run all tasks while they are upgraded in turn.")
+    return Check("availability", CheckResult.WARNING, said("not accepting tasks: {names:,}", names=away), advice)
 
 
 def _takes_tasks(node: Mapping[str, Any]) -> bool:
@@ -201,30 +211,28 @@ def _certificates() -> Check:
 def _live_restore(asked: Mapping[str, Any]) -> Check:
     name = str(asked.get("Name"))
     if asked.get("LiveRestoreEnabled"):
-        advice = said("remove it from daemon.json: an engine of a swarm does not start again with it (docs#16059)")
-        return Check("live-restore", CheckResult.ERROR, said("set on {name}", name=name), advice)
-    return Check("live-restore", CheckResult.PASSING, said("not set on {name}, which was asked", name=name))
+        return Check("live-restore", CheckResult.ERROR, said("set on {name}", name=name), LIVE_RESTORE_ADVICE)
+    return Check("live-restore", CheckResult.PASSING, said("not set on {name}, the only node queried", name=name))
 
 
 def _subnets(facts: SwarmFacts, wanted: Sequence[str]) -> Check:
     odd = []
     # An engine's own bridge is listed with its address.
     for network in (each for each in facts.networks if each.get("Scope") != "local"):
-        for pool in (network.get("IPAM") or {}).get("Config") or ():
-            subnet = str(pool.get("Subnet") or "")
-            if subnet and str(ipaddress.ip_interface(subnet).ip) != str(ipaddress.ip_interface(subnet).network[0]):
+        for subnet in subnets(network):
+            if str(ipaddress.ip_interface(subnet).ip) != str(ipaddress.ip_interface(subnet).network[0]):
                 odd.append(said("{name} ({subnet})", name=network["Name"], subnet=subnet))
     if odd:
         advice = said(
-            "use the network address: Docker 25 rejects new subnets with host bits, and 25.0.0 to 25.0.3 run "
-            "no tasks on existing ones"
+            "Avoid Docker 25.0.0 to 25.0.3, which run no tasks on subnets with host bits. Later versions accept "
+            "existing networks, so do not recreate them."
         )
         is_refused = any(each.partition("+")[0] in _STRICT_SUBNETS for each in wanted)
         return Check("subnets", CheckResult.ERROR if is_refused else CheckResult.WARNING, in_turn(odd), advice)
     return Check("subnets", CheckResult.PASSING, said("no subnet has host bits set"))
 
 
-def _single(facts: SwarmFacts) -> Check:
+def _single_replicas(facts: SwarmFacts) -> Check:
     alone = [
         each["Spec"]["Name"]
         for each in facts.services
@@ -237,27 +245,35 @@ def _single(facts: SwarmFacts) -> Check:
         "volume or bind mount, back up the data and pin the service to its current node first: on another"
         " node it starts without that data. Add replicas only to stateless services."
     )
-    return Check("replicas", CheckResult.WARNING, said("one task only: {names:,}", names=alone), advice)
+    return Check("replicas", CheckResult.WARNING, said("only one replica: {names:,}", names=alone), advice)
 
 
-def _bound(facts: SwarmFacts) -> Check:
-    bound = [each["Spec"]["Name"] for each in facts.services if any(_binds(one, facts) for one in _constraints(each))]
-    if not bound:
-        return Check("constraints", CheckResult.PASSING, said("every task can move"))
-    advice = said("their tasks wait until their machine is back")
-    return Check("constraints", CheckResult.WARNING, said("bound to a machine: {names:,}", names=bound), advice)
+def _pinned(facts: SwarmFacts) -> Check:
+    results = [(each["Spec"]["Name"], facts.is_pinned(each)) for each in facts.services if constraints(each)]
+    if pinned := [name for name, result in results if result]:
+        advice = said("Plan for downtime while their nodes are upgraded. Keep constraints that protect local data.")
+        return Check("constraints", CheckResult.WARNING, said("pinned to one node: {names:,}", names=pinned), advice)
+    if unknown := [name for name, result in results if result is None]:
+        return Check(
+            "constraints", CheckResult.UNKNOWN, said("placement depends on the nodes: {names:,}", names=unknown)
+        )
+    return Check("constraints", CheckResult.PASSING, said("no service is pinned to one node"))
 
 
-def _constraints(service: Mapping[str, Any]) -> list[str]:
-    return list((service["Spec"]["TaskTemplate"].get("Placement") or {}).get("Constraints") or ())
+def _has_task_templates(facts: SwarmFacts) -> bool:
+    return all("TaskTemplate" in each["Spec"] for each in facts.services)
 
 
-def _binds(constraint: str, facts: SwarmFacts) -> bool:
-    """Whether it names a machine, or a label that only one has."""
-    what, equals, value = map(str.strip, constraint.partition("=="))
-    label = what.removeprefix(_LABEL) if what.startswith(_LABEL) else None
-    labelled = [node for node in facts.nodes if (node["Spec"].get("Labels") or {}).get(label) == value]
-    return bool(equals) and (what in _BOUND or len(labelled) == 1)
+def _stack_limits(facts: SwarmFacts) -> Iterator[Check]:
+    """Report what a Compose file cannot show."""
+    yield Check("nodes", CheckResult.UNKNOWN, said("nodes and running updates need --backup or --check-context"))
+    if external := [each["Name"] for each in facts.networks if each.get("External")]:
+        yield Check(
+            "networks", CheckResult.UNKNOWN, said("external networks were not checked: {names:,}", names=external)
+        )
+    if facts.unresolved:
+        found = said("these settings use unset variables: {names:,}", names=facts.unresolved)
+        yield Check("variables", CheckResult.UNKNOWN, found, said("Export the variables as for docker stack deploy."))
 
 
 def _updating(facts: SwarmFacts) -> Check:
@@ -266,14 +282,9 @@ def _updating(facts: SwarmFacts) -> Check:
         each["Spec"]["Name"] for each in facts.services if (each.get("UpdateStatus") or {}).get("State") in going_on
     ]
     if not under_way:
-        return Check("updates", CheckResult.PASSING, said("no update is under way"))
+        return Check("updates", CheckResult.PASSING, said("no update is in progress"))
     advice = said("let the update finish first, or a leader with a different version may continue it")
-    return Check("updates", CheckResult.WARNING, said("under way: {names:,}", names=under_way), advice)
-
-
-def _version(node: Mapping[str, Any]) -> str:
-    """Empty for one that never came."""
-    return str((node["Description"].get("Engine") or {}).get("EngineVersion") or "")
+    return Check("updates", CheckResult.WARNING, said("update in progress: {names:,}", names=under_way), advice)
 
 
 def _name(node: Mapping[str, Any]) -> str:

@@ -12,10 +12,10 @@ from swarmdrill.judge.wording import advice_lines, not_checked_lines
 from swarmdrill.report import last_run, templates
 from swarmdrill.upgrade.outcome import STORED, Decision, RollbackMethod, StoredCheck, UpgradeOutcome, UpgradeStep
 from swarmdrill.upgrade.preflight.checks import CheckResult
+from swarmdrill.upgrade.report.checks import MARKS
 
 JSON, HTML, MARKDOWN, ENVELOPE = "upgrade.json", "upgrade.html", "upgrade.md", "upgrade.dsse.json"
 SIGNS = {Decision.GO: said("✓ GO"), Decision.NO_GO: said("✗ NO-GO"), Decision.UNKNOWN: said("? UNKNOWN")}
-MARKS = {CheckResult.PASSING: "✓", CheckResult.WARNING: "!", CheckResult.ERROR: "✗", CheckResult.UNKNOWN: "?"}
 RESULTS = {
     CheckResult.PASSING: said("PASSING"),
     CheckResult.WARNING: said("WARNING"),

@@ -1,0 +1,131 @@
+"""Run the preflight checks on the user's swarm, backups, stack and configuration."""
+
+# Providers and source readers are imported on demand: imports are most of an offline check's time.
+# ruff: noqa: PLC0415
+
+import argparse
+import json
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+
+from swarmdrill.base import places
+from swarmdrill.base.documents.text_file import parse_json, read_text
+from swarmdrill.base.errors import ExitStatus, UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.base.redaction import redact
+from swarmdrill.base.settings import Settings, variables
+from swarmdrill.cli.backups import reading, unlock
+from swarmdrill.machines.build import releases
+from swarmdrill.upgrade.preflight.checks import Check, CheckResult, checks, other_versions
+from swarmdrill.upgrade.preflight.configuration import check_without_engine
+from swarmdrill.upgrade.preflight.facts import SwarmFacts
+from swarmdrill.upgrade.preflight.sources.backup import read_backups
+from swarmdrill.upgrade.report.checks import check_lines
+from swarmdrill.upgrade.request import Depth
+from swarmdrill.upgrade.risks.matching import COVERAGE, KNOWN_RISKS, check_risks
+from swarmdrill.upgrade.risks.rules import load_rules
+
+_CLIENT = re.compile(r"(?:.+=)?1\.\d+")
+# Also a tag or a package version: docker-v29.0.0, 5:29.0.0-1~debian.13~trixie.
+_VERSION = re.compile(r"(?:(?:docker-)?v|\d:)?([0-9]{1,4}(?:\.[0-9]{1,4}){0,2})(?:[-+~][\w.+~-]+)?")
+_REHEARSAL_OPTIONS = ("via", "http_port", "drill", "order", "trials", "moves", "plan", "max_outage", "max_failed")
+
+
+def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
+    """Print the checks. Exit 1 on an error, or else 3 if something that was asked for could not be checked."""
+    validate_inputs(arguments)
+    if arguments.depth != Depth.QUICK or any(map(vars(arguments).get, _REHEARSAL_OPTIONS)) or arguments.max_failed == 0:
+        raise UsageProblem(said("these options require --from=VERSION; without it only the preflight checks run"))
+    found = run_checks(arguments, settings, [] if arguments.after is None else [_target(arguments, settings)])
+    print(*map(redact, check_lines(found)), sep="\n")
+    if any(each.result is CheckResult.ERROR for each in found):
+        return ExitStatus.FAILED
+    return ExitStatus.LAB_BROKE if any(each.is_unanswered or each.id == COVERAGE for each in found) else ExitStatus.GOOD
+
+
+def run_checks(
+    arguments: argparse.Namespace, settings: Settings, wanted: Sequence[str], first: str = ""
+) -> list[Check]:
+    """Check the inputs against each target version in `wanted`. `first` is the value of --from, if any."""
+    text, clients, rule_files = read_daemon_json(arguments), arguments.api_client, getattr(arguments, "rules", ())
+    if not wanted and (text or clients or rule_files):
+        raise UsageProblem(said("--daemon-json, --api-client and --rules require --to=VERSION"))
+    rules, config = load_rules(rule_files), json.loads(text) if text else None
+    swarms, found = [*_read_sources(arguments)], list[Check]()
+    # A rehearsal runs these checks on the deployed stack instead of its file.
+    for swarm in (each for each in swarms if each.nodes or each.backups or not first):
+        found += [*checks(swarm, *wanted), *(other_versions(swarm, first) if first else ())]
+    if not wanted:
+        found.append(Check(KNOWN_RISKS, CheckResult.UNKNOWN, said("not checked: add --to=VERSION"), of="Docker"))
+    start = "" if any(each.nodes for each in swarms) else first
+    for previous, target in zip((start, *wanted), wanted, strict=False):
+        if swarms or text or clients or rule_files:
+            found += check_risks(rules, target, swarms, config, previous)
+        if (text or clients) and target in releases.known():
+            found += _check_with_engine(target, text, clients, settings)
+        else:
+            why = said("not checked: this needs the engine; pass the path to its packages as --to")
+            found += check_without_engine(target, config, clients, why, rules.default_min_api(target))
+    return found
+
+
+def _target(arguments: argparse.Namespace, settings: Settings) -> str:
+    """Return the engine or version that --to names. A version need not be in the catalogue."""
+    word = arguments.after
+    if (name := releases.resolve(word)) in releases.known():
+        needs_engine = arguments.daemon_json or arguments.api_client
+    else:
+        needs_engine = "/" in word or (word and places.meant(word).exists())
+    if needs_engine:
+        from swarmdrill.cli import engine_choice
+
+        return engine_choice.named(word, arguments.base, settings)
+    if version := _VERSION.fullmatch(name):
+        return version[1]
+    raise UsageProblem(said("--to {word!r}: expected a version such as 29.0.0, or a path to packages", word=word))
+
+
+def _read_sources(arguments: argparse.Namespace) -> Iterator[SwarmFacts]:
+    if arguments.check_context:
+        from swarmdrill.host import client
+        from swarmdrill.upgrade.preflight.sources.context import read_context
+
+        yield read_context(client.path(), arguments.check_context)
+    if arguments.backup:
+        keys = unlock.keys_in(unlock.read(arguments))
+        directories, errors = reading.read_all(arguments.backup)
+        if errors:
+            raise errors[0]
+        yield read_backups(directories, keys)
+    if stack := getattr(arguments, "stack", None):
+        from swarmdrill.upgrade.preflight.sources.stack import read_stack
+
+        yield read_stack(Path(stack), variables())
+
+
+def _check_with_engine(target: str, daemon_json: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
+    from swarmdrill.machines import registry
+    from swarmdrill.machines.containers.provider import Containers
+    from swarmdrill.upgrade.preflight import engine
+
+    return engine.checks(releases.release(target), Containers(registry.asked_for(settings).host), daemon_json, clients)
+
+
+def validate_inputs(arguments: argparse.Namespace) -> None:
+    """Raise UsageProblem if an --api-client is malformed or a --backup is missing."""
+    if wrong := [each for each in arguments.api_client if not _CLIENT.fullmatch(each)]:
+        raise UsageProblem(said("--api-client {word}: expected NAME=API, such as traefik=1.24", word=wrong[0]))
+    if missing := [each for each in arguments.backup if not each.exists()]:
+        raise UsageProblem(said("--backup {path}: there is no such file or directory", path=missing[0]))
+
+
+def read_daemon_json(arguments: argparse.Namespace) -> str:
+    """Return the text of --daemon-json; empty without it. Raises UsageProblem unless it is a JSON object."""
+    if arguments.daemon_json is None:
+        return ""
+    file = Path(arguments.daemon_json)
+    text = read_text(file)
+    if not isinstance(parse_json(text, file), dict):
+        raise UsageProblem(said("{file}: expected a JSON object", file=arguments.daemon_json))
+    return text

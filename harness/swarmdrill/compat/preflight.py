@@ -1,0 +1,24 @@
+"""The released reader of preflight facts, which takes inspections instead of a backup's files."""
+
+from collections.abc import Sequence
+
+from swarmdrill.backup.inspector.inspection import Inspection
+from swarmdrill.backup.inspector.objects import ObjectKind
+from swarmdrill.base.messages import said
+from swarmdrill.upgrade.preflight.facts import SwarmFacts
+from swarmdrill.upgrade.preflight.sources.backup import node_document, service_document, unreadable_backups
+
+
+def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
+    """Return the swarm in the newest backup, without task templates. Raises UsageProblem if it is locked."""
+    if not (states := [each.state for each in backups if each.state]):
+        return unreadable_backups(backups)
+    state = max(states, key=lambda each: each.index)
+    nodes = [node_document(each, {}) for each in state.of_kind(ObjectKind.NODE)]
+    services = [service_document(each, {}) for each in state.of_kind(ObjectKind.SERVICE)]
+    networks = [
+        {"Name": each.name, "IPAM": {"Config": [{"Subnet": one} for one in str(each.details["subnets"]).split(", ")]}}
+        for each in state.of_kind(ObjectKind.NETWORK)
+    ]
+    volumes = [each.name for each in state.of_kind(ObjectKind.VOLUME)]
+    return SwarmFacts(nodes, services, networks, of=said("backup"), volumes=volumes, backups=backups)

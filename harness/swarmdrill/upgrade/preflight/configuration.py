@@ -1,0 +1,44 @@
+"""Checks of daemon.json and API clients that do not need the target engine."""
+
+import re
+from collections.abc import Iterator, Sequence
+
+from swarmdrill.base.messages import Message, said
+from swarmdrill.host.tools import as_numbers
+from swarmdrill.upgrade.preflight.checks import LIVE_RESTORE_ADVICE, Check, CheckResult
+from swarmdrill.upgrade.preflight.facts import Document
+
+
+def effective_min_api(default: str, version: str, config: Document) -> str:
+    """Return the oldest API version that the engine accepts. Docker 29 added `min-api-version`, down to 1.24."""
+    value = config.get("min-api-version")
+    if as_numbers(version) >= (29,) and isinstance(value, str) and re.fullmatch(r"1\.\d\d", value):
+        return value if as_numbers(value) >= (1, 24) else default
+    return default
+
+
+def check_live_restore(config: Document, source: str) -> Iterator[Check]:
+    """Yield an error if live-restore is enabled."""
+    if config.get("live-restore"):
+        yield Check("live-restore", CheckResult.ERROR, said("set in daemon.json"), LIVE_RESTORE_ADVICE, source)
+
+
+def rejected_clients(clients: Sequence[str], min_api: str, source: str) -> Check | None:
+    """Return an error if any client, given as NAME=API, is older than `min_api`."""
+    if old := [each for each in clients if as_numbers(each.rpartition("=")[2]) < as_numbers(min_api)]:
+        found = said("the engine requires API {oldest} or later and rejects {clients:,}", oldest=min_api, clients=old)
+        return Check("clients", CheckResult.ERROR, found, said("Upgrade these clients first."), source)
+    return None
+
+
+def check_without_engine(
+    version: str, config: Document | None, clients: Sequence[str], why: Message, default_min_api: str = ""
+) -> Iterator[Check]:
+    """Yield the errors that are known without the engine, and report the rest as not checked."""
+    source = f"Docker {version}"
+    if config is not None:
+        yield from check_live_restore(config, source)
+        yield Check("daemon-json", CheckResult.UNKNOWN, why, of=source)
+    if clients:
+        min_api = effective_min_api(default_min_api, version, config or {})
+        yield rejected_clients(clients, min_api, source) or Check("clients", CheckResult.UNKNOWN, why, of=source)

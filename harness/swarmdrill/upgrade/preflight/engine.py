@@ -1,0 +1,49 @@
+"""Check daemon.json and API clients against the target engine, running in a container."""
+
+import json
+from collections.abc import Iterator, Sequence
+
+from swarmdrill.base.messages import said
+from swarmdrill.host.tools import as_numbers
+from swarmdrill.machines.build.releases import EngineRelease
+from swarmdrill.machines.containers import engine_trial
+from swarmdrill.machines.containers.provider import Containers
+from swarmdrill.upgrade.preflight.checks import Check, CheckResult
+from swarmdrill.upgrade.preflight.configuration import (
+    check_live_restore,
+    check_without_engine,
+    effective_min_api,
+    rejected_clients,
+)
+
+
+def checks(release: EngineRelease, containers: Containers, daemon_json: str, clients: Sequence[str]) -> Iterator[Check]:
+    """Check the text of daemon.json and the clients (NAME=API). Either may be empty.
+
+    Builds the engine's node image if it is missing. Raises LabBroken if that fails.
+    """
+    source, config = f"Docker {release.name}", json.loads(daemon_json) if daemon_json else None
+    if (daemon_json or clients) and not containers.answers():
+        why = said("not checked: this needs a running Docker Engine on this host")
+        yield from check_without_engine(release.name, config, clients, why)
+        return
+    if config is not None:
+        yield from check_live_restore(config, source)
+        if error := engine_trial.refusal(containers.prepare(release), containers.host, daemon_json):
+            found = said("the engine does not start: {error}", error=error)
+            advice = said("Fix daemon.json first. Keep the same data directory and storage driver.")
+            yield Check("daemon-json", CheckResult.ERROR, found, advice, source)
+        else:
+            yield Check("daemon-json", CheckResult.PASSING, said("the engine recognizes every key"), of=source)
+    if clients:
+        parts = engine_trial.parts(containers.prepare(release), containers.host)
+        oldest = effective_min_api(parts.oldest_api, release.version, config or {})
+        yield rejected_clients(clients, oldest, source) or _newer_clients(clients, oldest, parts.newest_api, source)
+
+
+def _newer_clients(clients: Sequence[str], oldest: str, newest: str, source: str) -> Check:
+    found = said("the engine supports API {oldest} to {newest}", oldest=oldest, newest=newest)
+    if new := [each for each in clients if as_numbers(each.rpartition("=")[2]) > as_numbers(newest)]:
+        advice = said("Check that {clients:,} can negotiate an older API version.", clients=new)
+        return Check("clients", CheckResult.WARNING, found, advice, source)
+    return Check("clients", CheckResult.PASSING, found, of=source)

@@ -1,0 +1,1 @@
+"""Known risks of Docker versions, as rules that are matched against a swarm."""

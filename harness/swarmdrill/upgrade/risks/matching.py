@@ -1,0 +1,123 @@
+"""Match rules against swarms and a daemon configuration, and report the results as preflight checks."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+
+from swarmdrill.base.messages import Message, said
+from swarmdrill.upgrade.preflight.checks import Check, CheckResult
+from swarmdrill.upgrade.preflight.configuration import effective_min_api
+from swarmdrill.upgrade.preflight.facts import Document, SwarmFacts, engine_version
+from swarmdrill.upgrade.risks.patterns import Value, all_of, any_of, matches
+from swarmdrill.upgrade.risks.rules import Condition, Rule, RuleSet
+from swarmdrill.upgrade.risks.subjects import Subject, config_attributes, swarm_subjects
+
+COVERAGE, KNOWN_RISKS = "rules-coverage", "known-risks"
+
+
+def check_risks(
+    rule_set: RuleSet, target: str, swarms: Sequence[SwarmFacts], config: Document | None = None, previous: str = ""
+) -> Iterator[Check]:
+    """Yield an error for each certain match, a warning for each possible one, and what could not be checked.
+
+    Args:
+        target: the Docker version to upgrade to.
+        config: the content of daemon.json, if given.
+        previous: the version before this step of the upgrade; by default, what the nodes run.
+    """
+    min_api = effective_min_api(rule_set.default_min_api(target), target, config or {})
+    settings = config_attributes(config or {})
+    common: dict[str, Value] = {"min_api": min_api, "current_version": previous or None, "multi_node": None}
+    for facts in (each for each in swarms if not each.is_unreadable):
+        shared = dict(common)
+        if facts.nodes:
+            shared["current_version"] = previous or sorted({*map(engine_version, facts.nodes)})
+            shared["multi_node"] = len(facts.nodes) > 1
+        yield from _check_source(rule_set, target, swarm_subjects(facts, min_api), shared | settings, facts.of)
+        if facts.asked:
+            # Without `settings`: daemon.json is reported once, below.
+            daemon = Subject("daemon", facts.asked["Name"], {"storage_driver": facts.asked.get("Driver")})
+            yield from _check_source(rule_set, target, [daemon], shared, daemon.name)
+    engine = f"Docker {target}"
+    if config is not None:
+        daemon = Subject("daemon", said("all nodes"), {"storage_driver": settings.get("config.storage-driver", ())})
+        yield from _check_source(rule_set, target, [daemon], common | settings, "daemon.json")
+    else:
+        yield Check(
+            KNOWN_RISKS, CheckResult.UNKNOWN, said("daemon settings were not checked; add --daemon-json"), of=engine
+        )
+    if all(each.is_unreadable for each in swarms):
+        text = said("services and networks were not checked; add a readable --backup, --check-context or --stack")
+        yield Check(KNOWN_RISKS, CheckResult.UNKNOWN, text, of=engine)
+    if not matches(target, rule_set.covers):
+        text = said(
+            "the rules cover only Docker {ranges:;}, so this version may have other risks", ranges=rule_set.covers
+        )
+        advice = said("Give the full version, update swarmdrill, or read the release notes and add your own --rules.")
+        yield Check(COVERAGE, CheckResult.UNKNOWN, text, advice, engine)
+
+
+def _check_source(
+    rule_set: RuleSet, target: str, subjects: Iterable[Subject], shared: Mapping[str, Value], source: str
+) -> list[Check]:
+    merged = [Subject(each.kind, each.name, {**shared, **each.attributes, "name": each.name}) for each in subjects]
+    checks = [check for rule in rule_set.rules.values() for check in _check_rule(rule, target, merged, source)]
+    if checks or not matches(target, rule_set.covers):
+        return checks
+    return [
+        Check(KNOWN_RISKS, CheckResult.PASSING, said("no rule for Docker {version} matches", version=target), of=source)
+    ]
+
+
+def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: str) -> Iterator[Check]:
+    if (in_range := matches(target, rule.versions)) is False:
+        return
+    certain: list[str] = []
+    possible: list[str] = []
+    for subject in sorted((each for each in subjects if each.kind == rule.kind), key=lambda each: each.name):
+        applies, exempt = _holds(rule.when, subject), _holds(rule.unless, subject)
+        if applies is False or exempt:
+            continue
+        if in_range and applies and exempt is False and _holds(rule.certain, subject):
+            certain.append(subject.name)
+        else:
+            possible.append(_with_unknowns(rule, subject))
+    if certain:
+        text = said(
+            "Docker {version} affects {names:,}. {symptom}", version=target, names=certain, symptom=rule.symptom
+        )
+        yield Check(rule.id, CheckResult.ERROR, text, _advice(rule), source)
+    if possible:
+        text = said(
+            "Upgrading to {version} may affect {names:,}. {symptom}",
+            version=target,
+            names=possible,
+            symptom=rule.symptom,
+        )
+        yield Check(rule.id, CheckResult.WARNING, text, _advice(rule), source)
+
+
+def _holds(condition: Condition, subject: Subject) -> bool | None:
+    return any_of(
+        all_of(matches(subject.attributes.get(name, ()), patterns) for name, patterns in alternative.items())
+        for alternative in condition
+    )
+
+
+def _with_unknowns(rule: Rule, subject: Subject) -> str:
+    tests = (test for each in (*rule.when, *rule.unless, *rule.certain) for test in each.items())
+    unknown = sorted({name for name, patterns in tests if _holds([{name: patterns}], subject) is None})
+    return (
+        said("{name} (cannot determine: {attributes:,})", name=subject.name, attributes=unknown)
+        if unknown
+        else subject.name
+    )
+
+
+def _advice(rule: Rule) -> Message:
+    if rule.reproduced:
+        return said(
+            "{remedy} Reproduced on {version}. Source: {source}",
+            remedy=rule.remedy,
+            version=rule.reproduced,
+            source=rule.source,
+        )
+    return said("{remedy} Not reproduced in a lab. Source: {source}", remedy=rule.remedy, source=rule.source)

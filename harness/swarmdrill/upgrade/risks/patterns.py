@@ -1,0 +1,60 @@
+"""Match values against globs and version ranges. A result of None means that it cannot be decided."""
+
+import operator
+import re
+from collections.abc import Iterable, Sequence
+from fnmatch import fnmatchcase
+
+from swarmdrill.host.tools import as_numbers
+
+# None is an unknown value. A sequence matches if any of its items does.
+Value = str | bool | Sequence[str] | None
+_OPERATORS = {"<": operator.lt, "<=": operator.le, "=": operator.eq, ">=": operator.ge, ">": operator.gt}
+_BOUND = re.compile(r"\s*([<>]=?|=)\s*(\d{1,9}(?:\.\d{1,9}){0,2})\s*")
+# Excludes tags such as the commit hash 1a2b3c.
+_VERSION = re.compile(r"v?(\d{1,9}(?:\.\d{1,9})*)(?:[-+~_].*)?")
+
+
+def all_of(results: Iterable[bool | None]) -> bool | None:
+    """Three-valued AND."""
+    seen = set(results)
+    return False if False in seen else None if None in seen else True
+
+
+def any_of(results: Iterable[bool | None]) -> bool | None:
+    """Three-valued OR."""
+    seen = set(results)
+    return True if True in seen else None if None in seen else False
+
+
+def is_range(pattern: str) -> bool:
+    """Whether the pattern is a valid version range, such as `>=27, <28.1`."""
+    return all(map(_BOUND.fullmatch, pattern.split(",")))
+
+
+def as_text(value: object) -> str:
+    """Format a scalar, with booleans spelled as in JSON and TOML."""
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
+def matches(value: Value, patterns: Sequence[str]) -> bool | None:
+    """Whether the value matches any of the patterns."""
+    if value is None:
+        return None
+    texts = [as_text(value)] if isinstance(value, str | bool) else value
+    return any_of(
+        _in_range(text, each) if is_range(each) else fnmatchcase(text, each) for text in texts for each in patterns
+    )
+
+
+def _in_range(text: str, pattern: str) -> bool | None:
+    if not (version := _VERSION.fullmatch(text)):
+        return None
+    return all_of(_compare(as_numbers(version[1]), sign, as_numbers(bound)) for sign, bound in _BOUND.findall(pattern))
+
+
+def _compare(version: tuple[int, ...], sign: str, bound: tuple[int, ...]) -> bool | None:
+    """A short number stands for a series: 29.2.1 is `<=29.2`, and 2.11 may or may not be `<2.11.31`."""
+    if len(version) < len(bound) and version == bound[: len(version)]:
+        return None
+    return bool(_OPERATORS[sign](version[: len(bound)], bound))

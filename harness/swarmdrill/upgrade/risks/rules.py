@@ -1,0 +1,168 @@
+"""Load and validate rule files. docs/upgrade-risks.md describes the format."""
+
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, fields
+from pathlib import Path
+from typing import Any
+
+from swarmdrill.base.documents.text_file import load_toml
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.host.tools import as_numbers
+from swarmdrill.upgrade.risks.patterns import as_text, is_range
+from swarmdrill.upgrade.risks.subjects import ATTRIBUTES, BOOLEAN_ATTRIBUTES, COMMON_ATTRIBUTES, CONFIG
+
+BUILT_IN = Path(__file__).with_name("rules.toml")
+# Alternatives, each of which maps attributes to patterns. `[{}]` always holds and `[]` never does.
+Condition = Sequence[Mapping[str, Sequence[str]]]
+
+
+@dataclass(frozen=True)
+class Rule:
+    """A known risk. `reproduced` is the Docker version on which a lab showed the symptom; empty if none has."""
+
+    id: str
+    kind: str
+    versions: Sequence[str]
+    when: Condition
+    unless: Condition
+    certain: Condition
+    symptom: str
+    remedy: str
+    source: str
+    reproduced: str
+
+
+@dataclass(frozen=True)
+class RuleSet:
+    """Rules by id, the version ranges that they cover, and the minimum API by first Docker version."""
+
+    rules: dict[str, Rule]
+    covers: list[str]
+    min_api: dict[str, str]
+
+    def default_min_api(self, version: str) -> str:
+        """Return the oldest API version that this Docker version accepts by default."""
+        earlier = (each for each in self.min_api if as_numbers(each) <= as_numbers(version))
+        return self.min_api[max(earlier, key=as_numbers, default="0")]
+
+
+def load_rules(files: Sequence[Path] = ()) -> RuleSet:
+    """Load the built-in rules, then `files`. A later file replaces rules with the same id. Raises UsageProblem."""
+    loaded = RuleSet({}, [], {})
+    for file in (BUILT_IN, *files):
+        content = load_toml(file)
+        with _located(str(file)):
+            _require_known(content, ("rule", "covers", "min_api"))
+            if not content:
+                raise UsageProblem(said("{field} is missing", field="[[rule]]"))
+            loaded.rules.update(_rules(content.get("rule", [])))
+            loaded.covers.extend(_ranges("covers", content["covers"]) if "covers" in content else ())
+            loaded.min_api.update(_min_api(content.get("min_api", {})))
+    return loaded
+
+
+def _rules(tables: object) -> dict[str, Rule]:
+    if not isinstance(tables, list) or not all(isinstance(each, dict) for each in tables):
+        raise _expected("rule", "[[rule]]")
+    rules = {}
+    for number, table in enumerate(tables, 1):
+        with _located(f"rule {table.get('id', number)}"):
+            rule = _rule(table)
+            if rule.id in rules:
+                raise _expected("id", said("a unique name"))
+            rules[rule.id] = rule
+    return rules
+
+
+def _rule(table: Mapping[str, Any]) -> Rule:
+    _require_known(table, [each.name for each in fields(Rule)])
+    texts = {key: _text(table, key) for key in ("id", "kind", "symptom", "remedy", "source")}
+    if (kind := texts["kind"]) not in ATTRIBUTES:
+        raise _expected("kind", " | ".join(ATTRIBUTES))
+    return Rule(
+        versions=_ranges("versions", table.get("versions")),
+        when=_condition("when", table.get("when", True), kind),
+        unless=_condition("unless", table.get("unless", False), kind),
+        certain=_condition("certain", table.get("certain", False), kind),
+        reproduced="" if table.get("reproduced", False) is False else _text(table, "reproduced"),
+        **texts,
+    )
+
+
+def _text(table: Mapping[str, object], key: str) -> str:
+    if (value := table.get(key, "")) == "":
+        raise UsageProblem(said("{field} is missing", field=key))
+    if not isinstance(value, str):
+        raise _expected(key, said("a string"))
+    return " ".join(value.split())
+
+
+def _condition(field: str, value: object, kind: str) -> Condition:
+    if isinstance(value, bool):
+        return [{}] if value else []
+    alternatives = _as_list(value)
+    if not all(isinstance(each, dict) for each in alternatives):
+        raise _expected(field, said("a mapping"))
+    with _located(field):
+        tables = [dict(_flatten(each)) for each in alternatives]
+        names = (name for table in tables for name in table if not name.startswith(CONFIG))
+        _require_known(names, (*ATTRIBUTES[kind], *COMMON_ATTRIBUTES, f"{CONFIG}KEY"))
+        return [{name: _patterns(name, each) for name, each in table.items()} for table in tables]
+
+
+def _flatten(table: Mapping[str, object], prefix: str = "") -> Iterator[tuple[str, object]]:
+    """TOML reads `config.key` as a nested table."""
+    for key, value in table.items():
+        yield from _flatten(value, f"{prefix}{key}.") if value and isinstance(value, dict) else [(prefix + key, value)]
+
+
+def _patterns(field: str, value: object) -> list[str]:
+    if field in BOOLEAN_ATTRIBUTES and not isinstance(value, bool):
+        raise UsageProblem(said("{field}: expected true or false", field=field))
+    # Floats are rejected because 1.40 would be read as 1.4.
+    if value == [] or not all(isinstance(each, str | int) for each in _as_list(value)):
+        raise _expected(field, said("a string"))
+    patterns = [as_text(each) for each in _as_list(value)]
+    if ranges := [each for each in patterns if each.lstrip().startswith(tuple("<=>!~^"))]:
+        _ranges(field, ranges)
+    return patterns
+
+
+def _ranges(field: str, value: object) -> list[str]:
+    ranges = _as_list(value)
+    if not ranges or not all(isinstance(each, str) and (each == "*" or is_range(each)) for each in ranges):
+        raise _expected(field, said("a version range such as '>=27, <28.1' or '=28.0.0'"))
+    return ranges
+
+
+def _min_api(table: object) -> dict[str, str]:
+    if isinstance(table, dict) and all(
+        is_range(f"={first}") and isinstance(api, str) and re.fullmatch(r"1\.\d+", api) for first, api in table.items()
+    ):
+        return table
+    raise _expected("min_api", '{ "29.3" = "1.40" }')
+
+
+def _as_list(value: object) -> list[Any]:
+    return value if isinstance(value, list) else [value]
+
+
+def _require_known(names: Iterable[str], known: Collection[str]) -> None:
+    for name in names:
+        if name not in known:
+            raise UsageProblem(said("unknown key {name}; the valid keys are {known:,}", name=name, known=known))
+
+
+def _expected(field: str, expected: str) -> UsageProblem:
+    return UsageProblem(said("{field}: expected {expected}", field=field, expected=expected))
+
+
+@contextmanager
+def _located(location: str) -> Iterator[None]:
+    try:
+        yield
+    except UsageProblem as problem:
+        raise UsageProblem(said("{field}: {problem}", field=location, problem=problem.message)) from None
