@@ -97,7 +97,7 @@ def results(facts: SwarmFacts, *wanted: str) -> dict[str, str]:
     ("container", "last_without", "first_with"),
     [
         ({"OomScoreAdj": -100}, "26.1.5", "27.0.1"),
-        ({"Mounts": [{"VolumeOptions": {"Subpath": "a"}}]}, "25.0.3", "26.1.5+3fa9c1d2e4b7"),
+        ({"Mounts": [{"VolumeOptions": {"Subpath": "a"}}]}, "26.0.2", "26.1.5+3fa9c1d2e4b7"),
         ({"Mounts": [{"TmpfsOptions": {"Options": [["exec"]]}}]}, "26.1.5", "27.0.1"),
         ({"Healthcheck": {"StartInterval": 5}}, "24.0.7", "25.0.0"),
     ],

@@ -115,6 +115,13 @@ CASES = {
         "network: {}",
         "nodes: [28.5.2, 28.5.2]",
     ),
+    "encrypted-overlay-exposure": ("warning", f"to: 20.10.23, {ENCRYPTED}", "to: 20.10.24", "network: {}"),
+    "fixed-cidr-without-bip": (
+        "error",
+        "to: 23.0.4, daemon: {fixed-cidr: 10.1.0.0/24}",
+        "to: 23.0.5",
+        "daemon: {fixed-cidr: 10.1.0.0/24, bip: 10.1.0.1/16}",
+    ),
     "ipvlan-upgrade": ("warning", "to: 23.0.0, network: {Driver: ipvlan}", "to: 23.0.1", "network: {Driver: macvlan}"),
     "subnet-overlap": ("warning", "to: 27.0.2", "to: 27.0.3", "to: 26.1.5"),
     "bridge-dns": ("warning", "to: 29.1.2", "to: 29.0.1", "to: 29.1.3"),

@@ -26,7 +26,7 @@ _SINCE = {
         *("Healthcheck.StartInterval", "Privileges.Seccomp", "Privileges.AppArmor", "Privileges.NoNewPrivileges"),
         *("BindOptions.ReadOnlyNonRecursive", "BindOptions.ReadOnlyForceRecursive"),
     ),
-    "26": ("VolumeOptions.Subpath",),
+    "26.1": ("VolumeOptions.Subpath",),  # 26.0 does not pass it to the container (moby#47711)
     "27": ("ContainerSpec.OomScoreAdj", "TmpfsOptions.Options"),
     "29": ("Resources.SwapBytes", "Resources.MemorySwappiness"),
 }
