@@ -35,7 +35,8 @@ def check_risks(
         if facts.asked:
             # Without `settings`: daemon.json is reported once, below.
             daemon = Subject("daemon", facts.asked["Name"], {"storage_driver": facts.asked.get("Driver")})
-            yield from _check_source(rule_set, target, [daemon], shared, daemon.name)
+            source = said("storage driver of {node}", node=daemon.name)
+            yield from _check_source(rule_set, target, [daemon], shared, source)
     engine = f"Docker {target}"
     if config is not None:
         daemon = Subject("daemon", said("all nodes"), {"storage_driver": settings.get("config.storage-driver", ())})
