@@ -78,6 +78,9 @@ def a_look_starts_no_engine(machine: Machine) -> None:
     """Whoever asks at Debian's socket starts a stopped engine; the harness, whatever looks, does not."""
     active = "systemctl is-active docker.service docker.socket"
     machine.stop_docker()
+    assert machine.run("docker version", check=False).exit_status != 0
+    assert machine.run(active, check=False).stdout.split() == ["inactive", "inactive"]
+    machine.run("systemctl start docker.socket")
     with pytest.raises(EngineSilent):
         machine.engine.docker("version")
     assert machine.run(active, check=False).stdout.split() == ["inactive", "active"]

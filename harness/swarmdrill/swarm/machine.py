@@ -86,14 +86,13 @@ class Machine:
         return self.shell.run(command, why=why, check=check, timeout=timeout, stdin=stdin)
 
     def stop_docker(self) -> None:
-        """Stop the docker service; returns when it has stopped. docker.socket stays: a request to it restarts docker.
+        """Stop Docker and wait until it has exited. docker.socket is stopped too, or any client would restart it.
 
-        Raises CommandFailed when the engine runs all the same: it did not stop in the time that its unit gives it, or
-        somebody asked. systemctl alone says status 0 of both.
+        Raises CommandFailed if dockerd outlives its unit's stop timeout, which systemctl reports as success.
         """
         self.taken.add(Taken.ENGINE)
         seconds = docker_unit.stop_seconds() + ANSWER_SECONDS
-        stop = "systemctl stop docker && ! pgrep -x dockerd"
+        stop = "systemctl stop docker.socket docker && ! pgrep -x dockerd"
         done = self.run(stop, why=STOPS, check=False, timeout=seconds)
         if done.exit_status != 0:
             raise CommandFailed(

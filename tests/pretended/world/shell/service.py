@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 LOG = r"cat /var/log/docker\.log\.1 /var/log/docker\.log 2>/dev/null"
 
 
-@line(r"systemctl stop docker && ! pgrep -x dockerd")
+@line(r"systemctl stop docker\.socket docker && ! pgrep -x dockerd")
 def stop(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     daemon.stop(world.now)
     return ""
