@@ -28,10 +28,10 @@ def test_leader_or_follower(cluster: Cluster, procedure: DocumentProcedure) -> N
     without_leader = back_up(cluster, procedure, leader)
     expect(
         ("E2",),
-        said("the backup of a follower costs the others no election, and that of the leader costs one"),
+        said("backing up a follower causes no election, but backing up the leader does"),
         holds=without_follower is None and without_leader is not None,
         observed=said(
-            "backup of {follower}, a follower: {first}; of {leader}, the leader: {second}",
+            "backup of follower {follower}: {first}; backup of leader {leader}: {second}",
             follower=follower,
             leader=leader,
             first=in_words(without_follower),

@@ -48,11 +48,11 @@ def test_disk_full_during_the_backup(cluster: Cluster, procedure: DocumentProced
         DocumentProcedure(FullDisk(procedure.steps, victim, leaving=LEFT_MB)).backup(cluster)
     expect(
         (),
-        said("the procedure ends with an error that names the machine and the reason"),
+        said("the procedure fails with an error that names the node and the cause"),
         holds=refusal.says(victim.name, "No space left"),
         observed=of_error(refusal.error),
     )
-    with phase("make room, and begin again"):
+    with phase("free disk space and begin again"):
         free_disk(victim, "/var/lib/docker")
         cluster.on_each(lambda machine: files.remove(machine, BACKUP_DIR), cluster.managers)
         cluster.start_docker()
@@ -63,18 +63,18 @@ def test_disk_full_during_the_backup(cluster: Cluster, procedure: DocumentProced
         backup = procedure.backup(cluster)
     stack.take_away(cluster)
 
-    with phase("a restored log that is cut off"):
+    with phase("restore a truncated log"):
         procedure.put_back(cluster, backup)
         truncate_log(victim, SWARM_DIR)
     finding = procedure.inspect(cluster, backup, [victim])[0]
-    require(said("the cut-off log is named"), holds=finding.kind == "incomplete", observed=finding.describe())
-    with phase("start the engines on it all the same"):
+    require(said("the truncated log is detected"), holds=finding.kind == "incomplete", observed=finding.describe())
+    with phase("start Docker despite the truncated log"):
         mark = cluster.mark([victim])
         cluster.start_docker()
     failed, answer = reached(lambda: wait_engine_failure(cluster, victim, mark, IRREPARABLE))
     expect(
         ("swarmkit#2959",),
-        said("the engine does not take part in the swarm and says why"),
+        said("the node stays out of the swarm and reports why"),
         holds=failed,
         observed=answer,
     )

@@ -90,7 +90,7 @@ def test_hot_copies(cluster: Cluster) -> None:
     short = sum(bool(each.missing) for each in restored)
     open_ = sum(each.undecided > UNDER_WAY for each in restored)
     counts = said(
-        "of {copies} hot copies {back} come back, {short} lack what was acknowledged, {hot} are recognisably hot; "
+        "of {copies} hot copies, {back} restore, {short} lack acknowledged writes and {hot} are detected as hot; "
         "{each:;}",
         copies=COPIES,
         back=back,
@@ -104,19 +104,19 @@ def test_hot_copies(cluster: Cluster) -> None:
     )
     expect(
         ("D4", "A11"),
-        said("at least one hot copy comes back with the state of before the load, and serves its users"),
+        said("at least one hot copy restores the state from before the load and serves users"),
         holds=any(each.usable for each in restored),
         observed=counts,
     )
     expect(
         (),
-        said("every hot copy comes back, with all that was acknowledged when it began"),
+        said("every hot copy restores all writes acknowledged before the copy began"),
         holds=all(each.sound for each in restored),
         observed=counts,
     )
     expect(
         ("A11",),
-        said("who is elected decides which changes are there: more than the one that was under way"),
+        said("the election decides whether several changes survive, not just the one in flight"),
         holds=True if open_ else None,
         observed=counts,
     )
@@ -142,7 +142,7 @@ def bring_back(
             procedure.restore(cluster, backup)
         expect_networks(recovery)
         require(said("users are served"), holds=recovery.is_served, observed=recovery.describe())
-        return said("comes back")
+        return said("restores")
 
     came_back, answer = vouched(reached(restore))
     if not came_back:
@@ -151,8 +151,8 @@ def bring_back(
     there = written(cluster.managers[0])
     missing = frozenset(acknowledged - there)
     answer = said(
-        "{there} configs, of {number} that were acknowledged when the copy began {missing} are missing, {undecided} "
-        "entries hung on the election",
+        "{there} configs; {missing} of the {number} acknowledged before the copy are missing; {undecided} entries "
+        "depended on the election",
         there=len(there),
         number=len(acknowledged),
         missing=len(missing),

@@ -71,7 +71,7 @@ def test_damaged_backup_of_one_manager(
     found = settled_state(cluster, victim)
     expect(
         claims,
-        said("{victim} says that its swarm is {state}, because of its {word}", victim=victim, state=state, word=word),
+        said("{victim} reports swarm state {state} because of its {word}", victim=victim, state=state, word=word),
         holds=found.says(state, word),
         observed=found.describe(),
     )
@@ -81,13 +81,19 @@ def test_damaged_backup_of_one_manager(
         wait_managed(cluster, donor)
         wait_listed(cluster, donor, f"config/{BACKED_UP}")
     if found.state not in (PENDING, ACTIVE):
-        require(said("the damage is what keeps it out"), holds=found.says(state, word), observed=found.describe())
-        with expecting(claims, said("{victim} has none of it, also when they run", victim=victim)) as seen:
+        require(
+            said("the damage is what keeps the manager out of the swarm"),
+            holds=found.says(state, word),
+            observed=found.describe(),
+        )
+        with expecting(
+            claims, said("{victim} has none of the state, even with the others running", victim=victim)
+        ) as seen:
             with refused(EngineRefused) as refusal:
                 seen.append(said("it has {configs:,}", configs=configs(victim.engine)))
             seen.append(refusal.last_line)
             require(
-                said("it is no manager"),
+                said("it is not a manager"),
                 holds=refusal.says("not a swarm manager"),
                 observed=settled_state(cluster, victim).describe(),
             )

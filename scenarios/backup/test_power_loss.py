@@ -38,7 +38,7 @@ def test_power_loss_after_the_backup(cluster: Cluster, procedure: Procedure, sta
     users = Users.of(cluster)
     with users.served_after(said("the backup")):
         backup = procedure.backup(cluster)
-    with expecting((), said("the swarm comes back with its stack, and nobody restores it")) as seen:
+    with expecting((), said("the swarm and its stack recover without a restore")) as seen:
         with users.served_after(said("the power loss")):
             cut_power(cluster, cluster.machines)
             power_on(cluster, cluster.machines)
@@ -47,7 +47,7 @@ def test_power_loss_after_the_backup(cluster: Cluster, procedure: Procedure, sta
     lost = {name: sorted(set(backup.manifests[name].items()) - set(now[name].items())) for name in now}
     expect(
         (),
-        said("every copy that was read back before the power failed is still what it was"),
+        said("every copy that was verified before the power cut is unchanged"),
         holds=not any(lost.values()),
         observed=in_turn(
             said("{machine}: {number} files differ", machine=name, number=len(paths)) for name, paths in lost.items()
@@ -77,7 +77,7 @@ def test_power_loss_during_the_restore(cluster: Cluster, procedure: DocumentProc
     stack.take_away(cluster)
 
     victim = cluster.followers()[0]
-    with phase("steps 12 to 15, and the power of one machine fails in step 14"):
+    with phase("steps 12 to 15; one node's power fails in step 14"):
         procedure.put_back(cluster, backup, only=[machine for machine in cluster.managers if machine != victim])
         engines.forbid_start(victim)
         procedure.steps.delete(victim)
@@ -90,11 +90,11 @@ def test_power_loss_during_the_restore(cluster: Cluster, procedure: DocumentProc
         holds=not running,
         observed=said("dockerd is process {ids:,}", ids=running) if running else said("no dockerd"),
     )
-    files.make_directory(victim, SWARM_DIR, why=said("a directory that never reached the disk is an empty one"))
+    files.make_directory(victim, SWARM_DIR, why=said("create an empty directory if the copy never reached the disk"))
     finding = procedure.inspect(cluster, backup, [victim])[0]
     expect(
         (),
-        said("the machine's directory is named as part of the backup, or as the older one whose deletion was lost"),
+        said("the node's directory is detected as a partial backup, or as the old state whose deletion was lost"),
         holds=finding.kind in (CopyKind.INCOMPLETE, CopyKind.STALE),
         observed=finding.describe(),
     )

@@ -82,7 +82,9 @@ def test_rolling_backup(cluster: Cluster) -> None:
         )
 
     mark = cluster.mark(cluster.managers)
-    with expecting(("R3",), said("a manager leads after the restore, and all show one state")) as seen:
+    with expecting(
+        ("R3",), said("a leader is elected after the restore, and all managers show the same state")
+    ) as seen:
         procedure.restore(cluster, backup)
         begun = starts.read(mark)
         cluster.wait_ready()
@@ -111,11 +113,11 @@ def test_rolling_backup(cluster: Cluster) -> None:
     expect(
         (),
         said(
-            "the state after the restore is that of one backup, of {machines:or}, whom a majority can elect",
+            "the restored state matches the backup of an electable manager: {machines:or}",
             machines=electable,
         ),
         holds=names in [in_backup(order, name) for name in electable],
-        observed=said("there: {names:,}", names=sorted(names) or said("nothing")),
+        observed=said("present: {names:,}", names=sorted(names) or said("nothing")),
     )
 
 
@@ -133,10 +135,10 @@ def look_into_one(cluster: Cluster, backup: Backup, machine: Machine) -> None:
     expect(
         ("A12",),
         said(
-            "in {machine}'s backup is what was made before it was stopped, and not {meanwhile}",
+            "{machine}'s backup contains what was created before it stopped, but not {meanwhile}",
             machine=machine,
             meanwhile=unwanted,
         ),
         holds=wanted <= held and unwanted not in held,
-        observed=said("in the backup alone: {held:,}", held=sorted(held) or said("nothing")),
+        observed=said("in this backup: {held:,}", held=sorted(held) or said("nothing")),
     )

@@ -37,7 +37,7 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
     worker, added = cluster.workers
     first = cluster.managers[0]
     known = {machine.name: REACHABLE for machine in cluster.managers} | {worker.name: READY}
-    with phase("{added} is in no swarm yet", added=added):
+    with phase("{added} has not joined the swarm yet", added=added):
         membership.leave(added)
         membership.wait_lost(cluster, first, added)
         membership.remove(added.name, through=first)
@@ -55,7 +55,7 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
 
     with expecting(("R4",), said("the others have the old state and do not list {added}", added=added)) as seen:
         procedure.restore(cluster, backup)
-        found = membership.wait_members(cluster, first, said("the members of the backup's time"), known)
+        found = membership.wait_members(cluster, first, said("the members at backup time"), known)
         wait_everywhere(cluster, f"config/{BACKED_UP}")
         seen.append(describe_members(found))
     expect_worker_goes_on(cluster, kept)
@@ -65,17 +65,17 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
     strays = tuple(one.container for one in left)
     expect(
         ("R4",),
-        said("its task runs on, which no restored manager knows"),
+        said("its task keeps running, unknown to the restored managers"),
         holds=strays == running != (),
         observed=said(
-            "running for no task: {containers:,}; container {container:,}, was {before:,}",
+            "orphaned containers: {containers:,}; container {container:,}, was {before:,}",
             containers=[said("{service} on {machine}", service=one.service, machine=one.machine) for one in left]
             or said("nothing"),
             container=services.short_ids(strays) or said("none"),
             before=services.short_ids(running) or said("none"),
         ),
     )
-    with expecting(("R4",), said("it leaves and joins again, and is a manager like the others")) as seen:
+    with expecting(("R4",), said("after leaving and rejoining, the node is a working manager")) as seen:
         seen.append(membership.leave(added).describe())
         seen.append(membership.join_with(added, membership.tokens(first).manager, first).describe())
         cluster.wait_ready()
@@ -85,7 +85,7 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
 @scenario(
     id="manager-gone-after-the-backup",
     revision=1,
-    title=said("A manager went after the backup"),
+    title=said("A manager was demoted or removed after the backup"),
     claims=("R5", "R6", "libnetwork#1765"),
     shape=Shape(managers=3, workers=1),
     severity="critical",
@@ -130,7 +130,7 @@ def expect_worker_goes_on(cluster: Cluster, kept: tuple[str, ...]) -> None:
     running = quorum.still_running(worker, SERVICE)
     expect(
         ("R6",),
-        said("{worker} is ready, and its task runs in the container of before the backup", worker=worker),
+        said("{worker} is ready, and its task runs in the same container as before the backup", worker=worker),
         holds=node.state == READY and running == kept != (),
         observed=said(
             "{member}; container {container:,}, was {before:,}",

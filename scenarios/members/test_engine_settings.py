@@ -15,22 +15,22 @@ REFUSAL = "incompatible with swarm mode"
 @scenario(
     id="live-restore-in-a-swarm",
     revision=1,
-    title=said("Live-restore is switched on in a swarm"),
+    title=said("Live restore is enabled in a swarm"),
     claims=("docs#16059",),
     restarts=2,
 )
 def test_live_restore_in_a_swarm(cluster: Cluster) -> None:
     """The setting is taken at the next start, often weeks later: then the engine does not start."""
     victim = cluster.followers()[0]
-    with phase("switch live-restore on, and restart the engine"):
+    with phase("enable live-restore and restart the engine"):
         victim.stop_docker()
         mark = cluster.mark([victim])
     with engines.configured(victim, {"live-restore": True}):
         victim.start_docker()
         failed, seen = reached(lambda: wait_engine_failure(cluster, victim, mark, REFUSAL))
     expect(("docs#16059",), said("its engine does not start"), holds=failed, observed=seen)
-    with phase("restart it without the setting"):
+    with phase("restart the engine without the setting"):
         victim.stop_docker()
         victim.start_docker()
-    with expecting((), said("without the setting it is well")):
+    with expecting((), said("without the setting the node is healthy")):
         cluster.wait_ready()

@@ -39,7 +39,7 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
     through a real network.
     """
     manager, worker = cluster.managers[0], cluster.workers[0]
-    with phase("{number} configs of {bytes} bytes, and a snapshot of them", number=NUMBER, bytes=BYTES):
+    with phase("create {number} configs of {bytes} bytes and a Raft snapshot", number=NUMBER, bytes=BYTES):
         write_large(manager, NUMBER, BYTES)
         keep_snapshots(manager, interval=1, older=0)
         write(manager, 1)
@@ -56,7 +56,7 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
     with limited(manager, megabits=MEGABITS):
         reply = membership.promote(worker, through=manager)
         require(
-            said("it is told to become a manager, or management times out"),
+            said("the request to become a manager is accepted or times out"),
             holds=reply.done or reply.refused(*LEADERLESS),
             observed=reply.describe(),
         )
@@ -72,7 +72,7 @@ def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
     )
     expect(
         ("swarmkit#3113",),
-        said("it never is a manager that follows"),
+        said("the new manager never becomes a follower"),
         holds=has_failed(cluster, reply, manager, works=well),
         observed=in_turn([reply.describe(), seen, at_first, change]),
     )

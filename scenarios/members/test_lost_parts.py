@@ -62,7 +62,7 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
     after, nodes = state_directory.raft_id(victim), membership.members(leader)
     expect(
         ("swarmkit#1815",),
-        said("it is one more member"),
+        said("the manager is added as an extra Raft member"),
         holds=after != before or len(nodes) != len(cluster.machines),
         observed=said(
             "Raft id {after}, was {before}; {members}",
@@ -72,7 +72,7 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
         ),
     )
     expect(("moby#29180",), said("its engine panics"), holds=PANIC in start.panic, observed=start.describe())
-    with phase("its leader starts anew, and so does it"):
+    with phase("restart the leader, then the damaged manager"):
         leader.stop_docker()
         leader.start_docker()
         quorum.wait_managed(cluster, third)
@@ -89,7 +89,7 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
     caught_up, logs = reached(lambda: wait_alike(cluster)) if manages else (False, said("its log was not compared"))
     expect(
         ("R8",),
-        said("it is brought up to date, and manages"),
+        said("the manager catches up and works again"),
         holds=caught_up,
         observed=in_turn([answer, reply, logs]),
     )
@@ -99,7 +99,7 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
         states = {machine.name: "ready reachable" for machine in cluster.managers} | {victim.name: "down"}
         membership.wait_members(cluster, third, said("{victim} is a worker that is down", victim=victim), states)
         membership.remove(victim.name, through=third)
-    with expecting(("A7",), said("joined anew it is a manager like the others")) as seen:
+    with expecting(("A7",), said("after rejoining, the node is a working manager")) as seen:
         seen.append(membership.join_with(victim, membership.tokens(third).manager, third).describe())
         cluster.wait_ready()
         wait_everywhere(cluster, f"config/{BACKED_UP}")
@@ -124,7 +124,7 @@ def test_manager_loses_its_certificate(cluster: Cluster) -> None:
     state, left = settled_state(cluster, victim), state_directory.files(victim)
     expect(
         ("swarmkit#2933",),
-        said("its engine is in no swarm, and nothing of the log is left"),
+        said("the node is no longer in a swarm, and its log is erased"),
         holds=state.says("inactive") and not state_directory.of_the_log(left),
         observed=said(
             "{state}; {number} of {all} files are left",
@@ -138,7 +138,7 @@ def test_manager_loses_its_certificate(cluster: Cluster) -> None:
 @scenario(
     id="damaged-list-of-tasks",
     revision=1,
-    title=said("A node's own list of its tasks is damaged"),
+    title=said("A node's task database is damaged"),
     claims=("for-linux#984",),
     severity="critical",
     restarts=3,
@@ -155,7 +155,7 @@ def test_damaged_list_of_tasks(cluster: Cluster, damage: str, failing: int) -> N
     """
     leader, victim = cluster.led()[:2]
     services.run_everywhere(cluster, leader, "everywhere")
-    with phase("{victim}'s list of its tasks is damaged", victim=victim):
+    with phase("{victim}'s task database is damaged", victim=victim):
         victim.stop_docker()
         damage_tasks(victim, damage)
     ends = []
@@ -169,27 +169,25 @@ def test_damaged_list_of_tasks(cluster: Cluster, damage: str, failing: int) -> N
     trial(said("the second start fails") if second.failed else said("the second start works"), {})
     expect(
         ("for-linux#984",),
-        said("at its first start its engine panics, or its swarm does not start"),
+        said("at the first start, Docker panics or fails to start swarm mode"),
         holds=first.failed,
         observed=observed,
     )
     require(
-        said("starts that fail in a row: at least {number}", number=failing),
+        said("consecutive failed starts: at least {number}", number=failing),
         holds=all(end.failed for end in ends[:failing]),
         observed=observed,
     )
-    with phase("delete the list"):
+    with phase("delete the task database"):
         lose_tasks(victim)
         membership.wait_lost(cluster, leader, victim)
         victim.start_docker()
-    with expecting((), said("without the list it is well, and runs its tasks")) as seen:
+    with expecting((), said("without the database the node is healthy and runs its tasks")) as seen:
         cluster.wait_ready()
         seen.append(services.wait_everywhere(cluster, cluster.leader(), "everywhere"))
 
 
-@scenario(
-    id="empty-list-of-tasks", revision=1, title=said("A node's own list of its tasks is an empty file"), restarts=1
-)
+@scenario(id="empty-list-of-tasks", revision=1, title=said("A node's task database is an empty file"), restarts=1)
 def test_empty_list_of_tasks(cluster: Cluster) -> None:
     """The engine takes an empty file for a new database, so this damage needs no cure (unlike for-linux#984).
 
@@ -197,15 +195,15 @@ def test_empty_list_of_tasks(cluster: Cluster) -> None:
     """
     leader, victim = cluster.led()[:2]
     services.run_everywhere(cluster, leader, "everywhere")
-    with phase("{victim}'s list of its tasks is damaged", victim=victim):
+    with phase("{victim}'s task database is damaged", victim=victim):
         victim.stop_docker()
         damage_tasks(victim, "empty")
         membership.wait_lost(cluster, leader, victim)
         mark = cluster.mark([victim])
         victim.start_docker()
-    with expecting((), said("with an empty list it is well, and runs its tasks")) as seen:
+    with expecting((), said("with an empty database the node is healthy and runs its tasks")) as seen:
         start = started(cluster, victim, mark)
-        require(said("no panic, it is ready"), holds=not start.failed, observed=start.describe())
+        require(said("Docker started without a panic"), holds=not start.failed, observed=start.describe())
         cluster.wait_ready()
         seen += [start.describe(), services.wait_everywhere(cluster, leader, "everywhere")]
 
@@ -213,7 +211,7 @@ def test_empty_list_of_tasks(cluster: Cluster) -> None:
 @scenario(
     id="manager-loses-all-but-its-state",
     revision=1,
-    title=said("A manager loses all of its data root but the swarm's state, images and volumes"),
+    title=said("A manager loses its data root except the swarm state, images and volumes"),
     claims=("R15",),
     restarts=1,
 )
@@ -222,15 +220,15 @@ def test_manager_loses_all_but_its_state(cluster: Cluster) -> None:
     leader, victim = cluster.led()[:2]
     services.run_everywhere(cluster, leader, "everywhere")
     before = {node.id for node in membership.members(leader)}
-    with phase("{victim} loses all but the swarm's state, images and volumes", victim=victim):
+    with phase("{victim} loses everything except the swarm state, images and volumes", victim=victim):
         victim.stop_docker()
         lose_all_but_state(victim)
         membership.wait_lost(cluster, leader, victim)
         victim.start_docker()
-    with expecting(("R15",), said("it is the manager that it was, and runs its tasks")) as seen:
+    with expecting(("R15",), said("the manager keeps its identity and runs its tasks")) as seen:
         cluster.wait_ready()
         seen.append(services.wait_everywhere(cluster, leader, "everywhere"))
         after = membership.members(leader)
         same = {node.id for node in after} == before
-        require(said("no node is new"), holds=same, observed=describe_members(after))
+        require(said("no node was added"), holds=same, observed=describe_members(after))
         seen.append(wait_alike(cluster))

@@ -31,7 +31,9 @@ def test_last_manager_cannot_be_demoted(cluster: Cluster) -> None:
     expect(("A4",), said("the engine refuses"), holds=refused, observed=reply.describe())
 
 
-@scenario(id="node-inspect-says-who-is-well", revision=1, title=said("Node inspect says who is well"), claims=("A5",))
+@scenario(
+    id="node-inspect-says-who-is-well", revision=1, title=said("Node inspect reports node health"), claims=("A5",)
+)
 def test_node_inspect_says_who_is_well(cluster: Cluster) -> None:
     """A manager whose engine is stopped is down and unreachable for the others, and well again afterwards.
 
@@ -51,12 +53,17 @@ def test_node_inspect_says_who_is_well(cluster: Cluster) -> None:
             inspected=inspected,
         )
 
-    with expecting(("A5",), said("both say down and unreachable while stopped, else ready and reachable")) as seen:
-        seen.append(both_say(said("all are well"), well))
+    with expecting(
+        ("A5",),
+        said(
+            "both commands report a stopped manager as down and unreachable, and a running one as ready and reachable"
+        ),
+    ) as seen:
+        seen.append(both_say(said("all nodes are healthy"), well))
         stopped.stop_docker()
-        seen.append(both_say(said("one is down"), well | {stopped.name: "down unreachable"}))
+        seen.append(both_say(said("one node is down"), well | {stopped.name: "down unreachable"}))
         stopped.start_docker()
-        seen.append(both_say(said("all are well again"), well))
+        seen.append(both_say(said("all nodes are healthy again"), well))
 
 
 @scenario(id="remove-and-rejoin", revision=1, title=said("Remove a manager and let it join again"), claims=("A7", "A8"))
@@ -77,12 +84,12 @@ def test_remove_and_rejoin(cluster: Cluster) -> None:
         observed=reply.describe(),
     )
     reply = membership.remove(member.name, through=through, force=True)
-    expect(("A8",), said("with --force it can"), holds=reply.done, observed=reply.describe())
+    expect(("A8",), said("--force removes the node"), holds=reply.done, observed=reply.describe())
 
     reply = membership.join_with(member, membership.tokens(through).manager, through)
     expect(
         ("A7",),
-        said("as long as its engine is in a swarm it cannot join"),
+        said("the node cannot join until it has left the swarm"),
         holds=reply.refused("already part of a swarm"),
         observed=reply.describe(),
     )
@@ -104,7 +111,7 @@ def test_tasks_are_not_rebalanced(cluster: Cluster) -> None:
     through, away = cluster.led()[:2]
     names = {machine.name for machine in cluster.machines}
     count = 2 * len(names)
-    with phase("a service with two tasks on every machine"):
+    with phase("create a service with two tasks on every node"):
         services.create(through, "spread", replicas=count)
         services.wait_placed(cluster, through, "spread", said("on every machine"), lambda found: set(found) == names)
     with phase("{away} goes away and comes back", away=away):
@@ -113,7 +120,7 @@ def test_tasks_are_not_rebalanced(cluster: Cluster) -> None:
             cluster,
             through,
             "spread",
-            said("all run, none on {away}", away=away),
+            said("all tasks run, none on {away}", away=away),
             lambda found: away.name not in found and sum(found.values()) == count,
         )
         away.start_docker()
@@ -122,11 +129,11 @@ def test_tasks_are_not_rebalanced(cluster: Cluster) -> None:
     stayed, answer = reached(lambda: tasks.stay_off(cluster, through, "spread", node))
     expect(
         ("A18",),
-        said("{away} gets none within {seconds} s", away=away, seconds=tasks.STAY_SECONDS),
+        said("{away} gets no task within {seconds} s", away=away, seconds=tasks.STAY_SECONDS),
         holds=stayed,
         observed=answer,
     )
-    with expecting(("A18",), said("an update by force spreads the tasks again")) as seen:
+    with expecting(("A18",), said("a forced update rebalances the tasks")) as seen:
         services.spread(through, "spread")
         seen.append(
             services.wait_placed(
@@ -142,7 +149,7 @@ def test_tasks_are_not_rebalanced(cluster: Cluster) -> None:
 @scenario(
     id="tasks-of-a-removed-node",
     revision=1,
-    title=said("A node leaves, joins again, and its old entry goes"),
+    title=said("A node rejoins and its old entry is removed"),
     claims=("moby#34122", "moby#30059"),
 )
 def test_tasks_of_a_removed_node(cluster: Cluster) -> None:
@@ -156,7 +163,7 @@ def test_tasks_of_a_removed_node(cluster: Cluster) -> None:
     with phase("{member} leaves", member=member):
         membership.leave(member)
         membership.wait_lost(cluster, through, member)
-    with expecting(("moby#30059",), said("when it has joined again it is listed twice")) as seen:
+    with expecting(("moby#30059",), said("after rejoining, the node is listed twice")) as seen:
         seen.append(membership.join_with(member, membership.tokens(through).worker, through).describe())
         seen.append(membership.wait_twice(cluster, through, member))
     before = [task for task in tasks.listed(through, "everywhere") if task.node == old]
@@ -170,7 +177,7 @@ def test_tasks_of_a_removed_node(cluster: Cluster) -> None:
     after = [task for task in tasks.listed(through, "everywhere") if task.id in ids]
     expect(
         ("moby#34122",),
-        said("its task stays as running for {seconds} s", seconds=tasks.STAY_SECONDS),
+        said("its task is still listed as running for {seconds} s", seconds=tasks.STAY_SECONDS),
         holds=tasks.running(after),
         observed=said(
             "before: {tasks}; {reply}; {after}",

@@ -28,7 +28,7 @@ def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
     with phase("promote {workers:,}", workers=workers):
         reply = membership.promote(*workers, through=manager)
     require(
-        said("both are promoted, or nobody leads any more"),
+        said("both are promoted, or the swarm loses its leader"),
         holds=reply.done or reply.refused(*LEADERLESS),
         observed=reply.describe(),
     )
@@ -37,7 +37,7 @@ def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
     well, seen = reached(lambda: describe_members(membership.wait_members(cluster, manager, what, states)))
     expect(
         ("swarmkit#2196",),
-        said("one of them is no reachable manager"),
+        said("one of them does not become a reachable manager"),
         holds=has_failed(cluster, reply, manager, works=well),
         observed=in_turn([reply.describe(), seen]),
     )
@@ -46,7 +46,7 @@ def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
 @scenario(
     id="promoted-after-its-manager-went",
     revision=1,
-    title=said("A worker is promoted after the manager went that it joined through"),
+    title=said("A worker is promoted after the manager it joined through is removed"),
     claims=("moby#37175",),
     shape=Shape(managers=3, workers=1),
 )
@@ -72,7 +72,7 @@ def test_promoted_after_its_manager_went(cluster: Cluster, went: str) -> None:
     well, seen = membership.seen_reachable(cluster, through, worker)
     expect(
         ("moby#37175",),
-        said("it never is a reachable manager"),
+        said("the worker never becomes a reachable manager"),
         holds=not well,
         observed=in_turn([reply.describe(), seen]),
     )

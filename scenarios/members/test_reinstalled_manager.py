@@ -23,7 +23,7 @@ def test_reinstalled_managers_join_again(cluster: Cluster) -> None:
     leader, first, second = cluster.led()[:3]
     token = membership.tokens(leader).manager
     engines.lose_for_good(cluster, [first])
-    with phase("{first} is installed anew and joins under its old name", first=first):
+    with phase("{first} is reinstalled and joins under its old name", first=first):
         cluster.start_docker([first])
         cluster.wait_engines([first])
         reply = membership.join_with(first, token, leader)
@@ -33,13 +33,13 @@ def test_reinstalled_managers_join_again(cluster: Cluster) -> None:
 
     engines.lose_for_good(cluster, [second])
     lost, answer = reached(lambda: quorum.stays_leaderless(cluster, [leader]))
-    with phase("{second} is installed anew and tries to join", second=second):
+    with phase("{second} is reinstalled and tries to join", second=second):
         cluster.start_docker([second])
         cluster.wait_engines([second])
         reply = membership.join_with(second, token, leader)
     expect(
         ("moby#34722",),
-        said("two of four members are left, so there is no leader, and nobody can join"),
+        said("two of four members are left, so there is no leader and no node can join"),
         holds=lost and reply.refused(*LEADERLESS, NOT_JOINED),
         observed=said("{answer}; {reply}", answer=answer, reply=reply.describe()),
     )

@@ -16,7 +16,7 @@ from swarmdrill.swarm.machine import Machine
 @scenario(
     id="replaced-without-demotion",
     revision=1,
-    title=said("Lost managers are replaced, and not demoted"),
+    title=said("Lost managers are replaced without being demoted"),
     claims=("moby#30847",),
     shape=Shape(managers=3, workers=2),
     severity="critical",
@@ -33,16 +33,16 @@ def test_replaced_without_demotion(cluster: Cluster) -> None:
         reply = membership.demote(first, through=through)
         require(said("{first} is demoted", first=first), holds=reply.done, observed=reply.describe())
         states = {machine.name: "ready reachable" for machine in (through, second, new)}
-        what = said("{first} is a manager no more", first=first)
+        what = said("{first} is no longer a manager", first=first)
         membership.wait_members(cluster, through, what, states | {first.name: "down", newer.name: "ready"})
-    with expecting((), said("the swarm bears the loss of {second}: two of three are left", second=second)) as seen:
+    with expecting((), said("the swarm survives the loss of {second}: two of three are left", second=second)) as seen:
         replace(cluster, second, newer, through)
         seen.append(quorum.wait_managed(cluster, through).describe())
     engines.kill_engines(cluster, [new])
     lost, answer = reached(partial(quorum.stays_leaderless, cluster, [through, newer]))
     expect(
         ("moby#30847",),
-        said("with {second} replaced and not demoted, nobody leads after the next loss", second=second),
+        said("with {second} replaced but not demoted, the next loss leaves no leader", second=second),
         holds=lost,
         observed=answer,
     )
@@ -55,5 +55,5 @@ def replace(cluster: Cluster, lost: Machine, new: Machine, through: Machine) -> 
     with phase("promote {new}", new=new):
         reply = membership.promote(new, through=through)
         well, seen = membership.seen_reachable(cluster, through, new)
-        what = said("{new} is a manager in the place of {lost}", new=new, lost=lost)
+        what = said("{new} replaces {lost} as a manager", new=new, lost=lost)
         require(what, holds=well, observed=said("{reply}; {seen}", reply=reply.describe(), seen=seen))

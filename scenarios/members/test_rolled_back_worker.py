@@ -28,15 +28,15 @@ def test_worker_is_rolled_back_and_promoted(cluster: Cluster, procedure: Documen
         membership.demote(member, through=through)
         membership.wait_worker(cluster, through, member)
     backup = backup_alone(procedure, member)
-    with phase("change the state: what follows is not in the copy"):
-        membership.wait_members(cluster, through, said("all are well"), states)
+    with phase("change the state after the copy"):
+        membership.wait_members(cluster, through, said("all nodes are healthy"), states)
         create_config(through.engine, "meanwhile", "made after the copy")
     restore_alone(procedure, cluster, member, backup)
-    membership.wait_members(cluster, through, said("all are well again"), states)
+    membership.wait_members(cluster, through, said("all nodes are healthy again"), states)
 
     reply = membership.promote(member, through=through)
     require(
-        said("it is told to become a manager, or management times out"),
+        said("the request to become a manager is accepted or times out"),
         holds=reply.done or reply.refused(*LEADERLESS),
         observed=reply.describe(),
     )
@@ -47,6 +47,6 @@ def test_worker_is_rolled_back_and_promoted(cluster: Cluster, procedure: Documen
         holds=has_failed(cluster, reply, through, works=reachable),
         observed=said("{reply}; {answer}", reply=reply.describe(), answer=answer),
     )
-    with expecting((), said("it has what happened meanwhile")) as seen:
+    with expecting((), said("the node has the changes made in the meantime")) as seen:
         wait_everywhere(cluster, "config/meanwhile")
         seen.append(wait_alike(cluster))

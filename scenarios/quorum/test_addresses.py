@@ -29,7 +29,7 @@ OTHER_PORT = 2378
 def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
     """Nobody gets a leader at the new addresses, and the old ones, given back, bring the swarm back."""
     with addresses.others(cluster, cluster.managers, BEFORE) as there:
-        with phase("form the swarm anew, at addresses that can be taken away"):
+        with phase("recreate the swarm on removable addresses"):
             for machine in reversed(cluster.managers):
                 membership.leave(machine)
             addresses.send_from(there)
@@ -40,7 +40,7 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
             cluster.stop_docker()
     with addresses.others(cluster, cluster.managers, AFTER):
         cluster.start_docker()
-        with expecting(("A3",), said("no manager finds the others, so nobody leads")) as seen:
+        with expecting(("A3",), said("the managers cannot reach each other, so there is no leader")) as seen:
             seen.append(quorum.stays_leaderless(cluster, cluster.managers))
         cluster.stop_docker()
     with addresses.others(cluster, cluster.managers, BEFORE), phase("start all managers at the old addresses"):
@@ -69,10 +69,10 @@ def test_force_with_another_port(cluster: Cluster) -> None:
     ports = sorted(listening(survivor) & {MANAGEMENT_PORT, OTHER_PORT})
     expect(
         ("swarmkit#642",),
-        said("it listens at {other_port} and is listed at 2377", other_port=OTHER_PORT),
+        said("the manager listens on port {other_port} but is listed with 2377", other_port=OTHER_PORT),
         holds=ports == [OTHER_PORT] and listed == f"{survivor.address}:{MANAGEMENT_PORT}",
         observed=said(
-            "{reply}; it listens at {ports:,} and is listed at {listed}",
+            "{reply}; it listens on {ports:,} and is listed at {listed}",
             reply=reply.describe(),
             ports=ports,
             listed=listed,
@@ -83,7 +83,7 @@ def test_force_with_another_port(cluster: Cluster) -> None:
         cluster.wait_engines([joining])
         joined = membership.join_with(joining, membership.tokens(survivor).worker, survivor, port=OTHER_PORT)
     with expecting(
-        ("swarmkit#642",), said("it is sought at 2377: {joining} is told that port", joining=joining)
+        ("swarmkit#642",), said("{joining} is told to contact the manager on port 2377", joining=joining)
     ) as seen:
         seen.append(joined.describe())
         seen.append(membership.wait_told(cluster, joining, f"{survivor.address}:{MANAGEMENT_PORT}"))
@@ -108,7 +108,7 @@ def test_force_at_another_address(cluster: Cluster) -> None:
             cluster.start_docker([joining])
             cluster.wait_engines([joining])
             joined = membership.join_with(joining, membership.tokens(survivor).worker, moved)
-        what = said("it is told {old}, although {new} was advertised", old=survivor.address, new=moved.address)
+        what = said("the worker is given {old}, although {new} was advertised", old=survivor.address, new=moved.address)
         with expecting(("for-linux#523",), what) as seen:
             seen += [reply.describe(), joined.describe()]
             seen.append(membership.wait_told(cluster, joining, f"{survivor.address}:{MANAGEMENT_PORT}"))
@@ -130,7 +130,10 @@ def test_force_with_two_addresses(cluster: Cluster) -> None:
         without, with_it = ask_new_cluster_anywhere(survivor), ask_new_cluster(survivor)
         expect(
             ("R14",),
-            said("forcing without an address is refused, and with the address as well: it is no manager any more"),
+            said(
+                "forcing without an address fails, and so does a retry with one, because the node is no longer a "
+                "manager"
+            ),
             holds=without.refused("could not choose an IP address") and with_it.refused("not a swarm manager"),
             observed=in_turn([without.describe(), with_it.describe()]),
         )

@@ -35,7 +35,7 @@ def test_force_new_cluster(cluster: Cluster, restored: str) -> None:
     managers are listed as unknown or down until they join again and their old entries are removed.
     """
     procedure, first, client = FromOne(), cluster.managers[0], cluster.client
-    with phase("a service, a secret, a network, a config, a node label"):
+    with phase("create a service, a secret, a network, a config and a node label"):
         make_old_state(cluster)
         create_secret(client, "password", "in no compose file")
         create_network(client, "backbone", "10.214.0.0/24")
@@ -48,7 +48,7 @@ def test_force_new_cluster(cluster: Cluster, restored: str) -> None:
     with users.served_after(said("the backup")):
         backup = procedure.backup(cluster)
     make_newest_state(cluster)
-    with phase("lose the rest too"):
+    with phase("lose the remaining objects"):
         membership.rotate_tokens(first)
         services.remove(first, "keeper")
         remove(client, "secret", "password")
@@ -57,24 +57,26 @@ def test_force_new_cluster(cluster: Cluster, restored: str) -> None:
 
     chosen = cluster.leader() if restored == "leader" else cluster.followers()[0]
     others = [machine for machine in cluster.managers if machine != chosen]
-    with expecting(("A9", "A14"), said("the swarm is back from {chosen}'s backup alone, and manages", chosen=chosen)):
+    with expecting(
+        ("A9", "A14"), said("the swarm is restored from {chosen}'s backup alone and can be managed", chosen=chosen)
+    ):
         procedure.restore_one(cluster, backup, chosen)
         what = said("on {chosen}", chosen=chosen)
         again = runs_once_freed(cluster, chosen, "keeper", what, lambda found: set(found) == {chosen.name})
     expect(
         ("libnetwork#1765",),
-        said("the engine cannot make the service's network, since the interface is there already"),
+        said("Docker cannot create the service's network because the interface already exists"),
         holds=bool(again.freed),
         observed=again.describe(),
     )
     expect(("A9", "A14"), said("its service runs again"), holds=again.holds, observed=again.describe())
     lost = [machine.name for machine in others]
     before = before.without_members(lost)
-    with expecting(("A17", "P3", "E5"), said("{chosen} tells the state", chosen=chosen)):
+    with expecting(("A17", "P3", "E5"), said("{chosen} reports the state", chosen=chosen)):
         after = state_again(chosen.engine, before, lambda state: state.without_members(lost))
     expect(
         ("portainer#2113",),
-        said("the cluster has another id"),
+        said("the cluster ID has changed"),
         holds=before.cluster_id != after.cluster_id,
         observed=said("was {before}, is {after}", before=before.cluster_id, after=after.cluster_id),
     )
@@ -85,7 +87,7 @@ def test_force_new_cluster(cluster: Cluster, restored: str) -> None:
         observed=changes(before, after),
     )
     with expecting(
-        ("A17",), said("{chosen} is the only manager; the others are listed, and away", chosen=chosen)
+        ("A17",), said("{chosen} is the only manager; the others are listed but unavailable", chosen=chosen)
     ) as seen:
         seen.append(membership.wait_alone(cluster, chosen))
     with expecting(("A9", "A14"), said("the others join, and every manager has the old state and not the newest")):

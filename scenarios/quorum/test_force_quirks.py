@@ -40,7 +40,7 @@ def test_data_path_port_is_ignored(cluster: Cluster) -> None:
         port = data_path_port(survivor)
     expect(
         ("swarmkit#2932",),
-        said("the port is what it was"),
+        said("the port is unchanged"),
         holds=reply.done and port == before != OTHER_PORT,
         observed=said("{reply}; the port is {port}, was {before}", reply=reply.describe(), port=port, before=before),
     )
@@ -49,7 +49,7 @@ def test_data_path_port_is_ignored(cluster: Cluster) -> None:
 @scenario(
     id="force-with-autolock",
     revision=1,
-    title=said("A new cluster cannot be forced with auto-lock"),
+    title=said("A new cluster cannot be forced with autolock"),
     claims=("moby#36852",),
     severity="critical",
 )
@@ -64,7 +64,7 @@ def test_force_with_autolock(cluster: Cluster) -> None:
     state = settled_state(cluster, survivor)
     expect(
         ("moby#36852",),
-        said("forcing is refused for want of the key, and unlocking since it is in no swarm"),
+        said("forcing fails for lack of the key, and unlocking fails because the node is no longer in a swarm"),
         holds=forced.refused("unlock") and unlocked.refused("not part of a swarm"),
         observed=said(
             "{forced}; {unlocked}; {state}",
@@ -82,7 +82,7 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
     with phase("demote {former}, the leader", former=former):
         reply = membership.demote(former, through=other)
     require(
-        said("it is demoted, or nobody leads any more"),
+        said("the leader is demoted, or the swarm has no leader"),
         holds=reply.done or reply.refused(*LEADERLESS),
         observed=reply.describe(),
     )
@@ -95,7 +95,7 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
         forced, refused = again.done, again.refused(NO_MANAGER)
         seen.append(again.describe())
     require(
-        said("a manager leads, or a new cluster is forced, or it is refused in the words of the thread"),
+        said("a leader is elected, or forcing a new cluster succeeds or fails with the reported error"),
         holds=led or forced or refused,
         observed=in_turn(seen),
     )
@@ -123,11 +123,11 @@ def test_managers_return_after_a_forced_new_cluster(cluster: Cluster) -> None:
     survivor, *returning = cluster.led()
     make_old_state(cluster)
     engines.kill_engines(cluster, returning)
-    with phase("a new cluster without them, which goes on"):
+    with phase("force a new cluster without the other managers"):
         force_new_cluster(cluster, survivor)
         create_config(survivor.engine, "meanwhile", "made while they were away")
     mark = cluster.mark(returning)
-    with expecting(("R12",), said("none of them names another leader than {survivor}", survivor=survivor)) as seen:
+    with expecting(("R12",), said("no manager reports a leader other than {survivor}", survivor=survivor)) as seen:
         cluster.start_docker(returning)
         seen.append(quorum.stay_without_own_leader(cluster, survivor, returning))
         seen.append(elections(mark).describe())

@@ -37,7 +37,7 @@ def even(size: int) -> object:
 
 def serve_everywhere(cluster: Cluster) -> None:
     """A service with a task on every machine, and a config: what must outlive the loss."""
-    with phase("a service with a task on every machine"):
+    with phase("create a service with a task on every node"):
         make_old_state(cluster)
         services.run_everywhere(cluster, cluster.managers[0], SERVICE)
 
@@ -51,7 +51,7 @@ def divided(cluster: Cluster, lost: int) -> tuple[tuple[Machine, ...], tuple[Mac
 @scenario(
     id="loss-of-a-minority",
     revision=1,
-    title=said("A swarm bears the loss of a minority"),
+    title=said("A swarm survives the loss of a minority"),
     claims=("A1", "A16", "libnetwork#1765"),
     severity="critical",
 )
@@ -68,14 +68,19 @@ def test_loss_of_a_minority(cluster: Cluster, size: int) -> None:
     ) as seen:
         seen.append(quorum.wait_managed(cluster, staying[0]).describe())
         create_config_once_led(cluster, staying[0], "meanwhile", "made while a minority is away")
-    with expecting(("A16",), said("when they are back, every manager has what was done meanwhile")) as seen:
+    with expecting(("A16",), said("once the managers return, all have the changes made in the meantime")) as seen:
         with users.served_after(said("the minority's return"), ("A16",)):
             cluster.start_docker(gone)
         wait_everywhere(cluster, "config/meanwhile")
         seen.append(wait_alike(cluster))
 
 
-@scenario(id="even-number-bears-no-more", revision=1, title=said("An even number bears no more loss"), claims=("A1",))
+@scenario(
+    id="even-number-bears-no-more",
+    revision=1,
+    title=said("An even number of managers adds no fault tolerance"),
+    claims=("A1",),
+)
 @pytest.mark.parametrize("size", [even(4), even(6)])
 def test_even_number_bears_no_more(cluster: Cluster, size: int) -> None:
     """Four managers bear the loss of one, as three do, and six of two, as five do; half of them is too much."""
@@ -90,7 +95,8 @@ def test_even_number_bears_no_more(cluster: Cluster, size: int) -> None:
         create_config_once_led(cluster, survivor, "meanwhile", "made while a minority is away")
     engines.kill_engines(cluster, gone[-1:])
     with expecting(
-        ("A1",), said("{number} of {size} lost: nobody leads, and management is refused", number=len(gone), size=size)
+        ("A1",),
+        said("{number} of {size} lost: there is no leader, and management calls fail", number=len(gone), size=size),
     ) as seen:
         seen.append(quorum.stays_leaderless(cluster, staying))
 
@@ -112,7 +118,9 @@ def test_quorum_lost_for_a_while(cluster: Cluster) -> None:
     engines.kill_engines(cluster, gone)
     with phase("the quorum is lost"):
         quorum.wait_leaderless(cluster, staying[0])
-    with expecting(("A16",), said("when they are back the swarm manages by itself, and its service runs")) as seen:
+    with expecting(
+        ("A16",), said("once the managers return, the swarm recovers by itself and its service runs")
+    ) as seen:
         with users.served_after(said("the others are back"), ("A16",)):
             cluster.start_docker(gone)
             seen.append(quorum.wait_managed(cluster, staying[0]).describe())
@@ -121,7 +129,7 @@ def test_quorum_lost_for_a_while(cluster: Cluster) -> None:
         seen.append(services.wait_everywhere(cluster, staying[0], SERVICE))
         after = state_again(cluster.client, before)
         seen.append(wait_alike(cluster))
-    expect(("A16",), said("it has the state of before"), holds=before == after, observed=changes(before, after))
+    expect(("A16",), said("the state is unchanged"), holds=before == after, observed=changes(before, after))
 
 
 @scenario(
@@ -147,7 +155,7 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
 
     engines.lose_for_good(cluster, gone)
 
-    with expecting(("A1", "A16"), said("the survivors do not get a leader by themselves")) as seen:
+    with expecting(("A1", "A16"), said("the survivors cannot elect a leader")) as seen:
         seen.append(quorum.stays_leaderless(cluster, staying))
     replies = quorum.ask_management(survivor, "meanwhile")
     expect(
@@ -159,7 +167,7 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
     now = quorum.still_running(survivor, SERVICE)
     expect(
         ("A2",),
-        said("the survivor's task runs on"),
+        said("the survivor's task keeps running"),
         holds=now == running != (),
         observed=said(
             "containers of the task: before {before:,}, now {now:,}",
@@ -169,8 +177,8 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
     )
     if len(staying) > 1:
         left = membership.leave(staying[-1])
-        require(said("{machine} leaves by force", machine=staying[-1]), holds=left.done, observed=left.describe())
-        with expecting(("P5",), said("a manager that leaves by force does not bring the quorum back")) as seen:
+        require(said("{machine} leaves with --force", machine=staying[-1]), holds=left.done, observed=left.describe())
+        with expecting(("P5",), said("leaving with --force does not restore the quorum")) as seen:
             seen += [left.describe(), quorum.stays_leaderless(cluster, [survivor])]
 
     with expecting(("A17", "P3"), said("a new cluster forced on the survivor keeps services, tasks and data")) as seen:
@@ -189,9 +197,9 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
         holds=before == after,
         observed=changes(before, after),
     )
-    with expecting(("A17",), said("the survivor is the only manager; the others are listed, and away")) as seen:
+    with expecting(("A17",), said("the survivor is the only manager; the others are listed but unavailable")) as seen:
         seen.append(membership.wait_alone(cluster, survivor))
-    with expecting(("A17", "P3"), said("the other machines join again, and the swarm is whole and has its state")):
+    with expecting(("A17", "P3"), said("the other nodes rejoin, and the swarm has all its members and its state")):
         others = [machine for machine in cluster.managers if machine != survivor]
         cluster.start_docker(others)
         cluster.wait_engines(others)
@@ -204,7 +212,7 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
 @scenario(
     id="loss-of-the-quorum-with-a-backup",
     revision=1,
-    title=said("Loss of the quorum, and a backup"),
+    title=said("Loss of the quorum, with a backup"),
     claims=("D1", "libnetwork#1765"),
     severity="critical",
     restarts=1,
@@ -225,11 +233,11 @@ def test_loss_of_the_quorum_with_a_backup(cluster: Cluster, procedure: Procedure
     make_newest_state(cluster)
 
     engines.lose_for_good(cluster, gone)
-    with phase("{gone:,} are made anew, and get their backups", gone=gone):
+    with phase("{gone:,} are rebuilt and get their backups", gone=gone):
         cluster.on_each(Machine.wipe_engine, gone)
         cluster.wait_engines(gone)
         cluster.on_each(lambda machine: files.move(machine, ELSEWHERE, backup.directory), gone)
-    with expecting(("D1",), said("the backup has all that it takes: every manager is ready and has its state")) as seen:
+    with expecting(("D1",), said("the backup is sufficient: every manager is ready and has its state")) as seen:
         with users.served_after(said("the restore"), ("D1",)):
             procedure.restore(cluster, backup)
         cluster.wait_ready()

@@ -25,7 +25,7 @@ ALL, NOTHING = frozenset({"id", "config"}), frozenset[str]()
 @scenario(
     id="archive-by-other-paths",
     revision=1,
-    title=said("An archive is unpacked where its paths do not lead"),
+    title=said("An archive is unpacked to the wrong path"),
     claims=("R13",),
     shape=Shape(managers=1),
     severity="critical",
@@ -43,21 +43,28 @@ def test_archive_by_other_paths(cluster: Cluster, packed: str, unpacked: str) ->
     restored = _restored(cluster, packed, unpacked)
     expect(
         (),
-        said("before the engine starts, the directory is told from a backup"),
+        said("inspection detects the bad restore before Docker starts"),
         holds=not restored.unpacked.is_good,
         observed=in_turn(map(quoted, restored.unpacked.fatal), none=said("nothing is wrong with it")),
     )
     back, seen = restored.back, restored.seen
     require(
-        said("all of it is back, or nothing, or somebody is told"), holds=back in (None, NOTHING, ALL), observed=seen
+        said("everything is restored, nothing is restored, or an error is reported"),
+        holds=back in (None, NOTHING, ALL),
+        observed=seen,
     )
-    expect(("R13",), said("a new and empty swarm, and every command went well"), holds=back == NOTHING, observed=seen)
+    expect(
+        ("R13",),
+        said("every command succeeds, but the result is a new, empty swarm"),
+        holds=back == NOTHING,
+        observed=seen,
+    )
 
 
 @scenario(
     id="archive-by-the-same-paths",
     revision=1,
-    title=said("An archive is unpacked where it was packed"),
+    title=said("An archive is unpacked to its original path"),
     claims=("libnetwork#1765",),
     shape=Shape(managers=1),
     restarts=1,
@@ -68,7 +75,7 @@ def test_archive_by_the_same_paths(cluster: Cluster) -> None:
         restored = _restored(cluster, "by its name", "in the data root")
     expect(
         (),
-        said("before the engine starts, the directory is the one that was packed"),
+        said("before Docker starts, the directory matches the archived one"),
         holds=restored.unpacked.digest == restored.packed.digest,
         observed=in_turn(map(quoted, restored.unpacked.fatal), none=said("nothing is wrong with it")),
     )

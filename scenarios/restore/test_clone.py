@@ -19,7 +19,7 @@ from swarmdrill.workload import services
 @scenario(
     id="backup-tried-in-reach-of-its-swarm",
     revision=1,
-    title=said("A backup is tried on another machine, in reach of its swarm"),
+    title=said("A backup is tested on a machine that can reach the live swarm"),
     claims=("R19",),
     shape=Shape(managers=3, workers=1),
     severity="critical",
@@ -40,9 +40,9 @@ def test_backup_tried_in_reach_of_its_swarm(cluster: Cluster, procedure: Documen
         procedure.steps.delete(spare)
         procedure.steps.copy_back(spare, backup)
     disturbed, seen = Bystanders.now(cluster, cluster.managers).notice()
-    require(said("nothing happens by itself"), holds=not disturbed, observed=seen)
+    require(said("the swarm is stable before the copy starts"), holds=not disturbed, observed=seen)
     swarm = Bystanders.now(cluster, cluster.managers)
-    with phase("start it on {spare}", spare=spare):
+    with phase("start the copy on {spare}", spare=spare):
         spare.start_docker()
         if forced:
             ask_new_cluster(spare)
@@ -50,7 +50,7 @@ def test_backup_tried_in_reach_of_its_swarm(cluster: Cluster, procedure: Documen
     require(said("the copy runs"), holds=copy.says("active") or copy.says("pending"), observed=copy.describe())
     expect(
         ("R19",),
-        said("the swarm notices: a manager is listed elsewhere, tasks end, or there is an election"),
+        said("the swarm is disturbed: a manager's address changes, tasks stop, or there is an election"),
         holds=noticed,
         observed=in_turn([copy.describe(), seen]),
     )

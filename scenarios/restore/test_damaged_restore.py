@@ -69,7 +69,7 @@ def test_damaged_restore_is_recognised(
     stack.bring_up(cluster)
     backup = procedure.backup(cluster)
     stack.take_away(cluster)
-    with phase("do the damage"):
+    with phase("inject the damage"):
         damaged = damage(cluster, backup)
 
     with refused(UnfaithfulRestore) as refusal:
@@ -80,7 +80,7 @@ def test_damaged_restore_is_recognised(
     found = {finding.machine: finding.kind for finding in refusal.error.findings}
     expect(
         (),
-        said("each copy is named as what it is: {kind}", kind=kind),
+        said("each copy is classified correctly: {kind}", kind=kind),
         holds=found == expected,
         observed=of_error(refusal.error),
     )

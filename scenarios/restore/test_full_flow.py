@@ -44,7 +44,7 @@ def test_full_flow(cluster: Cluster, procedure: Procedure, tmp_path: Path) -> No
         expect_config(cluster, stack)
     with numbered("5b"):
         expect_page(cluster, stack)
-    with trace.phase("beside the document: a volume, for claim D3"):
+    with trace.phase("extra step: create a volume, for claim D3"):
         create_volume(cluster.client, VOLUME)
     backed_up = state_when_well(cluster.client)
 
@@ -55,10 +55,10 @@ def test_full_flow(cluster: Cluster, procedure: Procedure, tmp_path: Path) -> No
         stack.remove(cluster)
     with numbered("11"):
         stack.wait_gone(cluster)
-    with trace.phase("beside the document: remove the volume"):
+    with trace.phase("extra step: remove the volume"):
         remove_volume(cluster.client, VOLUME)
 
-    with expecting(("D1",), said("the stack is back and serves after every manager was restored")) as seen:
+    with expecting(("D1",), said("the stack is back and serves its page after every manager is restored")) as seen:
         with users.served_after(said("the restore"), ("D1",)):
             procedure.restore(cluster, backup)
         with numbered("17"):
@@ -70,21 +70,21 @@ def test_full_flow(cluster: Cluster, procedure: Procedure, tmp_path: Path) -> No
         restored = state_again(cluster.client, backed_up)
     expect(
         ("D1",),
-        said("everything that the swarm held is back as it was"),
+        said("every swarm object is restored unchanged"),
         holds=restored == backed_up,
         observed=changes(backed_up, restored),
     )
     left, foreign = volumes(cluster.client), backup.foreign_files()
     expect(
         ("D3",),
-        said("the backup has the swarm's own files only, and the volume is not back"),
+        said("the backup contains only swarm state, and the volume is not restored"),
         holds=VOLUME not in left and not foreign,
         observed=said("volumes: {left:,}; other files: {foreign:,}", left=left, foreign=foreign),
     )
     with numbered("20"):
         stack.remove(cluster)
         stack.wait_gone(cluster)
-    with trace.phase("beside the document: remove the service"):
+    with trace.phase("extra step: remove the service"):
         users.service.remove(cluster)
     at_last = state_again(cluster.client, at_first)
     require(

@@ -33,7 +33,7 @@ def test_restore_with_the_old_address(cluster: Cluster) -> None:
     origin, target, joining = cluster.managers[:3]
     with addresses.others(cluster, [origin], AWAY) as there:
         old = there.machine(origin.name).address
-        with phase("form the swarm anew, with {origin} at {old}", origin=origin, old=old):
+        with phase("recreate the swarm with {origin} at {old}", origin=origin, old=old):
             for machine in reversed(cluster.managers):
                 membership.leave(machine)
             form(there)
@@ -50,7 +50,7 @@ def test_restore_with_the_old_address(cluster: Cluster) -> None:
         expect(
             ("R17",),
             said(
-                "the swarm works with {joining}, since {target} has {old} as well",
+                "the swarm works with {joining}, because {target} also has {old}",
                 joining=joining,
                 target=target,
                 old=old,
@@ -61,7 +61,7 @@ def test_restore_with_the_old_address(cluster: Cluster) -> None:
     lost, answer = reached(partial(quorum.stays_leaderless, cluster, [target, joining]))
     expect(
         ("R18",),
-        said("once {target} has {old} no more, nobody leads", target=target, old=old),
+        said("once {old} is removed from {target}, there is no leader", target=target, old=old),
         holds=lost,
         observed=answer,
     )

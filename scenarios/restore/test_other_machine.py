@@ -36,7 +36,7 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
     procedure = FromOne()
     origin, target, joining = cluster.managers[:3]
     make_old_state(cluster)
-    with phase("a service"):
+    with phase("create a service"):
         services.create(origin, "keeper")
         services.wait_placed(cluster, origin, "keeper", said("runs"), lambda found: sum(found.values()) == 1)
     backup = procedure.backup(cluster)
@@ -51,7 +51,7 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
     back, answer = reached(is_of_use)
     expect(
         ("E1",),
-        said("the backup is of no use on another machine: its state is not there, or its service does not run"),
+        said("the backup is unusable on another machine: its state is missing or its service does not run"),
         holds=not back,
         observed=said("{target}, from {origin}'s backup: {answer}", target=target, origin=origin, answer=answer),
     )
@@ -59,7 +59,9 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
     listed = membership.listed_address(target)
     expect(
         ("moby#48066",),
-        said("the list has {origin}'s address, although {target}'s was advertised", origin=origin, target=target),
+        said(
+            "the node list shows {origin}'s address, although {target}'s was advertised", origin=origin, target=target
+        ),
         holds=membership.host_of(listed) == origin.address,
         observed=said("{listed}; {target} is {address}", listed=listed, target=target, address=target.address),
     )
@@ -73,14 +75,16 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
     with phase("{joining} joins as a manager", joining=joining):
         reply = membership.join_with(joining, membership.tokens(target).manager, target)
     require(
-        said("{joining} was let try", joining=joining),
+        said("{joining} was able to attempt the join", joining=joining),
         holds=reply.done or reply.refused(NOT_JOINED, *LEADERLESS),
         observed=reply.describe(),
     )
     works, answer = swarm_works_with(cluster, target, joining)
     expect(
         ("E3",),
-        said("once {joining} was told to join, nobody leads, or it is no reachable manager", joining=joining),
+        said(
+            "after {joining} tries to join, it is not a reachable manager or the swarm has no leader", joining=joining
+        ),
         holds=has_failed(cluster, reply, target, works=works),
         observed=said("{reply}; {answer}", reply=reply.describe(), answer=answer),
     )

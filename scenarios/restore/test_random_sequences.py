@@ -29,13 +29,13 @@ def test_random_sequences(
 
     found = search(stage, names, examples=drill_settings.examples, database=drill_settings.reports_dir / "sequences")
 
-    trace.observe(said("what the sequences came to"), found.describe())
+    trace.observe(said("results of the sequences"), found.describe())
     found.record_trial()
     expect(
         (), said("every sequence ends as the model allows"), holds=not found.contradiction, observed=found.describe()
     )
     require(
-        said("as many sequences as asked for"),
+        said("the requested number of sequences ran"),
         holds=found.played == drill_settings.examples,
         observed=said("{played}", played=found.played),
     )

@@ -18,7 +18,7 @@ LABELS_ONLY = "only updates to Labels are allowed"
 @scenario(
     id="deployed-again-after-a-restore",
     revision=1,
-    title=said("A stack whose page has changed since the backup is deployed after the restore"),
+    title=said("Redeploy a changed stack after a restore"),
     claims=("D1", "moby#35048", "libnetwork#1765"),
     restarts=2,
 )
@@ -31,7 +31,7 @@ def test_deployed_again_after_a_restore(cluster: Cluster, procedure: Procedure, 
     with users.served_after(said("the backup")):
         backup = procedure.backup(cluster)
     stack.take_away(cluster)
-    with phase("another page, and the stack anew"):
+    with phase("change the page and redeploy the stack"):
         write_index(tmp_path, "a newer page\n")
         stack.bring_up(cluster)
     with expecting((), said("the stack is back as it was at the backup")) as seen:

@@ -48,7 +48,7 @@ def test_restore_only_one(cluster: Cluster, procedure: Procedure, stack: Stack, 
     with expecting(
         ("D6",),
         said(
-            "every manager shows the newest state; {chosen}, the {restored}, was restored",
+            "every manager shows the newest state after {chosen}, the {restored}, is restored",
             chosen=chosen,
             restored=restored,
         ),
@@ -96,8 +96,8 @@ def test_restore_one_with_another_behind(cluster: Cluster, procedure: DocumentPr
     make_newest_state(cluster.of_machines([leader, *ahead]))
     now = logs_held.held_by(leader).last_term
     # After another election the logs could go on with different entries of one term: another experiment.
-    observed = said("term {term}, {now} now", term=term, now=now)
-    require(said("nobody was elected meanwhile"), holds=now == term, observed=observed)
+    observed = said("term {term} before, {now} now", term=term, now=now)
+    require(said("there was no election in the meantime"), holds=now == term, observed=observed)
 
     procedure.put_back(cluster, backup, only=[leader])
     with phase("start {behind:,} and {leader}, which was restored", behind=behind, leader=leader):
@@ -110,7 +110,9 @@ def test_restore_one_with_another_behind(cluster: Cluster, procedure: DocumentPr
     found = logs_held.settled(cluster)
     expect(
         ("R22",),
-        said("the newest state is gone, and {ahead:,} gets nothing more, although all are ready", ahead=ahead),
+        said(
+            "the newest state is lost and {ahead:,} stops receiving entries, although all nodes are ready", ahead=ahead
+        ),
         holds=shown == as_message(Holds.OLD) and found.fate is Fate.FROZEN,
         observed=said("every manager shows {shown}; {logs}", shown=shown, logs=found.describe()),
     )

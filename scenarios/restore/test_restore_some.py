@@ -85,7 +85,7 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
 
     mark = cluster.mark(cluster.managers)
     try:
-        with expecting(("R1",), said("a manager leads after the restore, and all are ready")) as seen:
+        with expecting(("R1",), said("a leader is elected after the restore, and all nodes are ready")) as seen:
             procedure.restore(cluster, backup, only=some)
             begun = starts.read(mark)
             cluster.wait_ready()
@@ -96,7 +96,7 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
         raise
     started_with = begun.histories(states.newest)
     require(
-        said("who was restored starts with the old state, who was not with the newest"),
+        said("restored managers start with the old state, and the others with the newest"),
         holds=started_with == {m.name: Holds.OLD if m in some else Holds.NEWEST for m in cluster.managers},
         observed=held_states.describe(started_with),
     )
@@ -114,7 +114,7 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
         said("all managers hold the same log"),
         holds=found.alike,
         observed=said(
-            "all show {shown}; by their own logs {held}; {logs}",
+            "all show {shown}; their own logs hold {held}; {logs}",
             shown=shown,
             held=held_states.describe(states.held(found.logs)),
             logs=found.describe(),
@@ -133,7 +133,7 @@ def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | in
         holds = as_message(states.in_log(found.logs[later.name]))
         expect(
             (),
-            said("{leader}, who leads then, shows what is in its own log: {holds}", leader=later.name, holds=holds),
+            said("the next leader, {leader}, shows the state in its own log: {holds}", leader=later.name, holds=holds),
             holds=later.shown == holds,
             observed=later.shown,
         )

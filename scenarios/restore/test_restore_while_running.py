@@ -60,11 +60,11 @@ def test_restore_a_follower_while_the_others_run(cluster: Cluster, procedure: Do
     with phase("another manager becomes the leader"):
         leader.stop_docker()
         leader.start_docker()
-    with expecting((), said("under another leader it starts")) as ready:
+    with expecting((), said("the manager starts after the leader changes")) as ready:
         victim.start_docker()
         cluster.wait_ready()
         ready.append(
-            said("all managers are ready; {now} leads, {before} led before", now=cluster.leader(), before=leader)
+            said("all managers are ready; the leader is {now}, and was {before}", now=cluster.leader(), before=leader)
         )
     found = logs_held.expect_newest(cluster, newest)
     allowed = begun.prediction_for_one(leader.name, victim.name)

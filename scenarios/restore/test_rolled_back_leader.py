@@ -24,7 +24,7 @@ CHANGES = 10
 @scenario(
     id="rolled-back-leader",
     revision=1,
-    title=said("The leader alone is rolled back"),
+    title=said("Only the leader is rolled back"),
     claims=("R21",),
     needs=(SNAPSHOTS,),
     severity="critical",
@@ -45,7 +45,7 @@ def test_rolled_back_leader(cluster: Cluster) -> None:
     logs_held.shared(cluster)
     chosen = cluster.leader()
 
-    with phase("roll {chosen}, the leader, back", chosen=chosen):
+    with phase("roll back the leader, {chosen}", chosen=chosen):
         roll_back(cluster, BACKUP, [chosen])
         cluster.wait_ready()
     found = logs_held.settled(cluster)
@@ -55,13 +55,13 @@ def test_rolled_back_leader(cluster: Cluster) -> None:
     trace.trial(said("{fate}; once it leads again: {state}", fate=found.fate, state=shown))
     expect(
         ("R21",),
-        said("the log of {chosen} has other entries than the others' in the same places", chosen=chosen),
+        said("{chosen}'s log differs from the others at the same indexes", chosen=chosen),
         holds=found.fate is Fate.DIVERGED,
         observed=found.describe(),
     )
     expect(
         (),
-        said("where all managers hold the same log, they show the newest state whoever leads"),
+        said("if all managers hold the same log, they show the newest state under any leader"),
         holds=shown == as_message(Holds.NEWEST) or not found.alike,
         observed=shown,
     )
@@ -74,5 +74,5 @@ def let_lead(cluster: Cluster, machine: Machine) -> None:
             return
         cluster.change_leader()
     raise ConditionNotMet(
-        said("{machine} was elected in none of {changes} changes of leader", machine=machine, changes=CHANGES)
+        said("{machine} was not elected in {changes} leader changes", machine=machine, changes=CHANGES)
     )

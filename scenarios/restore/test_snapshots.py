@@ -51,9 +51,7 @@ def test_snapshots_of_every_manager(cluster: Cluster, stack: Stack) -> None:
         seen.append(stack.wait_running(cluster))
         wait_nowhere(cluster, "config/newest")
         after = state_again(cluster.client, kept)
-    expect(
-        ("D7",), said("everything that the swarm held is as it was"), holds=after == kept, observed=changes(kept, after)
-    )
+    expect(("D7",), said("every swarm object is unchanged"), holds=after == kept, observed=changes(kept, after))
 
 
 @scenario(
@@ -82,7 +80,7 @@ def test_snapshot_of_one_follower(cluster: Cluster, stack: Stack) -> None:
         newest = logs_held.shared(cluster)
     chosen = cluster.followers()[0]
 
-    with phase("roll {chosen}, a follower, back", chosen=chosen):
+    with phase("roll back the follower {chosen}", chosen=chosen):
         roll_back(cluster, BACKUP, [chosen])
 
     with expecting(

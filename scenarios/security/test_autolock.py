@@ -40,21 +40,21 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
     replies = autolock.ask_management(restarted)
     expect(
         ("L1",),
-        said("questions and changes are refused until it is unlocked"),
+        said("reads and writes are refused until the manager is unlocked"),
         holds=all(reply.refused("unlock") for reply in replies),
         observed=said("{answer}; {replies:;}", answer=answer, replies=[reply.describe() for reply in replies]),
     )
     wrong = autolock.unlock(restarted, autolock.WRONG_KEY)
-    expect(("L1",), said("another key is refused"), holds=wrong.refused("invalid key"), observed=wrong.describe())
-    with expecting(("L1",), said("the key opens it, and it manages again")) as seen:
+    expect(("L1",), said("a wrong key is refused"), holds=wrong.refused("invalid key"), observed=wrong.describe())
+    with expecting(("L1",), said("the key unlocks the manager, and it works again")) as seen:
         seen.append(autolock.unlock(restarted, key).describe())
         autolock.wait_unlocked(cluster, [restarted])
         cluster.wait_ready()
         replies = autolock.ask_management(restarted)
         seen += [reply.describe() for reply in replies]
-        require(said("nothing is refused any more"), holds=all(reply.done for reply in replies), observed=in_turn(seen))
+        require(said("requests are accepted again"), holds=all(reply.done for reply in replies), observed=in_turn(seen))
 
-    with phase("{other} leaves for good and joins again", other=other):
+    with phase("{other} leaves the swarm and rejoins", other=other):
         membership.demote(other, through=leader).or_raise()
         membership.wait_worker(cluster, leader, other)
         membership.leave(other).or_raise()
@@ -65,9 +65,9 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
         cluster.wait_ready()
 
     told = autolock.ask_key(leader)
-    expect(("L3",), said("the key is told with a quorum"), holds=told.done, observed=told.describe())
+    expect(("L3",), said("the key can be read with a quorum"), holds=told.done, observed=told.describe())
     engines.kill_engines(cluster, [restarted, other])
-    with expecting(("L3",), said("without a quorum the key is not told")) as seen:
+    with expecting(("L3",), said("the key cannot be read without a quorum")) as seen:
         seen.append(autolock.wait_untold(cluster, leader))
 
 
@@ -87,7 +87,7 @@ def test_key_rotated_while_down(cluster: Cluster) -> None:
         autolock.wait_locked(cluster, [away])
     refused = autolock.unlock(away, new)
     expect(("L4",), said("the new key is refused"), holds=refused.refused("invalid key"), observed=refused.describe())
-    with expecting(("L4",), said("the old key opens it")) as seen:
+    with expecting(("L4",), said("the old key unlocks the manager")) as seen:
         seen.append(autolock.unlock(away, old).describe())
         autolock.wait_unlocked(cluster, [away])
         cluster.wait_ready()
@@ -134,16 +134,14 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
     wrong = autolock.unlock(cluster.managers[0], autolock.WRONG_KEY if now == then else now)
     expect(
         ("A10",),
-        said("a key that is not of the backup's time (a made-up one) is refused")
-        if now == then
-        else said("a key that is not of the backup's time (the newest) is refused"),
+        said("a made-up key is refused") if now == then else said("a key created after the backup is refused"),
         holds=wrong.refused("invalid key"),
         observed=said("{answer}; {wrong}", answer=answer, wrong=wrong.describe()),
     )
     # A10 is about the key. Users who are not served fail this scenario, and refute no claim (docs/findings.md).
     with users.served_after_unlock(said("every manager was opened")):
         with expecting(
-            ("A10",), said("the key of the backup's time opens every manager, and the old state is back")
+            ("A10",), said("the key from backup time unlocks every manager, and the old state is back")
         ) as seen:
             # All at the same time: the first one's reply comes when it has a leader, which takes a majority.
             replies = cluster.on_each(lambda machine: autolock.unlock(machine, then), cluster.managers)
@@ -158,14 +156,14 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
         (),
         said("the restored swarm has the backup's unlock key again"),
         holds=told == then,
-        observed=said("the key is the same") if told == then else said("the key is another one"),
+        observed=said("the key is the same") if told == then else said("the key is different"),
     )
 
 
 @scenario(
     id="autolock-switched-after-the-backup",
     revision=1,
-    title=said("Auto-lock is switched after the backup"),
+    title=said("Autolock is toggled after the backup"),
     claims=("A10", "A15"),
     restarts=2,
 )
@@ -192,7 +190,7 @@ def expect_open(cluster: Cluster, procedure: DocumentProcedure) -> None:
     with phase("restore every manager"):
         procedure.put_back(cluster, backup)
         cluster.start_docker()
-    with expecting((), said("no manager asks for a key: the backup was made before there was one")) as seen:
+    with expecting((), said("no manager asks for a key, because the backup predates autolock")) as seen:
         seen.append(autolock.wait_unlocked(cluster, cluster.managers))
         cluster.wait_ready()
         wait_everywhere(cluster, f"config/{BACKED_UP}")
@@ -202,9 +200,9 @@ def expect_open(cluster: Cluster, procedure: DocumentProcedure) -> None:
         ("A15",),
         said("every manager's log is encrypted with the key that it had when the backup was made"),
         holds=not changed,
-        observed=said("another key on {machines:,}", machines=changed)
+        observed=said("a different key on {machines:,}", machines=changed)
         if changed
-        else said("the same key on {machines:,}, by its digest", machines=now),
+        else said("the same key digest on {machines:,}", machines=now),
     )
 
 
@@ -219,7 +217,7 @@ def expect_locked(cluster: Cluster, procedure: DocumentProcedure) -> None:
     with phase("restore every manager"):
         procedure.put_back(cluster, backup)
         cluster.start_docker()
-    with expecting(("A10",), said("every manager asks for the key of the backup's time, and opens with it")) as seen:
+    with expecting(("A10",), said("every manager is locked and accepts the key from backup time")) as seen:
         seen.append(autolock.wait_locked(cluster, cluster.managers))
         replies = cluster.on_each(lambda machine: autolock.unlock(machine, key), cluster.managers)
         seen += [reply.describe() for reply in replies.values()]

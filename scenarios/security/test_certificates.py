@@ -35,7 +35,9 @@ def test_certificate_lifetime(cluster: Cluster) -> None:
         said("90 days by default"),
         holds=answer == timedelta(days=90) and abs(issued - answer) <= slack,
         observed=said(
-            "the swarm issues for {days} days; this one lasts {issued}", days=answer.days, issued=str(issued)
+            "the configured lifetime is {days} days; this certificate lasts {issued}",
+            days=answer.days,
+            issued=str(issued),
         ),
     )
     short, hour = (pki.set_expiry(manager, lifetime) for lifetime in (59 * MINUTE, 60 * MINUTE))
@@ -87,7 +89,7 @@ def test_snapshots_kept(cluster: Cluster, kept: int) -> None:
     """`--max-snapshots` is the number of older snapshots that stay beside the newest."""
     leader = cluster.leader()
     keep_snapshots(leader, interval=5, older=kept)
-    with phase("many changes, each a snapshot"):
+    with phase("many changes, each triggering a snapshot"):
         writes.write(leader, 60)
     with expecting(("P4",), said("the newest snapshot and {kept} older ones", kept=kept)) as seen:
         seen.append(state_directory.wait_snapshots(cluster, leader, kept + 1))
@@ -122,12 +124,12 @@ def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotate
     require(said("the tokens are new"), holds=new != old, observed=compared(said("tokens"), new == old))
 
     def restore() -> None:
-        with expecting(("E5",), said("with the backup come its join tokens and its root CA")) as seen:
+        with expecting(("E5",), said("the backup's join tokens and root CA are restored")) as seen:
             procedure.restore(cluster, backup)
             now = membership.tokens(client)
             same_root = pki.root_digest(client) == root
             seen += [compared(said("tokens"), now == old), compared(said("root CA"), same_root)]
-            require(said("both are the backup's"), holds=now == old and same_root, observed=in_turn(seen))
+            require(said("both match the backup"), holds=now == old and same_root, observed=in_turn(seen))
 
     if rotated == "tokens":
         with users.served_after(said("the restore")):
@@ -138,7 +140,7 @@ def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotate
         return
     restore()
     worker = cluster.workers[0]
-    with expecting((), said("the worker, which has a certificate of the newer root CA, is lost to the swarm")) as seen:
+    with expecting((), said("the worker cannot reconnect, because its certificate is from the newer root CA")) as seen:
         seen.append(membership.wait_lost(cluster, client, worker))
     with users.served_after(said("the worker's return")), expecting((), said("it leaves and joins again")) as seen:
         membership.leave(worker).or_raise()
@@ -149,4 +151,8 @@ def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotate
 
 def compared(what: Message, same: bool) -> Message:
     """Whether something is as it was at the backup, in words."""
-    return said("{what}: as at the backup", what=what) if same else said("{what}: not as at the backup", what=what)
+    return (
+        said("{what}: same as in the backup", what=what)
+        if same
+        else said("{what}: different from the backup", what=what)
+    )

@@ -44,7 +44,9 @@ def test_restore_after_the_certificates_expired(cluster: Cluster, procedure: Doc
         procedure.put_back(cluster, backup)
         clock.move(cluster, days=TOO_LATE)
         cluster.start_docker()
-    with expecting(("moby#24132",), said("no manager starts its swarm: each says its certificate expired")) as seen:
+    with expecting(
+        ("moby#24132",), said("swarm mode fails to start on every manager with an expired certificate error")
+    ) as seen:
         seen.append(wait_complaint(cluster, cluster.managers, "certificate"))
 
     survivor, *others = cluster.managers
@@ -52,17 +54,20 @@ def test_restore_after_the_certificates_expired(cluster: Cluster, procedure: Doc
     reply = ask_new_cluster(survivor)
     expect(
         ("moby#42660",),
-        said("a new cluster is refused as long as the engine is in a swarm that it cannot start"),
+        said("forcing a new cluster is refused while the node belongs to a swarm that cannot start"),
         holds=reply.refused("not a swarm manager"),
         observed=reply.describe(),
     )
     with phase("{survivor} forgets its swarm", survivor=survivor):
         forget_swarm(survivor)
         cluster.wait_engines([survivor])
-    with expecting(("swarmkit#1919",), said("forced from the same state it leads, and has a new certificate")) as seen:
+    with expecting(
+        ("swarmkit#1919",),
+        said("after forcing a new cluster from the same state, the manager leads and has a new certificate"),
+    ) as seen:
         force_new_cluster(cluster, survivor)
         seen.append(pki.wait_renewed(cluster, survivor, expired))
-    with expecting(("P3",), said("the swarm is whole again and has the state of the backup")) as seen:
+    with expecting(("P3",), said("the swarm has all its members again, and the backup's state")) as seen:
         with users.served_after(said("the others have joined again"), ("P3",)):
             rejoin(survivor, others)
         seen.append(stack.wait_running(cluster))

@@ -26,7 +26,7 @@ def test_allocation(cluster: Cluster, procedure: Procedure) -> None:
     The services have no tasks: addresses are handed out to them all the same, and so this needs no IPVS.
     """
     client, first = cluster.client, cluster.managers[0]
-    with phase("services on two networks and on the ingress network"):
+    with phase("create services on two networks and on the ingress network"):
         create_network(client, "mesh", "10.214.0.0/24")
         create_network(client, "store")
         for number, network in enumerate(("mesh", "store")):
@@ -34,7 +34,7 @@ def test_allocation(cluster: Cluster, procedure: Procedure) -> None:
         addresses = wait_addresses(cluster, 4)
     kept = state_of(client)
     backup = procedure.backup(cluster)
-    with phase("one service and its network go, and others come"):
+    with phase("remove one service and its network, and create others"):
         services.remove(first, "early-store")
         remove(client, "network", "store")
         create_network(client, "meanwhile")
@@ -47,11 +47,11 @@ def test_allocation(cluster: Cluster, procedure: Procedure) -> None:
         after = state_again(client, kept)
     expect(
         ("swarmkit#2656",),
-        said("networks have another id, subnet or VXLAN id"),
+        said("a network's ID, subnet or VXLAN ID has changed"),
         holds=kept.network_numbers() != after.network_numbers(),
         observed=changes(kept, after),
     )
-    with phase("services that are new after the restore, on every network and on a new one"):
+    with phase("create new services on every restored network and on a new one"):
         create_network(client, "later")
         for number, network in enumerate(("mesh", "store", "later")):
             published(first, f"late-{network}", network, 8100 + number)
@@ -59,7 +59,7 @@ def test_allocation(cluster: Cluster, procedure: Procedure) -> None:
     vxlan_ids = state_of(client).vxlan_ids()
     expect(
         ("swarmkit#2472",),
-        said("a virtual address is handed out twice, or a service has another one than before"),
+        said("a virtual IP is allocated twice, or a service's virtual IP has changed"),
         holds=not addresses.items() <= now.items() or len(set(now.values())) < len(now),
         observed=said(
             "{each:,}",
@@ -71,7 +71,7 @@ def test_allocation(cluster: Cluster, procedure: Procedure) -> None:
     )
     expect(
         ("swarmkit#2656",),
-        said("a new network has a VXLAN id that an old one has"),
+        said("a new network reuses an existing VXLAN ID"),
         holds=len(set(vxlan_ids)) < len(vxlan_ids),
         observed=said("VXLAN ids {vxlan_ids:,}", vxlan_ids=vxlan_ids),
     )

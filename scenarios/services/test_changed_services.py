@@ -24,14 +24,14 @@ READ = ("/run/secrets/password", "/settings")
 @scenario(
     id="services-changed-after-the-backup",
     revision=1,
-    title=said("Rotated, scaled, updated, rolled back after the backup"),
+    title=said("Services are changed after the backup"),
     claims=("D1", "libnetwork#1765"),
     restarts=2,
 )
 def test_services_changed_after_the_backup(cluster: Cluster, procedure: Procedure) -> None:
     """A secret and a config are replaced, a service is scaled and updated, another is rolled back: all comes undone."""
     client, first = cluster.client, cluster.managers[0]
-    with phase("services with a secret and a config, and one that was updated already"):
+    with phase("create services with a secret and a config, and one with an earlier update"):
         for number, text in (("1", OLD), ("2", NEW)):
             create_secret(client, f"password-{number}", text)
             create_config(client, f"settings-{number}", text)
@@ -66,21 +66,21 @@ def test_services_changed_after_the_backup(cluster: Cluster, procedure: Procedur
         observed=in_turn(reply.describe() for reply in (rotated, grown, rolled_back)),
     )
 
-    with expecting(("D1",), said("the services run as many tasks as at the backup")) as seen:
+    with expecting(("D1",), said("the services run as many tasks as at backup time")) as seen:
         with users.served_after(said("the restore"), ("D1",)):
             procedure.restore(cluster, backup)
         seen.append(wait_running(cluster, growing=2))
         now = state_again(client, before)
     expect(
         ("D1",),
-        said("everything is as at the backup, and so is what a rollback of a service would go back to"),
+        said("everything matches the backup, including each service's rollback spec"),
         holds=now == before,
         observed=changes(before, now),
     )
     read = read_files(cluster, "keeper", *READ)
     expect(
         ("D1",),
-        said("the service reads the secret and the config of the backup's time"),
+        said("the service reads the secret and the config from backup time"),
         holds=read == content == OLD * 2,
         observed=said("it reads {read!r}", read=read),
     )
@@ -102,12 +102,12 @@ def test_tasks_running_during_the_restore(cluster: Cluster, procedure: DocumentP
     which tasks it has: this one is not among them.
     """
     worker, first = cluster.workers[0], cluster.managers[0]
-    with phase("a service on every machine, which the backup will have"):
+    with phase("create a service on every node before the backup"):
         services.run_everywhere(cluster, first, "early")
     kept = quorum.still_running(worker, "early")
     backup = procedure.backup(cluster)
     services.wait_everywhere(cluster, first, "early")
-    with phase("a service on every machine, which the backup does not have"):
+    with phase("create a new service on every node after the backup"):
         services.run_everywhere(cluster, first, "late")
     late = quorum.still_running(worker, "late")
 
@@ -118,7 +118,7 @@ def test_tasks_running_during_the_restore(cluster: Cluster, procedure: DocumentP
         observed=said("{number} containers", number=len(services.containers(worker))),
     )
 
-    with expecting(("R7",), said("no container runs on any machine but for the tasks of the restored state")) as seen:
+    with expecting(("R7",), said("only the tasks of the restored state have running containers")) as seen:
         with phase("start all managers"):
             procedure.steps.start(cluster)
             cluster.wait_ready()
@@ -127,7 +127,7 @@ def test_tasks_running_during_the_restore(cluster: Cluster, procedure: DocumentP
     running = quorum.still_running(worker, "early")
     expect(
         ("R6",),
-        said("{worker}'s task runs in the container of before the backup", worker=worker),
+        said("{worker}'s task runs in the same container as before the backup", worker=worker),
         holds=running == kept != (),
         observed=said(
             "container {container:,}, was {before:,}",
@@ -155,7 +155,7 @@ def wait_running(cluster: Cluster, *, growing: int) -> Message:
     """Wait until the machines run as many containers of each service as they should, and none of a task of before."""
     first = cluster.managers[0]
     answer = [
-        services.wait_placed(cluster, first, name, said("{count} run", count=count), partial(_runs, count))
+        services.wait_placed(cluster, first, name, said("{count} running", count=count), partial(_runs, count))
         for name, count in (("keeper", 1), ("growing", growing), ("updated", 1))
     ]
     return in_turn([*answer, services.wait_none_unwanted(cluster, first)])

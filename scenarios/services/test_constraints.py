@@ -22,7 +22,7 @@ BY_LABEL, BY_ID, BY_NAME = "by-label", "by-id", "by-name"
 @scenario(
     id="bound-to-a-machine-that-joins-again",
     revision=1,
-    title=said("Services are bound to a machine that is lost and joins again"),
+    title=said("Services are pinned to a node that is lost and rejoins"),
     claims=("R16", "moby#31014"),
     restarts=1,
 )
@@ -31,23 +31,27 @@ def test_bound_to_a_machine_that_joins_again(cluster: Cluster) -> None:
     leader, *others = cluster.led()
     home = others[0]
     (id_,) = (node.id for node in membership.members(leader) if node.hostname == home.name)
-    with phase("services that are bound to {home} by a label, by its id, and by its name", home=home):
+    with phase("create services pinned to {home} by label, ID and hostname", home=home):
         label_node(leader.engine, home.name, LABEL, VALUE)
         services.create(leader, BY_LABEL, constraints=[f"node.labels.{LABEL}=={VALUE}"])
         services.create(leader, BY_ID, constraints=[f"node.id=={id_}"])
         services.create(leader, BY_NAME, constraints=[f"node.hostname=={home.name}"])
         for service in (BY_LABEL, BY_ID, BY_NAME):
             runs_on(cluster, leader, service, home)
-    with phase("the label goes, and comes back"):
+    with phase("remove the label and add it again"):
         unlabel_node(leader.engine, home.name, LABEL)
         services.wait_placed(cluster, leader, BY_LABEL, said("nowhere"), lambda found: not found)
         label_node(leader.engine, home.name, LABEL, VALUE)
     again, seen = reached(partial(runs_on, cluster, leader, BY_LABEL, home))
     homeless, why = (False, seen) if again else tasks.seen_homeless(cluster, leader, BY_LABEL)
-    require(said("it runs there again, or has no machine"), holds=again or homeless, observed=in_turn([seen, why]))
+    require(
+        said("the service runs there again or has no suitable node"),
+        holds=again or homeless,
+        observed=in_turn([seen, why]),
+    )
     expect(
         ("moby#31014",),
-        said("a service whose machine fits again does not come back"),
+        said("the service stays down although its node satisfies the constraint again"),
         holds=not again,
         observed=why,
     )
@@ -64,7 +68,7 @@ def test_bound_to_a_machine_that_joins_again(cluster: Cluster) -> None:
     ]
     expect(
         ("R16",),
-        said("what is bound to its name runs there again; label and id are gone, so nothing fits the others"),
+        said("the service pinned by hostname runs again; those pinned by label or ID have no suitable node"),
         holds=all(holds for holds, _ in found),
         observed=in_turn([answer for _, answer in found]),
     )

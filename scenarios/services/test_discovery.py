@@ -22,7 +22,7 @@ from swarmdrill.swarm.cluster import Cluster
 @scenario(
     id="served-after-the-restore",
     revision=1,
-    title=said("Served after the backup and after the restore"),
+    title=said("Service recovery after a backup and a restore"),
     claims=("R10", "D1", "libnetwork#1765"),
     shape=Shape(managers=3, workers=2),
     severity="critical",
@@ -45,7 +45,7 @@ def size(managers: int, workers: int) -> object:
 @scenario(
     id="served-after-the-restore-by-size",
     revision=1,
-    title=said("Served after the restore, by managers and workers"),
+    title=said("Service recovery after a restore, by swarm size"),
     claims=("R10", "D1", "libnetwork#1765"),
     restarts=2,
 )
@@ -53,7 +53,7 @@ def size(managers: int, workers: int) -> object:
 def test_served_after_the_restore_by_size(cluster: Cluster, procedure: DocumentProcedure, managers: int) -> None:
     """The same in swarms of other sizes: how long a recovery takes, and whether it is cut in two without workers."""
     require(
-        said("the swarm has as many managers as the case"),
+        said("the swarm has the requested number of managers"),
         holds=len(cluster.managers) == managers,
         observed=said("{managers:,}", managers=cluster.managers),
     )
@@ -63,7 +63,7 @@ def test_served_after_the_restore_by_size(cluster: Cluster, procedure: DocumentP
 @scenario(
     id="served-after-a-restart-of-all-machines",
     revision=1,
-    title=said("Served after managers and workers were restarted"),
+    title=said("Service recovery after restarting all nodes"),
     claims=("R11", "libnetwork#1765"),
     shape=Shape(managers=3, workers=2),
     restarts=1,
@@ -111,7 +111,7 @@ def restore_and_start_in_turn(cluster: Cluster, procedure: DocumentProcedure, ba
 @scenario(
     id="served-after-the-restore-by-order",
     revision=1,
-    title=said("Served after the restore, by the order of restarts"),
+    title=said("Service recovery after a restore, by restart order"),
     claims=("libnetwork#1765",),
     shape=Shape(managers=3, workers=2),
     restarts=2,
@@ -168,7 +168,7 @@ def expect_found_at_once(claim: str, recovery: Recovery) -> None:
     """Give the verdict on one restart: tasks find each other as soon as all of them run."""
     expect(
         (claim,),
-        said("all nodes are ready, all tasks run, and at once every machine finds each by name"),
+        said("as soon as all nodes are ready and all tasks run, every node resolves every task by name"),
         holds=recovery.found_at_once,
         observed=recovery.describe(),
     )

@@ -29,7 +29,7 @@ def test_more_than_4_mb_for_each_machine(cluster: Cluster) -> None:
     """An engine that starts, and every engine after a change of leader, is told of all its tasks at once."""
     leader, follower = cluster.led()[:2]
     names = [f"large-{number}" for number in range(1, NUMBER + 1)]
-    with phase("{number} configs of {bytes} bytes, which a service on every machine uses", number=NUMBER, bytes=BYTES):
+    with phase("create {number} configs of {bytes} bytes for a service on every node", number=NUMBER, bytes=BYTES):
         for name in names:
             create_config(leader.engine, name, "x" * BYTES)
         configs = [Mounted(name, f"/{name}") for name in names]
@@ -49,9 +49,13 @@ def test_more_than_4_mb_for_each_machine(cluster: Cluster) -> None:
     well, seen = reached(goes_on)
     complaining = who_said(mark, TOO_LARGE)
     observed = said(
-        "{seen}; engines that got too large a message: {machines:,}", seen=seen, machines=complaining or [said("none")]
+        "{seen}; nodes that received an oversized message: {machines:,}",
+        seen=seen,
+        machines=complaining or [said("none")],
     )
     require(
-        said("all goes on, or an engine got too large a message"), holds=well or bool(complaining), observed=observed
+        said("the service keeps running, or a node received an oversized message"),
+        holds=well or bool(complaining),
+        observed=observed,
     )
-    expect(("swarmkit#2733",), said("a machine is no longer told of its tasks"), holds=not well, observed=observed)
+    expect(("swarmkit#2733",), said("a node stops receiving task assignments"), holds=not well, observed=observed)

@@ -17,7 +17,7 @@ NETWORK, OWN = "shared", "own"
 @scenario(
     id="network-of-a-swarm-that-was-left",
     revision=1,
-    title=said("A swarm is left while a container that is no service's is on one of its networks"),
+    title=said("A node leaves the swarm while a standalone container uses an overlay network"),
     claims=("moby#30084",),
     shape=Shape(managers=1),
     restarts=2,
@@ -27,16 +27,18 @@ def test_network_of_a_swarm_that_was_left(cluster: Cluster, procedure: Procedure
     manager = cluster.managers[0]
     create_network(manager.engine, NETWORK, attachable=True)
     backup = procedure.backup(cluster)
-    with phase("a container on that network; then leave the swarm, and make a new one"):
+    with phase("attach a container to the network, leave the swarm and create a new one"):
         containers.start(manager, OWN, network=NETWORK)
         there = containers.runs(manager, OWN)
-        require(said("the container runs"), holds=there, observed=said("it does") if there else said("it has ended"))
+        require(
+            said("the container runs"), holds=there, observed=said("it is running") if there else said("it has exited")
+        )
         membership.leave(manager)
         form(cluster)
     left = containers.scopes(manager, NETWORK)
     expect(
         ("moby#30084",),
-        said("the network is there still, as one of the machine alone"),
+        said("the network remains as a local network"),
         holds=containers.LOCAL in left,
         observed=said("{scopes:,}", scopes=left or [said("no network of that name")]),
     )
@@ -44,7 +46,7 @@ def test_network_of_a_swarm_that_was_left(cluster: Cluster, procedure: Procedure
     restored = containers.scopes(manager, NETWORK)
     expect(
         (),
-        said("after the restore the network is there once, as the swarm's"),
+        said("after the restore the network exists once, with swarm scope"),
         holds=restored == ("swarm",),
         observed=said("{scopes:,}", scopes=restored or [said("no network of that name")]),
     )

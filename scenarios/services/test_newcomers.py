@@ -19,13 +19,13 @@ TOO_EARLY = "cannot create a swarm scoped network when swarm is not active"
 @scenario(
     id="newcomer-without-a-second-try",
     revision=1,
-    title=said("A manager joins anew, and a service's tasks are not restarted"),
+    title=said("A manager rejoins while a service has restarts disabled"),
     claims=("moby#35288",),
 )
 def test_newcomer_without_a_second_try(cluster: Cluster) -> None:
     """Its task is there before its engine takes part in the swarm's networks, and has no successor."""
     through, member = cluster.led()[:2]
-    with phase("a service with a network of its own, whose tasks are not restarted"):
+    with phase("create a service with its own network and restarts disabled"):
         create_network(through.engine, NETWORK)
         services.create(through, SERVICE, everywhere=True, networks=[NETWORK], restarted=False)
         services.wait_everywhere(cluster, through, SERVICE)
@@ -41,9 +41,7 @@ def test_newcomer_without_a_second_try(cluster: Cluster) -> None:
     served, seen = reached(lambda: services.wait_everywhere(cluster, through, SERVICE))
     error = task_errors(through, SERVICE).get(member.name, "")
     observed = in_turn([seen, error or said("no task has an error")])
-    require(
-        said("it runs a task there, or the task says why not"), holds=served or TOO_EARLY in error, observed=observed
-    )
+    require(said("a task runs on that node or reports an error"), holds=served or TOO_EARLY in error, observed=observed)
     expect(
         ("moby#35288",),
         said("{member} never runs a task of the service", member=member),

@@ -20,7 +20,7 @@ FOUND_SECONDS = 30
 @scenario(
     id="engine-crashes-before-a-task-starts",
     revision=1,
-    title=said("An engine crashes while a task waits for its start"),
+    title=said("Docker crashes while a task is waiting to start"),
     claims=("R23",),
     shape=Shape(managers=1),
     restarts=1,
@@ -31,13 +31,13 @@ def test_engine_crashes_before_a_task_starts(cluster: Cluster) -> None:
 
     def found() -> Message:
         web.wait_named(cluster, FOUND_SECONDS)
-        return said("it is found")
+        return said("the task resolves by name")
 
-    with phase("a service whose task is found by name"):
+    with phase("create a service whose task resolves by name"):
         create_network(manager.engine, web.network)
         services.create(manager, web.name, networks=[web.network], restart_delay=RESTART_DELAY)
         web.wait_whole(cluster)
-    with phase("its task fails, and the next one waits for its start"):
+    with phase("the task fails, and its replacement waits to start"):
         container = prepared.prepare_successor(cluster, manager, web.name)
     kill_engines(cluster, [manager])
     with phase("start the engine, and wait for the task"):
@@ -47,7 +47,10 @@ def test_engine_crashes_before_a_task_starts(cluster: Cluster) -> None:
     runs = prepared.running(manager, web.name)
     expect(
         ("R23",),
-        said("the container that was created runs, and is not found by name for {seconds} s", seconds=FOUND_SECONDS),
+        said(
+            "the container created before the crash runs, but does not resolve by name for {seconds} s",
+            seconds=FOUND_SECONDS,
+        ),
         # Another container runs where this one had started before the crash: such a trial says nothing.
         holds=not is_found if runs == (container,) else None,
         observed=said(
@@ -58,7 +61,7 @@ def test_engine_crashes_before_a_task_starts(cluster: Cluster) -> None:
         ),
     )
 
-    with expecting((), said("an update by force replaces it with a task that is found")) as seen:
+    with expecting((), said("a forced update replaces it with a task that resolves")) as seen:
         services.spread(manager, web.name).or_raise()
         web.wait_whole(cluster)
-        seen.append(said("it is found"))
+        seen.append(said("the task resolves by name"))

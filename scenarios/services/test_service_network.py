@@ -21,7 +21,7 @@ SHOP = Published("shop", "store", 8081)
 @scenario(
     id="service-network",
     revision=1,
-    title=said("Service network before and after"),
+    title=said("Service networking before and after a restore"),
     claims=("D1", "libnetwork#1765"),
     needs=(SERVICE_VIPS, SNAPSHOTS),
     severity="critical",
@@ -34,7 +34,7 @@ def test_service_network(cluster: Cluster, procedure: Procedure) -> None:
     machine whose engine comes back from a restart without its networks (libnetwork#1765) is rebooted before: so traffic
     is no evidence for D1, what the managers hold is.
     """
-    with phase("two services on every machine, each on a network and a port"):
+    with phase("create two services on every node, each with a network and a port"):
         WEB.create(cluster, "10.214.0.0/24")
         SHOP.create(cluster, "10.214.1.0/24")
         require_served(cluster)
@@ -52,7 +52,7 @@ def test_service_network(cluster: Cluster, procedure: Procedure) -> None:
         after = state_again(cluster.client, before)
     expect(
         ("D1",),
-        said("services, networks and their addresses are as at the backup"),
+        said("services, networks and their addresses match the backup"),
         holds=after == before,
         observed=changes(before, after),
     )
@@ -60,7 +60,7 @@ def test_service_network(cluster: Cluster, procedure: Procedure) -> None:
     with expecting((), said("VIP, ingress and overlay traffic get through on every machine")) as seen:
         seen += [WEB.wait_served(cluster), SHOP.wait_served(cluster)]
     late = Published("late", "mesh2", 8082)
-    with phase("a service that is new after the restore"):
+    with phase("create a new service after the restore"):
         late.create(cluster, "10.214.2.0/24")
     with expecting((), said("its VIP, ingress and overlay traffic get through too")) as seen:
         seen.append(late.wait_served(cluster))
@@ -71,9 +71,9 @@ def bring_back_networks(cluster: Cluster) -> None:
     stuck = without_network(cluster, (WEB, SHOP))
     expect(
         ("libnetwork#1765",),
-        said("an engine that was restarted cannot make its networks, since the interface is there already"),
+        said("after a restart, Docker cannot create its networks because the interface already exists"),
         holds=bool(stuck),
-        observed=said("tasks are rejected on {stuck:,}", stuck=stuck) if stuck else said("both services are served"),
+        observed=said("tasks are rejected on {stuck:,}", stuck=stuck) if stuck else said("both services respond"),
     )
     if stuck:
         with phase("reboot {stuck:,}", stuck=stuck):

@@ -33,7 +33,7 @@ def test_state_beyond_compose(cluster: Cluster, procedure: Procedure, stack: Sta
     The restore brings back everything as it was, the cluster itself and what the secret holds too.
     """
     client, labelled, canaries = cluster.client, cluster.managers[-1].name, Canaries()
-    with phase("make a stack, and objects by command"):
+    with phase("deploy a stack and create other objects manually"):
         stack.deploy(cluster)
         create_network(client, "backbone", "10.214.0.0/24")
         canaries.plant(cluster, networks=["backbone"])
@@ -47,7 +47,7 @@ def test_state_beyond_compose(cluster: Cluster, procedure: Procedure, stack: Sta
 
     with phase("lose the swarm: every manager leaves it"):
         cluster.on_each(lambda machine: membership.leave(machine).or_raise(), cluster.managers)
-    with phase("make a new one, and deploy from the compose file"):
+    with phase("create a new swarm and deploy the Compose file"):
         form(cluster)
         stack.deploy(cluster)
         stack.wait_running(cluster)
@@ -55,12 +55,12 @@ def test_state_beyond_compose(cluster: Cluster, procedure: Procedure, stack: Sta
     lost = BY_COMMAND - redeployed.names
     expect(
         ("D2",),
-        said("the compose file brings back neither secret nor config, service or network made by command"),
+        said("the Compose file does not recreate the manually created secret, config, service or network"),
         holds=lost == BY_COMMAND and not redeployed.has_label("zone", "north"),
-        observed=said("not back: {lost:,}", lost=sorted(lost)),
+        observed=said("not restored: {lost:,}", lost=sorted(lost)),
     )
 
-    with expecting(("D1", "D2"), said("the service made by command reads its secret and its config again")) as seen:
+    with expecting(("D1", "D2"), said("the manually created service reads its secret and its config again")) as seen:
         with users.served_after(said("the restore"), ("D1",)):
             procedure.restore(cluster, backup)
         seen.append(stack.wait_running(cluster))
@@ -68,7 +68,7 @@ def test_state_beyond_compose(cluster: Cluster, procedure: Procedure, stack: Sta
         after = state_again(client, backed_up)
     expect(
         ("D1", "D2"),
-        said("everything that the swarm held is back as it was"),
+        said("every swarm object is restored unchanged"),
         holds=after == backed_up,
         observed=changes(backed_up, after),
     )

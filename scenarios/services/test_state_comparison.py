@@ -22,7 +22,7 @@ from swarmdrill.workload.objects import label_node
 @scenario(
     id="state-comparison-sees-every-loss",
     revision=1,
-    title=said("The comparison of states sees every loss"),
+    title=said("The state comparison detects every loss"),
     shape=Shape(managers=3),
     severity="critical",
     restarts=6,
@@ -34,7 +34,7 @@ def test_state_comparison(cluster: Cluster) -> None:
     show that one has another content.
     """
     first, member = cluster.managers[0], cluster.followers()[-1]
-    with phase("make objects that have something to lose"):
+    with phase("create objects with many settings"):
         losses.type_all(first, losses.OBJECTS)
         label_node(first.engine, member.name, "zone", "north")
         services.run_everywhere(cluster, first, "everywhere")
@@ -48,19 +48,19 @@ def test_state_comparison(cluster: Cluster) -> None:
     }
     answers = []
     for kind, planted in kinds.items():
-        with phase("lose {number} things of {kind}", number=len(planted), kind=kind):
+        with phase("lose {number} settings of {kind}", number=len(planted), kind=kind):
             answers.append(reached(partial(losses.expect_named, first, losses.Loss.of_all(planted))))
-    trace.observe(said("what the comparison said"), said("{lines:lines}", lines=[answer for _, answer in answers]))
+    trace.observe(said("comparison result"), said("{lines:lines}", lines=[answer for _, answer in answers]))
     missed = [answer for named, answer in answers if not named]
     expect(
         (),
-        said("the comparison names each loss, and nothing when it is undone"),
+        said("the comparison reports each loss, and nothing once it is undone"),
         holds=not missed,
-        observed=in_turn(missed, none=said("{number} losses, each named", number=sum(map(len, kinds.values())))),
+        observed=in_turn(missed, none=said("{number} losses, all detected", number=sum(map(len, kinds.values())))),
     )
     with (
         phase("{member} is a worker for a while", member=member),
-        expecting((), said("the comparison names its role, and that it is no member of Raft")) as seen,
+        expecting((), said("the comparison reports the changed role and the lost Raft membership")) as seen,
     ):
         before = state_of(first.engine)
         membership.demote(member, through=first).or_raise()
@@ -69,15 +69,17 @@ def test_state_comparison(cluster: Cluster) -> None:
         membership.wait_worker(cluster, first, member)
         membership.promote(member, through=first).or_raise()
         losses.require_same(first, before)
-    with phase("a secret and a config of the same names hold something else"):
+    with phase("change the contents of a secret and a config, keeping their names"):
         canaries.remove(cluster)
         Canaries(text="another").plant(cluster)
         with refused(ConditionNotMet) as refusal:
             canaries.wait_intact(cluster)
-        require(said("the canaries say so"), holds=refusal.says("secret another"), observed=refusal.last_line)
+        require(
+            said("the canaries detect the change"), holds=refusal.says("secret another"), observed=refusal.last_line
+        )
     with (
         phase("rotate the root CA"),
-        expecting((), said("the comparison names the trust root, of the swarm and of each node")) as seen,
+        expecting((), said("the comparison reports the changed trust root of the swarm and of each node")) as seen,
     ):
         before = state_of(first.engine)
         pki.rotate_root(first)

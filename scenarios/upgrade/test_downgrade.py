@@ -29,25 +29,33 @@ def test_option_that_an_older_engine_does_not_know(cluster: Cluster, drill_setti
     """An engine writes a service as a whole, and has no place for what it does not know."""
     versions, manager = upgrade.back(drill_settings.engine), cluster.managers[0]
     upgrade.provide(cluster, versions.after)
-    with phase("two services with an option that is new"):
+    with phase("create two services with a new option"):
         for service in (CHANGED, UNTOUCHED):
             services.create(manager, service, oom_score=SCORE)
             known = services.oom_score(manager, service)
-            require(said("the newer engine knows it"), holds=known == SCORE, observed=said("{score}", score=known))
+            require(
+                said("the newer engine supports the option"),
+                holds=known == SCORE,
+                observed=said("{score}", score=known),
+            )
     upgrade.change_engine(cluster, cluster.managers, versions.after)
     cluster.wait_ready()
     with phase("the older engine changes one of them"):
         reply = services.update(manager, CHANGED, environment={"CHANGED": "yes"})
-        require(said("it does, and warns of nothing"), holds=reply.done and not reply.warned, observed=reply.describe())
+        require(
+            said("the update succeeds without a warning"),
+            holds=reply.done and not reply.warned,
+            observed=reply.describe(),
+        )
     upgrade.change_engine(cluster, cluster.managers, versions.before)
     cluster.wait_ready()
     changed, untouched = services.oom_score(manager, CHANGED), services.oom_score(manager, UNTOUCHED)
     expect(
         ("R20",),
-        said("back on the newer engine that service is without the option, and the other one has it"),
+        said("back on the newer engine, only the updated service has lost the option"),
         holds=(changed, untouched) == (0, SCORE),
         observed=said(
-            "{versions} and back: {changed}, and {untouched} where nothing was changed",
+            "{versions} and back: {changed} in the updated service, {untouched} in the other",
             versions=versions.describe(),
             changed=changed,
             untouched=untouched,

@@ -33,7 +33,7 @@ def test_leader_upgraded_first(cluster: Cluster, drill_settings: Settings) -> No
     after = membership.members(leader)
     expect(
         ("moby#46167",),
-        said("a node is listed with the id of another one"),
+        said("a node is listed with another node's ID"),
         holds=any(before.get(node.id, node.hostname) != node.hostname for node in after),
         observed=in_turn([versions.describe(), describe_members(after)]),
     )

@@ -24,7 +24,7 @@ STRICT_SINCE = 25
 @scenario(
     id="subnet-with-host-bits",
     revision=1,
-    title=said("A network whose subnet is written as an address is upgraded"),
+    title=said("Upgrade with a network whose subnet has host bits set"),
     claims=("moby#47331",),
     needs=(ENGINE_CHANGE,),
     shape=Shape(
@@ -46,5 +46,5 @@ def test_subnet_with_host_bits(cluster: Cluster, drill_settings: Settings) -> No
     errors = task_errors(manager, SERVICE).values()
     observed = in_turn([versions.describe(), seen, *errors])
     refused = any(SUBNET in error for error in errors)
-    require(said("a task runs on it, or says that its subnet is no good"), holds=runs or refused, observed=observed)
-    expect(("moby#47331",), said("no task runs on it any more"), holds=not runs, observed=observed)
+    require(said("a task runs on the network or reports an invalid subnet"), holds=runs or refused, observed=observed)
+    expect(("moby#47331",), said("tasks no longer run on the network"), holds=not runs, observed=observed)

@@ -70,7 +70,7 @@ def test_backup_of_another_version(
         (),
         said("every copy has a snapshot of the log"),
         holds=len(with_snapshots) == len(cluster.managers),
-        observed=said("{machines:,} have one", machines=with_snapshots),
+        observed=said("{machines:,} have a snapshot", machines=with_snapshots),
     )
 
     @crash_is_an_answer()
@@ -78,7 +78,7 @@ def test_backup_of_another_version(
         upgrade.change_engine(cluster, cluster.managers, versions.after)
         cluster.wait_ready()
         stack.take_away(cluster)
-        return said("the swarm goes on with {version}", version=versions.after)
+        return said("the swarm goes on running with {version}", version=versions.after)
 
     @crash_is_an_answer()
     def restore() -> Message:
@@ -88,14 +88,14 @@ def test_backup_of_another_version(
         require(said("users are served"), holds=recovery.is_served, observed=recovery.describe())
         stack.wait_running(cluster)
         now = state_again(cluster.client, kept, of_any_version)
-        require(said("everything is as at the backup"), holds=now == kept, observed=changes(kept, now))
+        require(said("everything matches the backup"), holds=now == kept, observed=changes(kept, now))
         return said("the stack runs on every manager; {changes}", changes=changes(kept, now))
 
     went_on, before = vouched(reached(go_on))
     restored, after = vouched(reached(restore))
     expect(
         ("E4",),
-        said("{before}'s backup does not come back on {after}", before=versions.before, after=versions.after),
+        said("a backup from {before} cannot be restored on {after}", before=versions.before, after=versions.after),
         # A stack that may never have been removed does not show that the backup came back.
         holds=None if restored and not went_on else not restored,
         observed=said(
@@ -104,7 +104,7 @@ def test_backup_of_another_version(
     )
     expect(
         (),
-        said("the swarm goes on when {versions} is changed", versions=versions.describe()),
+        said("the swarm keeps working after the change from {versions}", versions=versions.describe()),
         holds=went_on,
         observed=before,
     )
@@ -136,7 +136,7 @@ def test_rolling_upgrade(cluster: Cluster, drill_settings: Settings) -> None:
     versions = upgrade.to_newest(drill_settings.engine)
     upgrade.provide(cluster, versions.after)
     leader = cluster.leader()
-    with phase("a replicated and a global service, and one with a published port"):
+    with phase("create a replicated service, a global service and one with a published port"):
         services.create(leader, REPLICATED, replicas=len(cluster.managers))
         services.create(leader, GLOBAL, everywhere=True)
         services.create(leader, PUBLISHED, everywhere=True, port=8080)
@@ -153,7 +153,7 @@ def test_rolling_upgrade(cluster: Cluster, drill_settings: Settings) -> None:
         with expecting((), said("every service has its tasks")) as seen:
             seen.append(run_as_they_should(cluster))
         now = state_again(machine.engine, kept, of_any_version)
-        expect((), said("everything that the swarm holds is as before"), holds=now == kept, observed=changes(kept, now))
+        expect((), said("all swarm objects are unchanged"), holds=now == kept, observed=changes(kept, now))
     expect(
         ("moby#36712",),
         said("a manager does not come back, or the others have no leader for more than {limit:.0f} s", limit=limit),
@@ -195,7 +195,7 @@ def run_as_they_should(cluster: Cluster) -> Message:
 
     return in_turn(
         [
-            runs(REPLICATED, said("{number} in all", number=replicas), lambda found: sum(found.values()) == replicas),
+            runs(REPLICATED, said("{number} in total", number=replicas), lambda found: sum(found.values()) == replicas),
             *(
                 runs(name, said("on every machine"), lambda found: len(found) == machines)
                 for name in (GLOBAL, PUBLISHED)

@@ -36,7 +36,7 @@ def test_wrong_model(cluster: Cluster, drill_settings: Settings, tmp_path: Path)
 
     found = search(stage, names, examples=drill_settings.examples, model=newest_wins, tries=6)
 
-    trace.observe(said("what the sequences came to"), found.describe())
+    trace.observe(said("results of the sequences"), found.describe())
     assert found.contradiction, found.describe()
     steps = found.contradiction.split(": ")[0].split("; ")
     assert [step.split(" manager")[0].split(" (")[0] for step in steps] == SHORTEST, found.describe()

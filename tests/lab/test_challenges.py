@@ -37,12 +37,12 @@ def test_a_team_mends_what_broke_and_is_told_when(product: Product, tmp_path: Pa
     reports = f"--reports-dir={tmp_path / 'days'}"
     day = product.start("gameday", f"--seed={seed}", "--minutes=10", "--lang=en", f"--state-dir={state}", reports)
     day.wait_until((lab / "challenge.json").exists, "a fault")
-    assert "manager3" not in day.text().partition("the team enters")[2]
+    assert "manager3" not in day.text().partition("log in with")[2]
     looked = product.swarmdrill("ssh", "--lang=en", f"--state-dir={state}", "--", "docker ps")
-    assert "kept for the debrief" in looked.stderr
+    assert "recorded for the debrief" in looked.stderr
     assert product.swarmdrill("challenge", "solve", f"--state-dir={state}").returncode == 0
     assert day.wait() == 0, day.text()
-    assert re.search(r"\nmended after \d+ s\n", day.text()), day.text()
+    assert re.search(r"\nrepaired after \d+ s\n", day.text()), day.text()
     assert re.search(r"\n[1-9]\d* of \d+ requests failed\n", day.text()), day.text()
     assert re.search(r"\nall users were served again after \d+ s\n", day.text()), day.text()
     assert re.search(r"\nnoticed after \d+ s: docker ps\n", day.text()), day.text()
@@ -54,7 +54,7 @@ def test_a_team_mends_what_broke_and_is_told_when(product: Product, tmp_path: Pa
 
 @pytest.mark.nightly
 @pytest.mark.parametrize(
-    ("words", "text"), [(["gameday"], "the team enters"), (["challenge", "start", "missing-manager"], "✓ boot")]
+    ("words", "text"), [(["gameday"], "log in with"), (["challenge", "start", "missing-manager"], "✓ boot")]
 )
 def test_the_next_command_removes_what_a_kill_left(
     product: Product, tmp_path: Path, words: list[str], text: str
@@ -81,14 +81,14 @@ def test_a_trainee_is_led_through_one(product: Product, tmp_path: Path) -> None:
 
     assert challenge("check") == (
         2,
-        "swarmdrill: no challenge was begun here; `swarmdrill challenge list` names them\n",
+        "swarmdrill: no challenge has been started; see `swarmdrill challenge list`\n",
     )
     status, said = challenge("start", "missing-manager")
-    assert (status, "manager3 was booted anew last night" in said) == (0, True), said
+    assert (status, "manager3 was rebooted last night" in said) == (0, True), said
     status, said = challenge("check")
     assert status == 1
-    assert "manager1  well\n" in said
-    assert "manager3  docker does not run" in said
+    assert "manager1  healthy\n" in said
+    assert "manager3  Docker is not running" in said
     assert said.endswith("not solved yet\n")
     hints = [challenge("hint")[1] for _ in range(4)]
     assert len(set(hints)) == 3, "the last one is told again"
@@ -125,13 +125,13 @@ def test_check_answers_within_five_seconds_and_changes_nothing(product: Product,
     try:
         assert product.swarmdrill("challenge", "start", "drained-nodes", state).returncode == 0
         assert product.swarmdrill("challenge", "solve", state).returncode == 0
-        measure("solved", 0, "solved, after")
+        measure("solved", 0, "solved in")
         for machine in ("manager1", "manager2", "manager3"):
             assert on(machine, "iptables -I INPUT ! -i lo -p tcp --dport 2377 -j DROP") == 0
         measure("all run, nobody leads", 4, "no manager names a leader: nothing can be changed")
         for machine in ("manager2", "manager3"):
             assert on(machine, "systemctl kill --signal=KILL docker.service") == 0
-        measure("quorum lost", 1, "1 of 3 managers take part")
+        measure("quorum lost", 1, "1 of 3 managers are active")
         assert on("manager2", "pgrep -x dockerd") == 1, "its socket would start it for whoever asks there"
         assert on("manager3", "iptables -I INPUT -p tcp --syn --dport 22 -j REJECT") == 0
         assert check()[0] == 3

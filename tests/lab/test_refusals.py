@@ -19,12 +19,12 @@ from swarmdrill.machines.lab import Lab
     [
         (["--provider=cloud"], "--provider 'cloud': choose one of"),
         (["--engine=19.03"], "'19.03' is in no catalogue; choose one of"),
-        (["--managers=0"], "--managers '0': a swarm here has 1, 3, 5 or 7 managers"),
-        (["--managers=2"], "or say --even-managers"),
+        (["--managers=0"], "--managers '0': a lab has 1, 3, 5 or 7 managers"),
+        (["--managers=2"], "or set --even-managers"),
         (["--managers=many"], "--managers 'many': is not a number"),
         (["--reports-dir=/dev/null/reports"], "--reports-dir /dev/null/reports"),
         (["--subnet=192.0.2.0/30"], "must be a private /24"),
-        (["--reuse", "-n", "2"], "--reuse has one lab"),
+        (["--reuse", "-n", "2"], "--reuse uses a single lab"),
     ],
     ids=lambda value: " ".join(value) if isinstance(value, list) else "",
 )

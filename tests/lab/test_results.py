@@ -53,7 +53,7 @@ def test_managers_that_hold_something_else_than_their_backups_fail(product: Prod
     assert run.wait() == 1
     text = run.text()
     assert re.search(r"=+ 1 failed in", text), text
-    for difference in ("config/before is not there", "secret/since is in no backup"):
+    for difference in ("config/before is missing", "secret/since is not in any backup"):
         assert difference in text, text
 
 
@@ -91,7 +91,7 @@ def test_a_failed_scenario_is_paused_and_exported(product: Product, tmp_path: Pa
     secrets_file = tmp_path / "secrets.json"
     options = "--pause=failed", "--export=failed", "--managers=3", "--workers=0"
     run = product.drill_at_a_terminal(str(DRILLS / "test_leaking.py"), *options, SECRETS_FILE=str(secrets_file))
-    run.wait_until(lambda: "Enter goes on" in run.text(), "the pause")
+    run.wait_until(lambda: "press Enter to continue" in run.text(), "the pause")
     secrets = json.loads(secrets_file.read_text())
     lab = f"run-{run.children()[0]}"
     assert len(leftovers(lab)["machines"]) == 3

@@ -88,7 +88,7 @@ def test_a_claim_of_their_own_is_known_wherever_pytest_is_called(theirs: Install
         assert (status, "test_later_config_is_gone" in said) == (0, True), said
     (drills / "claims.toml").write_text(CLAIMS.replace("OURS-1", "D1"), encoding="utf-8")
     status, said = pytest_(theirs, "drills", "--collect-only")
-    assert (status, "swarmdrill has that already" in said) == (pytest.ExitCode.USAGE_ERROR, True), said
+    assert (status, "that name is built in" in said) == (pytest.ExitCode.USAGE_ERROR, True), said
 
 
 def test_the_verb_claims_shows_both(theirs: Installed) -> None:

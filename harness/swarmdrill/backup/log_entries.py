@@ -175,5 +175,5 @@ class _Log:
                 place = 0
             del self.entries[max(place, 0) :]
         if len(self.entries) >= _MOST_ENTRIES:
-            raise ValueError(f"it has more than {_MOST_ENTRIES} entries, which is no manager's log")
+            raise ValueError(f"it has more than {_MOST_ENTRIES} entries, too many for a manager's log")
         self.entries.append(entry)

@@ -69,16 +69,16 @@ def classify(
     """
     original = backups[machine]
     if restored == original:
-        return CopyFinding(machine, CopyKind.FAITHFUL, said("{number} files equal the backup", number=len(restored)))
+        return CopyFinding(machine, CopyKind.FAITHFUL, said("{number} files match the backup", number=len(restored)))
     for other, manifest in backups.items():
         if other != machine and _identity(restored) and _identity(restored) == _identity(manifest):
             return CopyFinding(
-                machine, CopyKind.SWAPPED, said("the node certificate is that of {machine}'s backup", machine=other)
+                machine, CopyKind.SWAPPED, said("the node certificate comes from {machine}'s backup", machine=other)
             )
     inside = {path for path in restored if path.startswith(f"{nested_as}/")}
     if inside and {path.removeprefix(f"{nested_as}/") for path in inside} >= set(original):
         return CopyFinding(
-            machine, CopyKind.NESTED, said("the backup lies in {name}/ inside an older state directory", name=nested_as)
+            machine, CopyKind.NESTED, said("the backup is in {name}/ inside an older state directory", name=nested_as)
         )
     damaged = sorted(path for path in original if path in backup_now and backup_now[path] != original[path])
     lost = sorted(set(original) - set(backup_now))
@@ -111,7 +111,7 @@ def classify(
             ),
         )
     return CopyFinding(
-        machine, CopyKind.STALE, said("not from the backup, which is intact: {paths:,}", paths=differing)
+        machine, CopyKind.STALE, said("the backup is intact, but there are extra files: {paths:,}", paths=differing)
     )
 
 

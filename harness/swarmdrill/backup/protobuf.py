@@ -162,7 +162,7 @@ def parse(name: str, content: bytes) -> Any:
     try:
         return _CLASSES[name].FromString(content)
     except DecodeError as problem:
-        raise NoMessage(f"these bytes are no {name}") from problem
+        raise NoMessage(f"these bytes are not a valid {name}") from problem
 
 
 def message_classes(messages: Mapping[str, Mapping[str, tuple[int, str]]]) -> dict[str, Any]:

@@ -163,7 +163,7 @@ class Segment:
 
     def _number(self, part: str) -> int:
         if not (found := _NAME.fullmatch(self.name)):
-            raise DamagedLog(self.name, 0, "this is no name of a segment")
+            raise DamagedLog(self.name, 0, "invalid segment name")
         return int(found[part], 16)
 
 
@@ -221,7 +221,7 @@ class RecordReader:
                 try:
                     record = self._record(segment, frame, held[: frame.size])
                 except NoMessage as error:
-                    problem = f"this is no record: {error}"
+                    problem = f"invalid record: {error}"
                 except _WrongChecksum:
                     problem = "the checksum is wrong"
             if not problem:

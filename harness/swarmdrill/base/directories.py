@@ -37,8 +37,8 @@ def claim_state(directory: Path) -> None:
         if contents(directory) and not is_state(directory):
             raise UsageProblem(
                 said(
-                    "{directory} has files that are not swarmdrill's: give a --state-dir that is new or empty; where "
-                    "an older swarmdrill made it, and all in it may go, run `touch {mark}`",
+                    "{directory} contains files that swarmdrill did not create: use a new or empty --state-dir. If "
+                    "an older swarmdrill created it and its contents may be deleted, run `touch {mark}`",
                     directory=directory,
                     mark=shlex.quote(str(directory / STATE_MARK)),
                 )
@@ -46,7 +46,7 @@ def claim_state(directory: Path) -> None:
         (directory / STATE_MARK).write_text(_STATE_TEXT, encoding="ascii")
     except OSError as problem:
         raise UsageProblem(
-            said("no state can be kept in {directory}: {problem}", directory=directory, problem=problem)
+            said("cannot use {directory} as the work directory: {problem}", directory=directory, problem=problem)
         ) from None
 
 
@@ -88,7 +88,7 @@ def own_directory(path: Path, mode: int) -> None:
         path.mkdir(mode=mode)
     found = path.lstat()
     if found.st_uid != os.geteuid() or not stat.S_ISDIR(found.st_mode) or found.st_mode & 0o022:
-        raise LabBroken(said("{path} was made by somebody else: remove it", path=path))
+        raise LabBroken(said("{path} was created by another user: remove it", path=path))
 
 
 @contextmanager

@@ -154,7 +154,7 @@ class Waiting(Event):
 
     @property
     def message(self) -> Message:
-        return said("waiting for {what}: {why}, {elapsed:.0f} s", what=self.what, why=self.why, elapsed=self.elapsed)
+        return said("waiting until {what}: {why}, {elapsed:.0f} s", what=self.what, why=self.why, elapsed=self.elapsed)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -284,7 +284,7 @@ class Looked(Event):
 
     @property
     def message(self) -> Message:
-        return said("a look at {machine}", machine=self.machine)
+        return said("sample of {machine}", machine=self.machine)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -295,7 +295,7 @@ class LooksBegan(Event):
 
     @property
     def message(self) -> Message:
-        return said("a look at {machine}", machine=self.machines)
+        return said("sample of {machine}", machine=self.machines)
 
 
 Subscriber = Callable[[Event], None]

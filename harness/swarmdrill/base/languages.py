@@ -13,6 +13,7 @@ from pathlib import Path
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import ENGLISH, Lists, Message, Value, formatted, said
+from swarmdrill.base.wording import current_wording
 
 LOCALE = Path(__file__).parents[1] / "locale"
 DOMAIN = "swarmdrill"
@@ -70,21 +71,26 @@ def chosen(language: str | None) -> str:
 
 
 def translated(message: Message | str, language: str) -> str:
-    """The sentence in that language; a plain text as it is.
+    """The sentence in that language and in its current wording; a plain text as it is.
 
     In Japanese, Docker's ellipsis becomes three dots: terminals there draw it one or two columns wide, as they like.
     """
-    if not message or language == "en":
-        return str(message)
-    if isinstance(message, Message):
+    if message and isinstance(message, Message):
         args = {name: _value(value, language) for name, value in message.args.items()}
-        message = formatted(_catalogue(language).gettext(message.key), args, _LISTS[language])
-    return str(message).replace("…", "...")
+        message = formatted(_template(message.key, language), args, _LISTS[language])
+    return str(message) if language == "en" else str(message).replace("…", "...")
 
 
 def localized(message: Message | str) -> str:
     """The sentence in the language that is `spoken`: for what a person reads, never for what is stored."""
     return translated(message, spoken())
+
+
+def _template(key: str, language: str) -> str:
+    if language == "en":
+        return current_wording(key)
+    translate = _catalogue(language).gettext
+    return found if (found := translate(key)) != key else translate(current_wording(key))
 
 
 def _value(value: Value, language: str) -> Value:

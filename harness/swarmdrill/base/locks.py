@@ -44,7 +44,7 @@ def held(path: Path, what: Message, purpose: Purpose = Purpose.USE) -> Iterator[
                 file.seek(0)
                 raise UsageProblem(
                     said(
-                        "{what} is in use by process {process}: wait for it, or end that process",
+                        "{what} is in use by process {process}: wait for that process or stop it",
                         what=what,
                         process=file.read().strip() or "unknown",
                     )
@@ -122,7 +122,7 @@ def one_of(directory: Path, places: int, what: Message, *, timeout: float) -> It
 def _is_among_first(directory: Path, places: int, own: int) -> Answer[None]:
     """Fewer than `places` places are held before the place `own`."""
     before = sum(number < own for number in places_in(directory))
-    return Done(None) if before < places else NotYet(said("{number} others came first", number=before))
+    return Done(None) if before < places else NotYet(said("{number} ahead in the queue", number=before))
 
 
 @contextmanager
@@ -167,7 +167,7 @@ def _opened(path: Path, what: Message) -> IO[str]:
         return path.open("a+")
     except PermissionError:
         raise UsageProblem(
-            said("{what} belongs to {owner}: only that user can have it", what=what, owner=path.parent.owner())
+            said("{what} belongs to {owner}: only that user can use it", what=what, owner=path.parent.owner())
         ) from None
 
 

@@ -190,7 +190,7 @@ def _value(argument: Argument) -> Value:
         return tuple(_value(one) for one in argument)
     if isinstance(argument, Named):
         return str(argument.name)
-    raise TypeError(f"no argument of a message: {argument!r}")
+    raise TypeError(f"unsupported message argument: {argument!r}")
 
 
 def _redacted(value: Value) -> Value:

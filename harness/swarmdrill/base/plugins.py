@@ -38,7 +38,7 @@ def found(group: str) -> Mapping[str, "EntryPoint"]:
         if other.value != point.value:
             raise UsageProblem(
                 said(
-                    "{group}: {name} is both {one} and {other}: uninstall one of the two packages",
+                    "{group}: {name} is defined by both {one} and {other}: uninstall one of the two packages",
                     group=group,
                     name=point.name,
                     one=other.value,
@@ -57,7 +57,7 @@ def load(group: str, name: str) -> object:
     points = found(group)
     if name not in points:
         raise UsageProblem(
-            said("{group}: there is no {name}; there are {names:,}", group=group, name=name, names=sorted(points))
+            said("{group}: {name} not found; available: {names:,}", group=group, name=name, names=sorted(points))
         )
     try:
         return points[name].load()

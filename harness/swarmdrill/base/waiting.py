@@ -94,7 +94,7 @@ def stays(what: Message, condition: Condition[Message], *, seconds: float, clock
             if not isinstance(answer, Done):
                 raise ConditionNotMet(
                     said(
-                        "not any more: {what} after {elapsed:.1f} s; last seen: {why}",
+                        "no longer true after {elapsed:.1f} s: {what}; last seen: {why}",
                         what=what,
                         why=answer.why,
                         elapsed=elapsed,
@@ -102,7 +102,7 @@ def stays(what: Message, condition: Condition[Message], *, seconds: float, clock
                 )
             if elapsed >= seconds:
                 return said(
-                    "{seen}; asked {times} times in {elapsed:.0f} s",
+                    "{seen}; checked {times} times in {elapsed:.0f} s",
                     seen=as_message(answer.value),
                     times=asked,
                     elapsed=elapsed,
@@ -136,7 +136,7 @@ def _poll(what: Message, condition: Condition[T], timeout: float, last_words: Ca
         if isinstance(answer, Never):
             raise ConditionNotMet(
                 said(
-                    "{what} can no longer happen after {elapsed:.1f} s; last seen: {why}",
+                    "stopped waiting until {what} after {elapsed:.1f} s, because it can no longer happen: {why}",
                     what=what,
                     why=answer.why,
                     elapsed=elapsed,
@@ -146,7 +146,7 @@ def _poll(what: Message, condition: Condition[T], timeout: float, last_words: Ca
         if elapsed >= timeout:
             raise ConditionNotMet(
                 said(
-                    "timed out: {what} after {elapsed:.1f} s; last seen: {why}",
+                    "timed out waiting until {what} ({elapsed:.1f} s); last seen: {why}",
                     what=what,
                     why=answer.why,
                     elapsed=elapsed,

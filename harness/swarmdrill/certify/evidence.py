@@ -25,8 +25,8 @@ _Lines = Sequence[tuple[str, Message]]
 _WATCHED = {
     "up": said("docker runs"),
     "down": said("docker does not run"),
-    "crashed": said("the machine has booted, and was not shut down before"),
-    "hot": said("the state directory is read while docker runs"),
+    "crashed": said("the node booted after an unclean shutdown"),
+    "hot": said("the state directory is read while Docker is running"),
     "cold": said("the state directory is read while docker is stopped"),
 }
 
@@ -80,7 +80,10 @@ class Evidence:
             for name, copy in taken.copies.items():
                 for file in copy.files:
                     text = said(
-                        "{path}, {size} bytes, of {time}", path=file.path, size=file.size, time=_time(file.changed)
+                        "{path}, {size} bytes, modified {time}",
+                        path=file.path,
+                        size=file.size,
+                        time=_time(file.changed),
                     )
                     yield name, text
             yield "", said("the last backup began at {time}", time=_time(taken.began))

@@ -54,7 +54,7 @@ def carry_out(order: Order, disaster: Disaster, cluster: Cluster, client: Machin
 
 def _bring_back(course: Course, disaster: Disaster) -> Costs:
     """The disaster, the user's restore, and the judge."""
-    since, what = course.backups[-1].began, said("a change is made that the backup can lack")
+    since, what = course.backups[-1].began, said("a write succeeds after the backup began")
     course.cast.cluster.wait(what, partial(course.pulse.marked_since, since), seconds=MARKED_SECONDS)
     before, struck = known(course), time.time()
     course.struck = True
@@ -73,7 +73,7 @@ def _bring_back(course: Course, disaster: Disaster) -> Costs:
 
 def _blame(course: Course, problem: ConditionNotMet | LabBroken) -> None:
     """Record why the drill cannot continue. The findings so far are kept."""
-    stopped = said("the drill could not go on: {why}", why=first_line_of(problem))
+    stopped = said("the drill could not continue: {why}", why=first_line_of(problem))
     runs = [run for run in course.steps.runs if run.phase != "prepare"]
     if course.struck and course.way_back is None:
         course.doubts.append(stopped)  # the disaster failed, not the procedure
@@ -82,8 +82,7 @@ def _blame(course: Course, problem: ConditionNotMet | LabBroken) -> None:
     last = {run.machine: run.step.run for run in runs if run.result.cut_off}
     cut_off = {name: line for name, line in last.items() if not _is_reached(course.cast.everybody, name)}
     course.found += [
-        Reason(Cause.NODES_LOST, said("nobody reaches it since `{line}`", line=line), name)
-        for name, line in cut_off.items()
+        Reason(Cause.NODES_LOST, said("unreachable since `{line}`", line=line), name) for name, line in cut_off.items()
     ]
     reached = cluster.of_machines([machine for machine in cluster.machines if machine.name not in cut_off])
     if not cut_off and isinstance(problem, ConditionNotMet) and runs and not leader_of(reached):

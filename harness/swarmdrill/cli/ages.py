@@ -19,6 +19,8 @@ def read_time(option: str, text: str, units: str, examples: str) -> timedelta:  
     seconds = parse_seconds(text)
     if seconds is None or seconds > _MAX_SECONDS:
         raise UsageProblem(
-            said("{option} {text!r}: a time is written as {examples}", option=option, text=text, examples=examples)
+            said(
+                "{option} {text!r}: expected a duration such as {examples}", option=option, text=text, examples=examples
+            )
         )
     return timedelta(seconds=seconds)

@@ -19,7 +19,7 @@ def with_engine(settings: Settings, arguments: argparse.Namespace) -> Settings:
     """The settings with the engine that `--engine-from` and `--base` come to. Raises UsageProblem."""
     files, base = arguments.engine_from, arguments.base
     if files and arguments.engine:
-        raise UsageProblem(said("say --engine or --engine-from, not both"))
+        raise UsageProblem(said("use --engine or --engine-from, not both"))
     if not files and not base:
         return settings
     name = _adopted(places.meant(files) if files else settings.engine, base or "", settings)

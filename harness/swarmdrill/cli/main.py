@@ -162,7 +162,11 @@ def _run(words: list[str]) -> int:
     if name and not verb:
         there = [known for known, each in VERBS.items() if each.help]
         raise UsageProblem(
-            said("there is no command '{name}'; there are {there:,}; options go after it", name=name, there=there)
+            said(
+                "unknown command '{name}'; choose from {there:,}, and put options after the command",
+                name=name,
+                there=there,
+            )
         )
     module = import_module(f"swarmdrill.cli.{verb.module}") if verb else None
     command: list[str] = []

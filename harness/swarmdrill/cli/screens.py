@@ -23,7 +23,7 @@ def add_serve(parser: argparse.ArgumentParser) -> None:
         type=int,
         nargs="?",
         const=PORT,
-        help=said("show the screen in browsers of this computer (port {port})", port=PORT),
+        help=said("serve the view to browsers on this computer (port {port})", port=PORT),
     )
     parser.add_argument("--served", action="store_true", help=argparse.SUPPRESS)
 
@@ -39,7 +39,7 @@ def require_screen() -> None:
     columns, lines = shutil.get_terminal_size()
     if is_terminal() and (columns < COLUMNS or lines < LINES):
         size, least = f"{columns}x{lines}", f"{COLUMNS}x{LINES}"
-        raise UsageProblem(said("this terminal is {size}; the screen needs {least} at least", size=size, least=least))
+        raise UsageProblem(said("this terminal is {size}; the view needs at least {least}", size=size, least=least))
 
 
 def serve(port: int, words: Sequence[str]) -> ExitStatus:
@@ -48,11 +48,11 @@ def serve(port: int, words: Sequence[str]) -> ExitStatus:
     from textual_serve.server import Server  # noqa: PLC0415  (an extra)
 
     if not 0 < port < 2**16:
-        raise UsageProblem(said("--serve {port}: say a port from 1 to 65535", port=port))
+        raise UsageProblem(said("--serve {port}: expected a port from 1 to 65535", port=port))
     try:
         socket.create_server((HOST, port)).close()
     except OSError:
-        raise UsageProblem(said("--serve {port}: that port is in use or reserved; say another", port=port)) from None
+        raise UsageProblem(said("--serve {port}: that port is in use or reserved; choose another", port=port)) from None
     again = shlex.join([sys.executable, "-m", "swarmdrill", *words, "--served"])
     Server(again, host=HOST, port=port, title="swarmdrill").serve()
     return ExitStatus.GOOD

@@ -66,7 +66,7 @@ def add_lab(parser: argparse.ArgumentParser, *, boots: bool, shown: Collection[s
         group.add_argument(
             "--base",
             metavar="IMAGE",
-            help=said("build the machines from an image of Debian (debian:13), without mmdebstrap"),
+            help=said("build the nodes from a Debian image (debian:13) instead of with mmdebstrap"),
         )
 
 

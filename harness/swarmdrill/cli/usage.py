@@ -58,7 +58,7 @@ GROUPS: Mapping[Message, Mapping[str, Usage]] = {
             failure=said("a certificate was altered or removed, or --max-age or --require-latest is not met"),
         ),
         "verify-certificate": Usage(
-            "--key=ops.key.pub reports", failure=said("the document was altered or signed with another key")
+            "--key=ops.key.pub reports", failure=said("the certificate was altered or signed with another key")
         ),
         "keygen": Usage("ops.key"),
     },

@@ -25,7 +25,7 @@ def killed(cluster: Cluster) -> Sequence[str]:
 def require_none(cluster: Cluster) -> None:
     """Raise LabBroken where an engine was killed: what is missing then is no fault of what was asked for."""
     if names := killed(cluster):
-        raise LabBroken(said("the engines of {machines:,} were killed, by whom is not known", machines=names))
+        raise LabBroken(said("Docker was killed on {machines:,} by an unknown process", machines=names))
 
 
 def silent(cluster: Cluster) -> Sequence[str]:
@@ -33,7 +33,7 @@ def silent(cluster: Cluster) -> Sequence[str]:
 
     def is_silent(machine: Machine) -> bool:
         try:
-            listing.swarm(machine.engine, why=said("read its own part in the swarm"))
+            listing.swarm(machine.engine, why=said("read the node's swarm status"))
         except (EngineError, LabBroken) as problem:
             return is_late(problem)
         return False

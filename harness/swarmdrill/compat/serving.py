@@ -22,7 +22,9 @@ def all_run(cluster: Cluster) -> Answer[Running]:
     missing = running.tasks - {each.task for each in running.containers}
     if not missing and not idle:
         return Done(running)
-    return NotYet(in_turn([_why_idle(cluster, name) for name in idle], none=said("{n} tasks start", n=len(missing))))
+    return NotYet(
+        in_turn([_why_idle(cluster, name) for name in idle], none=said("{n} tasks are starting", n=len(missing)))
+    )
 
 
 def none_idle(cluster: Cluster) -> Answer[None]:
@@ -69,4 +71,6 @@ def _why_idle(cluster: Cluster, service: str) -> Message:
     except EngineError as problem:
         return problem.message
     why = next(iter(errors.values()), "")
-    return said("{service} does not run: {why}", service=service, why=why) if why else said("{s} starts", s=service)
+    return (
+        said("{service} does not run: {why}", service=service, why=why) if why else said("{s} is starting", s=service)
+    )

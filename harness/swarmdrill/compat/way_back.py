@@ -59,7 +59,7 @@ class WayBack:
     def led(self) -> bool:
         """Wait until a manager names a leader; not where no engine is in a swarm any more."""
         somebody_leads = _SomebodyLeads(self.cluster)
-        what = said("a manager names a leader")
+        what = said("a manager reports a leader")
         return self.reach(said("leader"), lambda: self.cluster.wait(what, somebody_leads, seconds=ELECTION_SECONDS))
 
     def complete(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> bool:

@@ -33,7 +33,7 @@ GLOSSARY: Mapping[Message, Message] = {
         "A majority of the managers. Without it the swarm cannot be changed, but containers keep running."
     ),
     said("log"): said("The ordered list of changes to the state. Each manager has its own copy."),
-    said("term"): said("The number of the election that made a leader. It grows with each election."),
+    said("term"): said("A counter that increases with each election."),
     said("last index"): said("The number of the last entry in a manager's log."),
     said("committed"): said("The last entry that a manager knows to be stored on a majority."),
     said("state"): said("The services, networks, configs and secrets that result from a log. Each state has a letter."),

@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from swarmdrill.base.messages import Message, said
+from swarmdrill.base.wording import current_wording
 
 
 class Narration(NamedTuple):
@@ -21,7 +22,7 @@ NARRATIONS = (
     Narration(
         r"^(boot|build|download|hand) |golden",
         said("The drill needs disposable nodes."),
-        said("Three things make a manager: its engine, its log and its certificate."),
+        said("A manager consists of its Docker Engine, its log and its certificate."),
     ),
     Narration(
         r"lab\b|reset to|remove .*(box|images)",
@@ -29,19 +30,19 @@ NARRATIONS = (
         said("The drill is over, so this changes no result."),
     ),
     Narration(
-        r"^beside the document: .*volume",
+        r"^extra step: .*volume",
         said("Volume data is stored on one node's disk, not in the managers' logs."),
         said("This step does not change the swarm's state. Can a restore recover a volume?"),
     ),
     Narration(
-        r"^make a new one",
+        r"^create a new swarm",
         said("This is what an operator without a backup does: a new swarm, with a new log."),
         said("What is missing because no Compose file describes it?"),
     ),
     Narration(
         r"state directory exists",
-        said("This directory is all that a manager knows of its swarm."),
-        said("raft/ is the log; certificates/ has the key that opens it."),
+        said("This directory holds everything that a manager knows about its swarm."),
+        said("raft/ is the log; certificates/ has the key that decrypts it."),
     ),
     Narration(
         r"^copy the state directory|^back up|^backup |^snapshot |backup is kept",
@@ -59,9 +60,9 @@ NARRATIONS = (
         said("Without the directory a manager holds no state at all."),
     ),
     Narration(
-        r"^restore .*while the others run|^roll \{chosen",
-        said("One manager goes back in time, and the others remember how far it was."),
-        said("Does its engine stay up, and whose log does it end with?"),
+        r"^restore .*while the others run|^roll back the ",
+        said("One manager goes back in time, but the others remember how long its log was."),
+        said("Does Docker keep running, and which log does the manager end up with?"),
     ),
     Narration(
         r"^copy the backup back|^restore|^roll |get their backups|'s backup$|^give back",
@@ -69,8 +70,8 @@ NARRATIONS = (
         said("Do all managers hold the same state afterwards?"),
     ),
     Narration(
-        r"becomes the leader|^change the leader|leader starts anew",
-        said("Every manager answers with its leader's state. Only a new leader shows what it holds itself."),
+        r"becomes the leader|^change the leader|^restart the leader, then",
+        said("Every manager answers with the leader's state. Its own state shows only when it becomes the leader."),
         said("Does the swarm show the same state under the next leader?"),
         elects=True,
     ),
@@ -82,15 +83,12 @@ NARRATIONS = (
     ),
     Narration(
         r"^stop ",
-        said(
-            "A stopped engine cannot change its log. On a server, stop docker.socket too, or any client "
-            "restarts Docker."
-        ),
+        said("A stopped engine cannot change its log. Always stop docker.socket too, or any client restarts Docker."),
         said("Its tasks stop too. Without a majority of managers there is no leader."),
     ),
     Narration(
         r"restart (it|the)|^reboot|goes away and comes|begin again",
-        said("A restart shows what is on the disk, and forgets what was only in memory."),
+        said("A restart reloads the state from disk and discards anything that was only in memory."),
         said("Does the node keep its identity and role?"),
     ),
     Narration(
@@ -101,10 +99,10 @@ NARRATIONS = (
     Narration(
         r"^list |^curl ",
         said("The drill checks the result as an operator would."),
-        said("A list says what the leader believes. Only a request shows what runs."),
+        said("A listing shows the leader's view. Only a request proves that a service works."),
     ),
     Narration(
-        r"damage|^lose |loses|lost$|^kill |cut off|fails|forgets|^delete the list",
+        r"damage|^lose |loses|lost$|^kill |fails|forgets|^delete the task database",
         said("This is the deliberate fault."),
         said("What is left, and on which machine?"),
     ),
@@ -114,13 +112,13 @@ NARRATIONS = (
         said("Which is valid afterwards, the old one or the new one?"),
     ),
     Narration(
-        r"^(de|pro)mote|join|leave|is a worker|in no swarm|^remove \{|is \{change|swarm anew|new cluster",
+        r"^(de|pro)mote|join|leave|is a worker|^remove \{|is \{change|^recreate the swarm|new cluster",
         said("The log also stores the membership, which determines the size of the quorum."),
         said("How many managers count now, and how many of them run?"),
     ),
     Narration(
         r"remove|^(many |one more )?change|changes one|newest|"
-        r"\bnew\b|\bgo(es)?\b|anew|something else|^rotate|does not have",
+        r"\bnew\b|\bgo(es)?\b|^rotate",
         said("This change is not in any earlier backup."),
         said("Each change makes the log longer, and so newer."),
     ),
@@ -148,19 +146,18 @@ EXPLANATIONS: Mapping[str, Message] = {
         "It takes a majority that has the newest state: if another manager is behind too, the old state can win."
     ),
     "moby#29180": said(
-        "The leader remembers how far this follower's log went, and tells it to commit up to there. The "
-        "restored log is shorter, so the engine gives up. A new leader remembers nothing, and sends the "
-        "entries first."
+        "The leader remembers how long this follower's log was and tells it to commit up to that entry. The restored"
+        " log is shorter, so Docker panics. A new leader has no such record and sends the entries first."
     ),
 }
 
 
 def narration_of(title: Message) -> Narration | None:
-    """That of a step, by the key of its title; a numbered step of the document has that in its argument `what`."""
+    """That of a step, by the key of its title; a numbered step of the cold backup has that in its argument `what`."""
     what = title.args.get("what") if "who" in title.args else None
     return by_key(what.key if isinstance(what, Message) else title.key)
 
 
 def by_key(key: str) -> Narration | None:
     """None where nothing is to be said, as of a line of a user's own procedure."""
-    return next((each for each in NARRATIONS if re.search(each.keys, key)), None)
+    return next((each for each in NARRATIONS if re.search(each.keys, current_wording(key))), None)

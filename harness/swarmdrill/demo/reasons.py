@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from swarmdrill.base.events import Outcome, VerdictGiven
 from swarmdrill.base.messages import Message, recalled, said
+from swarmdrill.base.wording import current_wording
 from swarmdrill.demo.narration import EXPLANATIONS
 from swarmdrill.report.chronicle.scenes import EngineRole, Machines, end_of
 from swarmdrill.results.claims import Claim, verdict_words
@@ -11,11 +12,11 @@ from swarmdrill.results.claims import Claim, verdict_words
 # How the keys of the drill's own cross-checks begin.
 _CHECKS = (
     "what the model allows",
-    "nothing that was read",
-    "the managers hold what is read",
-    "who does not hold",
-    "a manager leads after",
-    "in the end every machine",
+    "inspection found nothing",
+    "the restored state matches the backups",
+    "any manager whose log differs",
+    "a leader is elected after",
+    "eventually every node",
 )
 
 
@@ -23,7 +24,7 @@ def is_asked(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
     """No room can foresee a cross-check that holds, or whether a trouble comes up that the drill mends by the way."""
     if verdict.claims and all(id_ in claims and claims[id_].mended for id_ in verdict.claims):
         return False
-    return not (verdict.outcome is Outcome.HELD and verdict.expected.key.startswith(_CHECKS))
+    return not (verdict.outcome is Outcome.HELD and current_wording(verdict.expected.key).startswith(_CHECKS))
 
 
 def why_it_leads(leader: str, before: Machines, now: Machines) -> Message:

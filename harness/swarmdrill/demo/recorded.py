@@ -90,7 +90,7 @@ def _read(file: Path) -> Iterator[tuple[str, RecordedRun]]:
     try:
         about, events = _unpacked(file) if file.name.endswith(ENDING) else (UNSAID, list(events_in(file)))
     except _UNREADABLE as problem:
-        raise UsageProblem(said("{file} is no recorded run: {problem}", file=file, problem=problem)) from None
+        raise UsageProblem(said("{file} is not a valid recording: {problem}", file=file, problem=problem)) from None
     if any(isinstance(each, ScenarioFinished) and each.status not in get_args(ScenarioStatus) for each in events):
         raise UsageProblem(said("{file} requires a newer version of swarmdrill", file=file))
     starts = {at: event for at, event in enumerate(events) if isinstance(event, ScenarioStarted)}

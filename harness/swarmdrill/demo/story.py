@@ -20,6 +20,7 @@ from swarmdrill.base.events import (
 )
 from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import quoted, said
+from swarmdrill.base.wording import current_wording
 from swarmdrill.demo.narration import narration_of
 from swarmdrill.demo.pages import Page, PageKind, facts_of
 from swarmdrill.demo.reasons import is_asked, summary, why_it_leads
@@ -37,7 +38,7 @@ _YES_NO = {Outcome.HELD: said("Yes."), Outcome.REFUTED: said("No.")}
 _OPPOSITE = {Outcome.HELD: Outcome.REFUTED, Outcome.REFUTED: Outcome.HELD}
 # Expectations that are asked as their negation, so that "yes" is not always the right answer.
 _NEGATED = {
-    "every manager shows the newest state; {chosen}, the {restored}, was restored": said(
+    "every manager shows the newest state after {chosen}, the {restored}, is restored": said(
         "One manager was restored. Will any manager show something other than the newest state?"
     ),
     "every manager's own log has all of the newest state": said(
@@ -227,7 +228,7 @@ class _Storyteller:
         self._verdicts.append(event)
         if not is_asked(event, self._claims):
             return
-        negated = _NEGATED.get(event.expected.key)
+        negated = _NEGATED.get(current_wording(event.expected.key))
         question = negated or said("Will this be true? {expected}", expected=event.expected)
         answer = _OPPOSITE.get(event.outcome, event.outcome) if negated else event.outcome
         yield Page(PageKind.QUESTION, self._say(question), choices=tuple(map(self._say, _YES_NO.values())))

@@ -42,7 +42,7 @@ def back_up(course: Course, number: int, *, restored: bool) -> bool:
     # Before the wait: tasks take some seconds to start again, whatever is done meanwhile.
     copies = kept.carry_off(course.cast.everybody, paths, to, earlier) if paths else {}
     course.backups.append(TakenBackup(before, began, ended, copies))
-    with trace.phase("wait until all is well after backup {number}", number=number):
+    with trace.phase("wait until the swarm is healthy after backup {number}", number=number):
         seen = _check_recovery(course, number, began)
     if seen.leader:
         after = seen.state or users_state(leading(cluster)).without(course.aside)

@@ -18,7 +18,7 @@ class Figure:
     def in_words(self) -> Message:
         """A plain number only where it was measured to its end."""
         if math.isinf(self.seconds):
-            return said("without a limit (no change came back)")
+            return said("unbounded (no change was restored)")
         if self.is_exceeded:
             return said("more than {seconds:.1f} s", seconds=self.seconds)
         return said("{seconds:.1f} s", seconds=self.seconds)

@@ -118,7 +118,7 @@ def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
     for name, figure in by_target(found).items():
         target, words = getattr(targets, name), figure.in_words
         if target is not None and figure.seconds > target:
-            text = said("{target} is {seconds}, {wanted:g} s are wanted", target=name, seconds=words, wanted=target)
+            text = said("{target} is {seconds}; the target is {wanted:g} s", target=name, seconds=words, wanted=target)
             if name == "service_outage":
                 text = said("{missed} (this target also counts degraded service)", missed=text)
             yield Reason(Cause.TARGET_MISSED, text)

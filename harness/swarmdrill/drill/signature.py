@@ -58,7 +58,7 @@ def make_key(private: Path) -> Path:
     """
     public = private.with_name(f"{private.name}.pub")
     if there := next((path for path in (private, public) if path.exists()), None):
-        raise UsageProblem(said("{file} is there already; give another name", file=there))
+        raise UsageProblem(said("{file} already exists; choose another name", file=there))
     key = Ed25519PrivateKey.generate()
     if not private.parent.exists():
         private.parent.mkdir(parents=True, exist_ok=True)
@@ -75,9 +75,9 @@ def read_private_key(file: Path) -> Ed25519PrivateKey:
     try:
         key = load_pem_private_key(file.read_bytes(), None)
     except (OSError, TypeError, ValueError) as problem:
-        raise UsageProblem(said("{file} is no private key: {problem}", file=file, problem=problem)) from None
+        raise UsageProblem(said("{file} is not a private key: {problem}", file=file, problem=problem)) from None
     if not isinstance(key, Ed25519PrivateKey):
-        raise UsageProblem(said("{file} is no Ed25519 key: `swarmdrill keygen` makes one", file=file))
+        raise UsageProblem(said("{file} is not an Ed25519 key: create one with `swarmdrill keygen`", file=file))
     return key
 
 
@@ -86,12 +86,12 @@ def read_public_key(file: Path) -> Ed25519PublicKey:
     try:
         key = load_pem_public_key(file.read_bytes())
     except FileNotFoundError:
-        made = said("`swarmdrill certify` or `swarmdrill keygen` makes one")
-        raise UsageProblem(said("there is no key {file}: {made}", file=file, made=made)) from None
+        made = said("`swarmdrill certify` or `swarmdrill keygen` creates one")
+        raise UsageProblem(said("key {file} not found: {made}", file=file, made=made)) from None
     except (OSError, ValueError) as problem:
-        raise UsageProblem(said("{file} is no public key: {problem}", file=file, problem=problem)) from None
+        raise UsageProblem(said("{file} is not a public key: {problem}", file=file, problem=problem)) from None
     if not isinstance(key, Ed25519PublicKey):
-        raise UsageProblem(said("{file} is no Ed25519 key", file=file))
+        raise UsageProblem(said("{file} is not an Ed25519 key", file=file))
     return key
 
 
@@ -136,33 +136,33 @@ def opened(envelope: bytes, key: Ed25519PublicKey) -> Statement:
     try:
         document = json.loads(envelope)
         if canonical(document) + b"\n" != envelope:
-            raise NotAuthentic(said("the envelope is not written as it was signed"))
+            raise NotAuthentic(said("the envelope is not in its original canonical form"))
         (signature,) = document["signatures"]
         payload = b64decode(document["payload"], validate=True)
         # One text for each payload: base64 has spare bits that say nothing.
         same = b64encode(payload).decode() == document["payload"]
         sign = b64decode(signature["sig"], validate=True)
         if not same or b64encode(sign).decode() != signature["sig"] or document.keys() != _ENVELOPE:
-            raise NotAuthentic(said("the envelope is not written as it was signed"))
+            raise NotAuthentic(said("the envelope is not in its original canonical form"))
         if document["payloadType"] != PAYLOAD_TYPE or signature.keys() != _SIGNATURE:
-            raise NotAuthentic(said("the envelope holds something else than an in-toto statement"))
+            raise NotAuthentic(said("the envelope does not contain an in-toto statement"))
         if signature["keyid"] != key_id(key):
             # The id is not signed: whoever changes it must not get a bad certificate out of sight.
             with suppress(InvalidSignature):
                 key.verify(sign, encoded(payload))
-                raise NotAuthentic(said("the envelope is not written as it was signed"))
+                raise NotAuthentic(said("the envelope is not in its original canonical form"))
             raise AnotherKey(said("it was signed with another key: {id}", id=str(signature["keyid"])[:16]))
         key.verify(sign, encoded(payload))
         statement = json.loads(payload)
         is_known = statement["_type"] == STATEMENT and statement["predicateType"] in (FORMAT, OF_AN_UPGRADE)
         if canonical(statement) != payload or not is_known:
-            raise NotAuthentic(said("what was signed is no certificate"))
+            raise NotAuthentic(said("the signed content is not a certificate"))
         digests = {each["name"]: each["digest"]["sha256"] for each in statement["subject"]}
         return Statement(digests, statement["predicate"], signature["keyid"])
     except InvalidSignature:
-        raise NotAuthentic(said("the signature is not of what the envelope holds")) from None
+        raise NotAuthentic(said("the signature does not match the envelope's contents")) from None
     except (KeyError, TypeError, ValueError, AttributeError, binascii.Error, RecursionError) as problem:
-        raise NotAuthentic(said("it is no signed certificate: {problem}", problem=problem)) from None
+        raise NotAuthentic(said("not a signed certificate: {problem}", problem=problem)) from None
 
 
 _ENVELOPE = {"payload", "payloadType", "signatures"}

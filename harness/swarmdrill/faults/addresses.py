@@ -31,14 +31,14 @@ def more(cluster: Cluster, addresses: Mapping[str, str]) -> Iterator[Cluster]:
         machine.run(
             f"set -- $(ip -4 -oneline address show to {machine.address}) && "
             f'ip address add {addresses[machine.name]}/24 dev "$2"',
-            why=said("one more address"),
+            why=said("add an IP address"),
         )
 
     def drop(machine: Machine) -> None:
         machine.run(
             f"set -- $(ip -4 -oneline address show to {addresses[machine.name]}); "
             f'[ -z "$2" ] || ip address delete {addresses[machine.name]}/24 dev "$2"',
-            why=said("the address goes, if it is there"),
+            why=said("remove the IP address if present"),
         )
 
     try:
@@ -48,7 +48,7 @@ def more(cluster: Cluster, addresses: Mapping[str, str]) -> Iterator[Cluster]:
             cluster.on_each(add, machines)
         yield cluster.at(addresses)
     finally:
-        with trace.step("take {addresses:,} away", addresses=addresses.values()):
+        with trace.step("remove the addresses {addresses:,}", addresses=addresses.values()):
             cluster.on_each(drop, machines)
 
 

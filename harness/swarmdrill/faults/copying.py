@@ -20,7 +20,9 @@ class HalfCopy:
 
     def require_there(self) -> None:
         """Raise CommandFailed where the process has ended since."""
-        self.machine.run(f"ps -o args= -p {self.process}", why=said("it still copies when the power fails"))
+        self.machine.run(
+            f"ps -o args= -p {self.process}", why=said("check that the copy is still running before the power cut")
+        )
 
 
 def copy_half(machine: Machine, backup: Backup) -> HalfCopy:
@@ -34,7 +36,7 @@ def copy_half(machine: Machine, backup: Backup) -> HalfCopy:
         f"until [ -e {SWARM_DIR} ] || ! kill -0 $copy; do :; done; kill -STOP $copy; "
         "while state=$(ps -o state= -p $copy) && [ $state != T ]; do :; done; "
         "echo $copy; [ $state = T ]",
-        why=said("the copy is stopped half-way"),
+        why=said("interrupt the copy halfway"),
         timeout=BEGIN_SECONDS,
     )
     return HalfCopy(machine, int(done.stdout))

@@ -39,7 +39,9 @@ def _run(command: str, why: Message) -> Damage:
 def _take_log_of_another(case: DamagedCopy) -> None:
     log = f"{case.backup.directory}/{LOG}"
     case.donor.send(log, case.victim)
-    case.victim.run(f"rm -r {SWARM_DIR}/{LOG} && cp -r {log} {SWARM_DIR}/{LOG}", why=said("the log of another manager"))
+    case.victim.run(
+        f"rm -r {SWARM_DIR}/{LOG} && cp -r {log} {SWARM_DIR}/{LOG}", why=said("swap in another manager's log")
+    )
 
 
 DAMAGES: Mapping[str, Damage] = {
@@ -49,8 +51,8 @@ DAMAGES: Mapping[str, Damage] = {
     "another manager's log": _take_log_of_another,
     "log cut off": lambda case: truncate_log(case.victim, SWARM_DIR),
     "flipped byte in the log": lambda case: flip_byte(case.victim, SWARM_DIR),
-    "open modes": _run(f"chmod -R a+rwX {SWARM_DIR}", said("modes were not kept")),
-    "another owner": _run(f"chown -R nobody {SWARM_DIR}", said("owners were not kept")),
+    "open modes": _run(f"chmod -R a+rwX {SWARM_DIR}", said("file modes were not preserved")),
+    "another owner": _run(f"chown -R nobody {SWARM_DIR}", said("file owners were not preserved")),
 }
 
 
@@ -64,7 +66,7 @@ def flip_byte(machine: Machine, state_directory: str) -> None:
     machine.run(
         f"byte=$(od -An -tu1 -j{place} -N1 {segment} | tr -d ' ') && "
         f'printf "\\\\$(printf %03o $((255 - byte)))" | dd of={segment} bs=1 seek={place} conv=notrunc status=none',
-        why=said("plant a flipped byte"),
+        why=said("corrupt one byte"),
     )
 
 
@@ -75,7 +77,7 @@ def _segments(machine: Machine, state_directory: str) -> list[str]:
 
 def _in_a_record(machine: Machine, segment: str, near: int) -> int:
     """A place in the middle of what a record of the segment holds: the one that byte `near` belongs to."""
-    text = machine.run(f"head -c {READ_BYTES} {segment} | base64", why=said("see where the log's records are")).stdout
+    text = machine.run(f"head -c {READ_BYTES} {segment} | base64", why=said("locate the log's records")).stdout
     return frame_at(b64decode(text), near).middle
 
 
@@ -97,7 +99,7 @@ def truncate_log(machine: Machine, state_directory: str) -> None:
     """
     segment = _segments(machine, state_directory)[-1]
     place = _in_a_record(machine, segment, 4096)
-    machine.run(f"truncate --size {place} {segment}", why=said("plant a log that is cut off"))
+    machine.run(f"truncate --size {place} {segment}", why=said("truncate the log"))
 
 
 # A node's own list of its tasks, and how it is damaged: a manager has all of it, and sends it anew.
@@ -111,12 +113,12 @@ TASKS_DAMAGED: Mapping[str, str] = {
 
 def damage_tasks(machine: Machine, way: str) -> None:
     """Damage the list of tasks of a node whose engine is stopped, in one of the ways of `TASKS_DAMAGED`."""
-    machine.run(TASKS_DAMAGED[way], why=said("the list of its tasks is damaged: {way}", way=way))
+    machine.run(TASKS_DAMAGED[way], why=said("damage the task database: {way}", way=way))
 
 
 def lose_tasks(machine: Machine) -> None:
     """Delete the list of tasks of a node whose engine is stopped."""
-    machine.run(f"rm {_TASKS}", why=said("the list of its tasks is deleted"))
+    machine.run(f"rm {_TASKS}", why=said("delete the task database"))
 
 
 def lose_all_but_state(machine: Machine) -> None:
@@ -124,7 +126,7 @@ def lose_all_but_state(machine: Machine) -> None:
     kept = " ".join(f"! -name {name}" for name in (NAME, "image", "overlay2", "volumes"))
     machine.run(
         f"find {DATA_ROOT} -mindepth 1 -maxdepth 1 {kept} -exec rm -r {{}} +",
-        why=said("all but the swarm's state, images and volumes is lost"),
+        why=said("delete everything except the swarm state, images and volumes"),
     )
 
 

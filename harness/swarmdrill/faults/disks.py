@@ -20,13 +20,13 @@ def fill_disk(machine: Machine, directory: str, *, leaving: int) -> None:
     machine.run(
         f"set -- $(stat --file-system --format '%f %S' {directory}) && "
         f"fallocate --length $(($1 * $2 / 1048576 - {leaving}))M {directory}/{_BALLAST}",
-        why=said("fill the disk but for {leaving} MB", leaving=leaving),
+        why=said("fill the disk, leaving {leaving} MB", leaving=leaving),
     )
 
 
 def free_disk(machine: Machine, directory: str) -> None:
     """Give back what `fill_disk` took."""
-    machine.run(f"rm {directory}/{_BALLAST}", why=said("make room again"))
+    machine.run(f"rm {directory}/{_BALLAST}", why=said("free the disk space"))
     machine.taken.discard(Taken.DISK)
 
 

@@ -35,7 +35,9 @@ def lose_for_good(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """Kill the engines of `machines` and delete their state directories: they can never come back as they were."""
     kill_engines(cluster, machines)
     with trace.phase("their state directories are lost"):
-        cluster.on_each(lambda machine: machine.run(f"rm -r {SWARM_DIR}", why=said("lost for good")), machines)
+        cluster.on_each(
+            lambda machine: machine.run(f"rm -r {SWARM_DIR}", why=said("simulate a permanent loss")), machines
+        )
 
 
 def forbid_start(machine: Machine) -> None:
@@ -51,11 +53,11 @@ def allow_start(machine: Machine) -> None:
 @contextmanager
 def configured(machine: Machine, settings: Mapping[str, object]) -> Iterator[None]:
     """Inside, these settings are the engine's `daemon.json`, which it reads at its next start. Nodes have none else."""
-    machine.run(f"cat > {DAEMON_FILE}", why=said("settings for the engine"), stdin=json.dumps(settings))
+    machine.run(f"cat > {DAEMON_FILE}", why=said("write the daemon configuration"), stdin=json.dumps(settings))
     try:
         yield
     finally:
-        machine.run(f"rm {DAEMON_FILE}", why=said("no settings for the engine any more"))
+        machine.run(f"rm {DAEMON_FILE}", why=said("remove the daemon configuration"))
 
 
 class EnginesKilled(Anywhere):

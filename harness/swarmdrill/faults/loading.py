@@ -27,7 +27,7 @@ def named(name: str) -> Fault:
     if not all(hasattr(made, each) for each in ("name", "available", "inject")):
         raise UsageProblem(
             said(
-                "{group}: {name} is no fault: it needs name, available(cluster) and inject(cluster, victims)",
+                "{group}: {name} is not a fault: it needs name, available(cluster) and inject(cluster, victims)",
                 group=plugins.FAULTS,
                 name=name,
             )

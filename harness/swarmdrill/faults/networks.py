@@ -14,9 +14,9 @@ def limited(machine: Machine, *, megabits: int) -> Iterator[None]:
     Raises CommandFailed where the kernel cannot do that (tc-tbf(8)).
     """
     interface = f"$(ip -oneline -4 address show to {machine.address} | awk '{{ print $2; exit }}')"
-    why = said("it sends {megabits} Mbit/s at most", megabits=megabits)
+    why = said("limit outgoing traffic to {megabits} Mbit/s", megabits=megabits)
     machine.run(f"tc qdisc replace dev {interface} root tbf rate {megabits}mbit burst 256kb latency 50ms", why=why)
     try:
         yield
     finally:
-        machine.run(f"tc qdisc delete dev {interface} root", why=said("it sends as fast as it can again"))
+        machine.run(f"tc qdisc delete dev {interface} root", why=said("remove the bandwidth limit"))

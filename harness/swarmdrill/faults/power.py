@@ -14,12 +14,12 @@ from swarmdrill.swarm.machine import Machine, Taken
 
 BOOT_SECONDS = 120
 # Said beside every verdict after a power cut: a machine's disk is a file of a host that runs on (`cache=unsafe`).
-NOT_TRIED = said("only the machines lost power, not their host: no disk lost what it had said was written")
+NOT_TRIED = said("only the nodes lost power, not their host, so no acknowledged disk write was lost")
 
 
 def cut_power(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """End `machines` at once: what they had not written to their disks is lost."""
-    with trace.step("cut the power of {machines:,}", machines=machines):
+    with trace.step("cut the power to {machines:,}", machines=machines):
         for machine in machines:
             machine.taken.add(Taken.POWER)
         cluster.hypervisor.cut_power([machine.name for machine in machines])
@@ -30,7 +30,7 @@ def reboot(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """Stop docker on `machines`, write everything to their disks, and start them anew. Raises ConditionNotMet."""
     with trace.step("reboot {machines:,}", machines=machines):
         cluster.stop_docker(machines)
-        cluster.on_each(lambda machine: machine.run("sync", why=said("everything is on the disk")), machines)
+        cluster.on_each(lambda machine: machine.run("sync", why=said("flush writes to disk")), machines)
         cut_power(cluster, machines)
         power_on(cluster, machines)
 
@@ -48,7 +48,7 @@ def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
                 said("{machine} has booted", machine=machine), partial(_has_booted, machine), seconds=BOOT_SECONDS
             )
         except ConditionNotMet:
-            machine.run("true", why=said("see whether it can be reached at all"), check=False)
+            machine.run("true", why=said("check that the node is reachable"), check=False)
             raise
         clock.set_right(machine)
         machine.tell_ended()
@@ -63,7 +63,7 @@ def _has_booted(machine: Machine) -> Answer[None]:
     """The machine can be reached, and systemd has finished starting it."""
     try:
         state = machine.run(
-            "systemctl is-system-running", why=said("see whether it has booted"), check=False
+            "systemctl is-system-running", why=said("check that the node has booted"), check=False
         ).stdout.strip()
     except LabBroken as problem:
         return NotYet(first_line_of(problem))
@@ -83,7 +83,9 @@ class PowerCut:
         """Only a hypervisor can cut the power of its machines."""
         provider = registry.of_lab(cluster.lab)
         if provider.hypervisor is None:
-            return said("provider {provider} has no power to cut; use --provider=libvirt", provider=provider.name)
+            return said(
+                "provider {provider} cannot simulate a power cut; use --provider=libvirt", provider=provider.name
+            )
         return None
 
     def inject(self, cluster: Cluster, victims: Sequence[Machine]) -> None:

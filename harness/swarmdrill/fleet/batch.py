@@ -111,7 +111,7 @@ def plan(jobs: Sequence[BatchJob], shard: Shard, version: str, profile: tuple[st
     """The record of a shard that has not begun. Raises UsageProblem for a job named twice, and for too many shards."""
     names = [job.name for job in jobs]
     if twice := [name for name, times in Counter(names).items() if times > 1]:
-        raise UsageProblem(said("two jobs have the name {name}: name each one once", name=twice[0]))
+        raise UsageProblem(said("duplicate job name {name}: give each job a unique name", name=twice[0]))
     if len(jobs) < shard.of:
         raise UsageProblem(
             said("shard {shard}: there are more shards than jobs ({count})", shard=str(shard), count=len(jobs))

@@ -43,7 +43,7 @@ def make(file: Path, engines: Sequence[EngineRelease], host: Host) -> list[Messa
 
 def _wheels(directory: Path) -> None:
     """In the versions that are installed here. Recorded runs and challenges are in swarmdrill's own wheel."""
-    with steps.step("collect the wheels of swarmdrill and of all that it needs"):
+    with steps.step("collect the wheels of swarmdrill and its dependencies"):
         own, versions = package.wheel(directory), directory / "constraints.txt"
         versions.write_text(package.constraints(), encoding="utf-8")
         options = ("--quiet", f"--wheel-dir={directory}", f"--constraint={versions}")
@@ -58,7 +58,7 @@ def _debs(directory: Path) -> Iterator[Message]:
         if each.packages and each.name not in offline.NOT_NEEDED:
             there, absent = apt.choose(each.packages)
             if absent or (each.minimum and tools.as_numbers(apt.candidate(there[0], _BARE)) < each.minimum):
-                yield said("not in the bundle: {name}; apt offers none here that will do", name=each.name)
+                yield said("not in the bundle: {name}; apt has no suitable version", name=each.name)
             else:
                 names += [name for name in there if name not in names]
     if names:
@@ -79,9 +79,7 @@ def _upgrades(parts: Path, engines: Sequence[EngineRelease]) -> Iterator[Message
             if debs := packages.of(release):
                 shutil.copytree(debs[0].parent, parts / contents.UPGRADES / debs[0].parent.name)
             else:
-                yield said(
-                    "not in the bundle: {name}; apt offers none here that will do", name=f"Docker {release.name}"
-                )
+                yield said("not in the bundle: {name}; apt has no suitable version", name=f"Docker {release.name}")
 
 
 def _generator(directory: Path) -> Iterator[Message]:
@@ -89,4 +87,4 @@ def _generator(directory: Path) -> Iterator[Message]:
         packed = str(directory / "allure.tar")
         steps.run(["tar", "-cf", packed, "-C", str(places.state()), generator.TARGET], timeout=SECONDS)
     else:
-        yield said("not in the bundle: the generator of the HTML report; set-up has not installed it here")
+        yield said("not in the bundle: the HTML report generator, which setup has not installed")

@@ -29,7 +29,7 @@ def read(directories: Sequence[Path], max_age: timedelta) -> tuple[list[tuple[Pa
             problems.append(stale)
         elif attempt and attempt.began > record.began:
             problems.append(
-                said("{directory}: a later run began there, and was ended before it stored anything", directory=place)
+                said("{directory}: a later run was interrupted before it stored any results", directory=place)
             )
         else:
             fresh.append((place, record))

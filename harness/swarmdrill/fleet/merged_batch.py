@@ -77,7 +77,7 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     dead = [directory for directory in directories if _died_early(directory)]
     directories = [directory for directory in directories if directory not in dead]
     if others := [directory for directory in directories if not is_shard(directory)]:
-        raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=others[0]))
+        raise UsageProblem(said("{directory} is not a shard: run certify or upgrade with --shard", directory=others[0]))
     shards, stale = fresh_shards.read(directories, max_age)
     merging.require_same("version", [(place, each.version) for place, each in shards])
     merging.require_same("partition", [(place, each.shard.partition) for place, each in shards])
@@ -92,7 +92,7 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     missing += [*stale, *damaged_junit(jobs)]
     there = {place.name for place in jobs}
     missing += [
-        said("missing: {name}, of shard {number}/{of}", name=name, number=number, of=first.shard.of)
+        said("missing: {name}, from shard {number}/{of}", name=name, number=number, of=first.shard.of)
         for number, planned in enumerate(first.shard.planned, start=1)
         for name in planned
         if name not in there

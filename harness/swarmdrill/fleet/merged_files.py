@@ -58,7 +58,10 @@ def require_apart(shards: Iterable[Path], *targets: Path) -> None:
     for directory in shards:
         if directory.resolve() in targets:
             raise UsageProblem(
-                said("{directory} is one of the shards: say --reports-dir=DIR for all of them", directory=directory)
+                said(
+                    "{directory} is one of the shards: choose another --reports-dir for the merged report",
+                    directory=directory,
+                )
             )
 
 
@@ -131,7 +134,7 @@ def has_failure(reports: Path) -> bool:
 def _require_junit(path: Path) -> None:
     """Raise UsageProblem for a file that is no result of tests, and would be replaced."""
     if not junit_suites(path):
-        raise UsageProblem(said("{path} is no JUnit file, and would be replaced: move it away", path=path))
+        raise UsageProblem(said("{path} is not a JUnit file and would be overwritten: move it", path=path))
 
 
 def _environment(parts: Sequence[Part]) -> dict[str, str]:

@@ -144,7 +144,7 @@ def require_same(what: str, values: Sequence[tuple[Path, str]]) -> None:
         if another != one:
             raise UsageProblem(
                 said(
-                    "{first} and {other} are not of one run: their {what} is {one} and {another}",
+                    "{first} and {other} are from different runs: their {what} differs: {one} versus {another}",
                     first=first,
                     other=other,
                     what=what,
@@ -161,7 +161,7 @@ def require_once(drilled: Sequence[tuple[Path, Sequence[str]]]) -> None:
         for name in dict.fromkeys(names):
             if name in where:
                 raise UsageProblem(
-                    said("{name} is there twice, in {one} and {another}", name=name, one=where[name], another=directory)
+                    said("{name} appears twice, in {one} and {another}", name=name, one=where[name], another=directory)
                 )
             where[name] = directory
 
@@ -171,7 +171,7 @@ def stale(directory: Path, began: float, shards: Sequence[float], max_age: timed
     now = time.time()
     if now - began > max_age.total_seconds():
         return said(
-            "{directory} began {hours:.0f} h ago: run it again, or allow that with --max-age",
+            "{directory} was started {hours:.0f} h ago: run it again or raise --max-age",
             directory=directory,
             hours=(now - began) / 3600,
         )
@@ -200,7 +200,7 @@ def _missing(parts: Sequence[Part]) -> Iterator[Message]:
         for name, times in Counter(planned).items():
             if there[name] < times:
                 yield said(
-                    "missing: {name}, of shard {number}/{of}, on {engine}",
+                    "missing: {name}, from shard {number}/{of}, on {engine}",
                     name=name,
                     number=number,
                     of=shard.of if shard else 0,

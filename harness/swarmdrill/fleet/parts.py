@@ -40,9 +40,9 @@ def parts_in(directory: Path) -> Sequence[Part | Message]:
     """The runs of the last command in a directory, or why it has none."""
     if not attempts.stored_ids(directory):
         if killed_run(directory):
-            return [said("{directory}: no run is stored there, since it was killed", directory=directory)]
+            return [said("{directory}: the run was killed before it stored its results", directory=directory)]
         return [
-            said("{directory}: no run is stored there; name the reports directory of each shard", directory=directory)
+            said("{directory}: no stored run found; specify the reports directory of each shard", directory=directory)
         ]
     try:
         parts = [Part(directory, read(directory / "results" / f"{id_}.json")) for id_ in _last_ids(directory)]
@@ -51,11 +51,9 @@ def parts_in(directory: Path) -> Sequence[Part | Message]:
     # A run keeps its start in whole seconds, so it may have ended one later.
     began = max(last_run.beginnings(directory, merged=False), default=0)
     if all(began > part.stored.run.ended + 1 for part in parts):
-        return [
-            said("{directory}: a later run began there, and was ended before it stored anything", directory=directory)
-        ]
+        return [said("{directory}: a later run was interrupted before it stored any results", directory=directory)]
     if any(id_of(record.name) in _JUDGED_LATER for part in parts for record in part.stored.scenarios):
-        raise UsageProblem(said("{directory} is no shard: run certify or upgrade with --shard", directory=directory))
+        raise UsageProblem(said("{directory} is not a shard: run certify or upgrade with --shard", directory=directory))
     return parts
 
 
@@ -104,7 +102,7 @@ def junit_suites(path: Path) -> list[ElementTree.Element]:
     try:
         return list(ElementTree.parse(path).getroot().iter("testsuite")) if path.exists() else []
     except ElementTree.ParseError as problem:
-        raise UsageProblem(said("{path} is no JUnit file: {problem}", path=path, problem=problem)) from None
+        raise UsageProblem(said("{path} is not a JUnit file: {problem}", path=path, problem=problem)) from None
 
 
 def damaged_junit(directories: Iterable[Path]) -> Iterator[Message]:
@@ -119,5 +117,5 @@ def damaged_junit(directories: Iterable[Path]) -> Iterator[Message]:
 def ended_badly(directory: Path, status: int) -> Message:
     """The sentence for a part whose exit status is worse than its results."""
     return said(
-        "{directory}: the last command there ended with {status}; see its output", directory=directory, status=status
+        "{directory}: the last command exited with status {status}; see its output", directory=directory, status=status
     )

@@ -157,7 +157,7 @@ def _lab_faults(machine: MachineHealth) -> Iterator[Message]:
 
 
 def _unintended_exit(name: str, end: EngineExit, intended: Collection[Fault]) -> Message | None:
-    fatal = said("{machine}'s engine could not go on: {words}", machine=name, words=end.line)
+    fatal = said("{machine}'s engine could not continue: {words}", machine=name, words=end.line)
     if end.kind is ExitKind.EXHAUSTED:
         return fatal
     if end.kind is ExitKind.CRASHED or (Fault.ENGINE_RESTARTED if end.restarted else Fault.ENGINE_DOWN) in intended:
@@ -167,5 +167,5 @@ def _unintended_exit(name: str, end: EngineExit, intended: Collection[Fault]) ->
     if end.kind is ExitKind.SIGNALLED and Fault.ENGINE_SIGNALLED in intended:
         return None
     if end.restarted:
-        return said("{machine}'s engine ended and was started again unexpectedly", machine=name)
+        return said("{machine}'s engine exited and was restarted unexpectedly", machine=name)
     return fatal if end.line else said("{machine}'s engine was killed or stopped unexpectedly", machine=name)

@@ -32,7 +32,7 @@ def compare(before: ClusterState, after: ClusterState, *, same_ids: bool) -> Ite
             seen = tuple(each.shortly() for each in differences(name, earlier, now[name]))
             yield Reason(Cause.OBJECTS_CHANGED, changed, evidence=seen)
     for name in sorted(now.keys() - was.keys()):
-        text = said("{object} was not there at the backup", object=name)
+        text = said("{object} did not exist at backup time", object=name)
         yield Reason(Cause.OBJECTS_EXTRA, text, evidence=_listed(name, was, now))
 
 
@@ -69,7 +69,7 @@ def _by_name(value: Any, names: Mapping[str, str]) -> Any:
 def _changed(name: str, was: Mapping[str, Any], now: Mapping[str, Any]) -> Message | None:
     """What differs in an object, in one line; None where nothing does."""
     if was.get(_ID) != now.get(_ID) or was.get("Id") != now.get("Id"):
-        return said("{object} was made anew: it has another id", object=name)
+        return said("{object} was recreated with a different ID", object=name)
     found = list(differences(name, was, now))
     if not found:
         return None
@@ -92,7 +92,7 @@ def new_members(before: ClusterState, now: ClusterState, replaced: Collection[st
     known = {each.id for each in before.beginning("node/")}
     for node in now.beginning("node/"):
         if node.id not in known and node.name not in replaced:
-            yield said("{machine} is a member as {id}, which it was not before", machine=node.name, id=node.id)
+            yield said("{machine} has a new node ID, {id}", machine=node.name, id=node.id)
 
 
 def _changed_members(before: ClusterState, after: ClusterState) -> Iterator[Reason]:
@@ -100,7 +100,7 @@ def _changed_members(before: ClusterState, after: ClusterState) -> Iterator[Reas
     was, now = (Counter(each.name for each in state.beginning("node/")) for state in (before, after))
     for name in sorted(was.keys() | now.keys()):
         if was[name] != now[name]:
-            text = said("{machine} was listed {was} times, is {now} times", machine=name, was=was[name], now=now[name])
+            text = said("{machine} is listed {now} times instead of {was}", machine=name, was=was[name], now=now[name])
             yield Reason(Cause.NODES_LOST, text, name)
 
 

@@ -166,7 +166,10 @@ class Cause(StrEnum):
         "not-restored",
         Severity.FATAL,
         "A manager kept the state that it had after the disaster.",
-        said("On every manager, stop Docker and replace the state directory before you start Docker again."),
+        said(
+            "On every manager, stop Docker, move the state directory aside and restore the backup before you start "
+            "Docker again."
+        ),
     )
     NEW_EMPTY_SWARM = (
         "new-empty-swarm",
@@ -210,9 +213,9 @@ class Cause(StrEnum):
         Severity.LOSS,
         "A service has fewer running, healthy and stable tasks than in the baseline.",
         said(
-            "Read the task errors in docker service ps --no-trunc. Restore the files, images and node labels that the"
-            " tasks need, then run docker service update --force. A forced update can move tasks, so first pin "
-            "services with local volumes to their nodes."
+            "Read the task errors in docker service ps --no-trunc. Restore the volumes, files and images that the "
+            "tasks need, then the node labels, then run docker service update --force. A forced update can move "
+            "tasks, so first pin services with local volumes to their nodes."
         ),
     )
     NETWORK_BROKEN = (

@@ -28,7 +28,7 @@ MANAGEMENT = ("node ls", "service ls", "config ls", "swarm update --task-history
 def switch(machine: Machine, *, on: bool) -> None:
     """`docker swarm update --autolock`, for the whole swarm. Raises EngineRefused."""
     machine.engine.typed(
-        f"swarm update --autolock={'true' if on else 'false'}", why=said("switch auto-lock")
+        f"swarm update --autolock={'true' if on else 'false'}", why=said("change the autolock setting")
     ).or_raise()
 
 
@@ -45,7 +45,9 @@ def ask_key(machine: Machine) -> Reply:
     """What `docker swarm unlock-key` says once somebody leads, or the refusal where nobody does in 120 s (scaled)."""
     answers = _AnswersAboutKey(machine)
     with suppress(ConditionNotMet):
-        machine.engine.wait(said("{machine} is told of the key", machine=machine), answers, seconds=ELECTION_SECONDS)
+        machine.engine.wait(
+            said("{machine} answers the request for the unlock key", machine=machine), answers, seconds=ELECTION_SECONDS
+        )
     return answers.last
 
 
@@ -68,7 +70,9 @@ def wait_untold(cluster: Cluster, machine: Machine) -> Message:
     """
     quorum.wait_refused(cluster, machine, _ask_key)
     return cluster.stays(
-        said("{machine} does not tell the key", machine=machine), partial(_refuses_key, machine), seconds=UNTOLD_SECONDS
+        said("{machine} does not return the key", machine=machine),
+        partial(_refuses_key, machine),
+        seconds=UNTOLD_SECONDS,
     )
 
 
@@ -83,7 +87,9 @@ def ask_management(machine: Machine) -> tuple[Reply, ...]:
 
     Changes nothing: the swarm's default is set again.
     """
-    return tuple(machine.engine.typed(line, why=said("see whether it manages")) for line in MANAGEMENT)
+    return tuple(
+        machine.engine.typed(line, why=said("check that the node is an active manager")) for line in MANAGEMENT
+    )
 
 
 def rotate_key(machine: Machine) -> str:
@@ -142,7 +148,7 @@ def log_key(machine: Machine) -> str:
     """
     return machine.run(
         f"keys=$(grep '^raft-dek' {SWARM_DIR}/certificates/swarm-node.key) && echo \"$keys\" | sha256sum",
-        why=said("read a digest of the key of the log"),
+        why=said("read the digest of the log's encryption key"),
     ).stdout.split()[0]
 
 

@@ -45,7 +45,7 @@ class Bystanders:
                 found.append(said("{machine} is listed at {address}", machine=name, address=address))
         for name, running in self.cluster.on_each(_containers, self.machines).items():
             if gone := self.containers[name] - running:
-                found.append(said("{machine} has ended {number} containers", machine=name, number=len(gone)))
+                found.append(said("{machine} has stopped {number} containers", machine=name, number=len(gone)))
         stood = elections(self.mark)
         if stood.candidacies:
             found.append(stood.describe())
@@ -53,7 +53,7 @@ class Bystanders:
 
     def notice(self) -> tuple[bool, Message]:
         """Whether the swarm notices anything within 40 s (scaled), in which two elections fit, and what was seen."""
-        what = said("{machines:,} notice something", machines=self.machines)
+        what = said("{machines:,} are affected", machines=self.machines)
         return reached(lambda: self.cluster.wait(what, self._disturbed, seconds=WATCHED_SECONDS))
 
     def _disturbed(self) -> Answer[Message]:

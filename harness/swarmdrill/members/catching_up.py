@@ -16,6 +16,6 @@ TRANSFER_SECONDS = 180
 
 def changes_in_the_end(cluster: Cluster, manager: Machine) -> tuple[bool, Message]:
     """Whether a change that a manager is asked for passes within 180 s (scaled), and what it replied last."""
-    what = said("{machine} manages", machine=manager)
+    what = said("{machine} is an active manager", machine=manager)
     passes = partial(replies, partial(ask_change, manager), lambda reply: reply.done)
     return reached(lambda: cluster.wait(what, passes, seconds=TRANSFER_SECONDS).describe())

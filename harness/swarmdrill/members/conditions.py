@@ -104,7 +104,7 @@ def is_worker(through: Machine, member: Machine) -> Answer[None]:
     if node is None or node.reachability:
         return NotYet(view.describe())
     reply = member.engine.typed(
-        "info --format '{{.Swarm.ControlAvailable}}'", why=said("see whether it is still a manager")
+        "info --format '{{.Swarm.ControlAvailable}}'", why=said("check whether the node is still a manager")
     )
     if reply.text != "false":
         return NotYet(said("{member} says it is a manager: {text}", member=member, text=reply.text))
@@ -144,7 +144,7 @@ class Elections:
     def describe(self) -> Message:
         """One line: how often each manager stood for election, and how many elections were won."""
         return said(
-            "{managers:,} stood for election {times} times since and won {wins}",
+            "{managers:,} started {times} elections and won {wins}",
             managers=self.managers,
             times=self.candidacies,
             wins=self.wins,
@@ -163,7 +163,7 @@ def elections(mark: LogMark) -> Elections:
 
 def list_members(machine: Machine) -> Reply:
     """The list of members, which a manager has only from its leader."""
-    return machine.engine.listed(NODES, why=said("see whether it manages"))
+    return machine.engine.listed(NODES, why=said("check that the node is an active manager"))
 
 
 def are_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Answer[Message]:

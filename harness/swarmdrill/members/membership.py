@@ -75,7 +75,7 @@ def promote(*members: Machine, through: Machine) -> Reply:
 def listed_address(machine: Machine) -> str:
     """Address and port at which a manager lists itself. Raises EngineRefused where it is none, or has no leader."""
     line = "node inspect self --format '{{.ManagerStatus.Addr}}'"
-    return machine.engine.typed(line, why=said("read the address that is listed")).or_raise().strip()
+    return machine.engine.typed(line, why=said("read the listed address")).or_raise().strip()
 
 
 def host_of(endpoint: str) -> str:
@@ -96,7 +96,7 @@ class JoinCommand:
 
 def join_command(through: Machine) -> JoinCommand:
     """`docker swarm join-token worker`: the command for workers, as a manager tells it."""
-    reply = through.engine.typed("swarm join-token worker", why=said("ask where a worker is sent"))
+    reply = through.engine.typed("swarm join-token worker", why=said("read the join command for workers"))
     lines = [line.strip() for line in reply.text.splitlines()]
     if not reply.done or not lines:
         return JoinCommand("", reply.text)
@@ -109,7 +109,7 @@ def wait_told(cluster: Cluster, member: Machine, manager: str) -> Message:
     A manager tells it when its session begins, soon after it has joined. Raises ConditionNotMet with what it knows
     after 90 s (scaled).
     """
-    what = said("{member} is told of the manager at {address}", member=member, address=manager)
+    what = said("{member} learns of the manager at {address}", member=member, address=manager)
     return cluster.wait(what, partial(conditions.knows_only, member, manager), seconds=READY_SECONDS)
 
 
@@ -134,7 +134,7 @@ def wait_inspected(cluster: Cluster, through: Machine, what: Message, states: di
     """
     wanted = sorted(f"{name} {state}" for name, state in states.items())
     return cluster.wait(
-        said("{what}, inspected", what=what),
+        said("{what}, according to node inspect", what=what),
         partial(conditions.inspection_shows, through, wanted),
         seconds=READY_SECONDS,
     )
@@ -182,7 +182,7 @@ def wait_successor(cluster: Cluster, through: Machine, former: Machine) -> Messa
     Raises ConditionNotMet with what it last said after 120 s (scaled), the time of several elections.
     """
     return cluster.wait(
-        said("another manager than {former} leads", former=former),
+        said("a manager other than {former} is the leader", former=former),
         partial(conditions.is_succeeded, through, former),
         seconds=ELECTION_SECONDS,
     )

@@ -57,7 +57,7 @@ def stays_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Message:
     if stood.wins:
         raise ConditionNotMet(stood.describe())
     if not stood.candidacies:
-        raise LabBroken(said("nobody knows whether there is a leader: {stood}", stood=stood.describe()))
+        raise LabBroken(said("cannot determine whether there is a leader: {stood}", stood=stood.describe()))
     return said("{seen}; {stood}", seen=seen, stood=stood.describe())
 
 
@@ -66,7 +66,7 @@ def stay_without_own_leader(cluster: Cluster, leader: Machine, machines: Sequenc
 
     That is the time of three elections. Raises ConditionNotMet at once where one of them does.
     """
-    what = said("{machines:,} name no other leader than {leader}", machines=machines, leader=leader)
+    what = said("{machines:,} report no leader other than {leader}", machines=machines, leader=leader)
     return cluster.stays(what, partial(none_leads_apart, cluster, leader, machines), seconds=APART_SECONDS)
 
 
@@ -82,7 +82,7 @@ def ask_management(machine: Machine, name: str) -> tuple[Reply, ...]:
         f"service create --detach --no-resolve-image --name {name} nginx",
         f"network create --driver overlay {name}",
     )
-    return tuple(machine.engine.typed(line, why=said("see whether it manages")) for line in lines)
+    return tuple(machine.engine.typed(line, why=said("check that the node is an active manager")) for line in lines)
 
 
 def still_running(machine: Machine, service: str) -> tuple[str, ...]:
@@ -92,7 +92,7 @@ def still_running(machine: Machine, service: str) -> tuple[str, ...]:
 
 def ask_change(machine: Machine) -> Reply:
     """Ask a manager for a change, which a majority has to acknowledge. Changes nothing: a default is set again."""
-    return machine.engine.typed("swarm update --task-history-limit 5", why=said("ask for a change"))
+    return machine.engine.typed("swarm update --task-history-limit 5", why=said("attempt a write"))
 
 
 def manages(cluster: Cluster, machine: Machine) -> tuple[bool, Message]:
@@ -117,7 +117,7 @@ def _wait_managed(
     cluster: Cluster, machine: Machine, seconds: float, ask: Callable[[Machine], Reply] = list_members
 ) -> Reply:
     return cluster.wait(
-        said("{machine} manages", machine=machine),
+        said("{machine} is an active manager", machine=machine),
         partial(replies, partial(ask, machine), lambda reply: reply.done),
         seconds=seconds,
     )

@@ -55,7 +55,7 @@ def force_new_cluster(cluster: Cluster, machine: Machine) -> None:
     """
     with trace.step("force a new cluster on {machine}", machine=machine):
         ask_new_cluster(machine).or_raise()
-        cluster.wait(said("{machine} leads", machine=machine), partial(_leads, machine), seconds=LEADER_SECONDS)
+        cluster.wait(said("{machine} is the leader", machine=machine), partial(_leads, machine), seconds=LEADER_SECONDS)
 
 
 def _leads(machine: Machine) -> Answer[None]:
@@ -84,11 +84,11 @@ def rejoin(leader: Machine, machines: Sequence[Machine]) -> None:
     Their engines run; one that has lost its state directory knows no swarm, and has none to leave. Raises
     EngineRefused when one is refused, ConditionNotMet when one is no member 90 s (scaled) after it was told to join.
     """
-    with trace.step("{machines:,} join {leader} again", machines=machines, leader=leader):
+    with trace.step("{machines:,} rejoin {leader}", machines=machines, leader=leader):
         old = [node.id for node in membership.members(leader) if node.hostname != leader.name]
         for machine in machines:
             known = machine.run(
-                f"test -e {SWARM_DIR}/docker-state.json", why=said("see whether it knows a swarm"), check=False
+                f"test -e {SWARM_DIR}/docker-state.json", why=said("check whether the node is in a swarm"), check=False
             )
             if known.exit_status == 0:
                 membership.leave(machine).or_raise()
@@ -101,7 +101,7 @@ def rejoin(leader: Machine, machines: Sequence[Machine]) -> None:
                 seconds=READY_SECONDS,
             )
         for member in old:
-            leader.engine.typed(f"node demote {member}", why=said("demote what was a manager"))
+            leader.engine.typed(f"node demote {member}", why=said("demote the former manager"))
             membership.remove(member, through=leader, force=True).or_raise()
 
 

@@ -71,7 +71,7 @@ def provide(cluster: Cluster, version: str) -> str:
         return provider.prepare(releases.release(version))
     except UsageProblem as problem:
         raise LabBroken(
-            said("there can be no machine with Docker {version}: {problem}", version=version, problem=problem)
+            said("cannot create a node with Docker {version}: {problem}", version=version, problem=problem)
         ) from problem
 
 
@@ -84,9 +84,7 @@ def change_engine(cluster: Cluster, machines: Sequence[Machine], version: str) -
     """
     names = [machine.name for machine in machines]
     made_from = provide(cluster, version)
-    with trace.phase(
-        "{names:,}: Docker {version} in the place of the engine that is there", names=names, version=version
-    ):
+    with trace.phase("{names:,}: switch to Docker {version}", names=names, version=version):
         cluster.stop_docker(machines)
         logs = cluster.on_each(lambda machine: machine.saved_log(), machines)
         cluster.disconnect(machines)
@@ -120,7 +118,7 @@ class Upgraded:
         """One line: whether and when it was back, and what the others did meanwhile."""
         election = said("no election")
         if self.leaderless is not None:
-            election = said("another leader after {seconds:.1f} s", seconds=self.leaderless)
+            election = said("new leader after {seconds:.1f} s", seconds=self.leaderless)
         if self.problem:
             return said(
                 "{machine} is not back after {seconds:.1f} s, {election}: {problem}",
@@ -178,7 +176,7 @@ def wait_listed(cluster: Cluster, machine: Machine, version: str) -> None:
         if listed.split("+")[0] == version:
             return UNSAID
         if not listed:
-            return said("{manager} lists no version of {machine}", manager=manager, machine=machine)
+            return said("{manager} lists no version for {machine}", manager=manager, machine=machine)
         return said("{manager} lists {machine} with {version}", manager=manager, machine=machine, version=listed)
 
     cluster.wait_for_each(

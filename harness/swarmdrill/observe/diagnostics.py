@@ -34,7 +34,7 @@ def collect(cluster: Cluster, since: LogMark) -> None:
                     _answer(machine, line),
                     machine=machine.name,
                 )
-            done = machine.run(_LISTING, check=False, timeout=SECONDS, why=said("look after the failure"))
+            done = machine.run(_LISTING, check=False, timeout=SECONDS, why=said("collect diagnostics"))
             trace.observe(
                 said("{machine}: state directory: size, mode, time, sha256", machine=machine),
                 done.stdout,
@@ -43,14 +43,14 @@ def collect(cluster: Cluster, since: LogMark) -> None:
         except LabBroken as problem:
             trace.observe(said("{machine} does not answer", machine=machine), of_error(problem), machine=machine.name)
 
-    with trace.step("what every machine knows after the failure"):
+    with trace.step("state of each node after the failure"):
         cluster.on_each(ask, cluster.machines)
 
 
 def _answer(machine: Machine, line: str) -> str:
     """What the machine's engine prints, or why it does not answer: the machine may know more all the same."""
     try:
-        reply = machine.engine.typed(line, timeout=SECONDS, why=said("look after the failure"))
+        reply = machine.engine.typed(line, timeout=SECONDS, why=said("collect diagnostics"))
     except DockerCallFailed as problem:
         return problem.stderr
     return reply.stdout + reply.stderr
@@ -59,4 +59,4 @@ def _answer(machine: Machine, line: str) -> str:
 def show_boot(lab: Lab) -> None:
     """Put all that Vagrant said of a boot that failed on the trace."""
     if lab.log.exists():
-        trace.observe(said("everything Vagrant said"), lab.log.read_text(errors="replace"))
+        trace.observe(said("Vagrant output"), lab.log.read_text(errors="replace"))

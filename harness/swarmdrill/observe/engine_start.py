@@ -29,7 +29,7 @@ class Start:
 
     def describe(self) -> Message:
         """The panic's words, the swarm's error, or that there is neither."""
-        return quoted(self.panic) if self.panic else self.error or said("no panic, it is ready")
+        return quoted(self.panic) if self.panic else self.error or said("Docker started without a panic")
 
 
 def panics(log: str) -> tuple[str, ...]:
@@ -48,7 +48,9 @@ def has_ended(machine: Machine, mark: LogMark) -> Answer[Start]:
     alive, found = bool(processes(machine)), panics(mark.on(machine))
     if not alive:
         return (
-            Done(Start(panic=found[-1])) if found else NotYet(said("{machine}'s engine does not run", machine=machine))
+            Done(Start(panic=found[-1]))
+            if found
+            else NotYet(said("Docker is not running on {machine}", machine=machine))
         )
     state = swarm_state(machine.engine)
     if state.says("error"):

@@ -42,7 +42,7 @@ class SwarmState:
 def swarm_state(engine: Engine) -> SwarmState:
     """Ask the engine of one machine; one that does not answer has the state "" and its client's error."""
     try:
-        found = listing.swarm(engine, why=said("read its own part in the swarm"))
+        found = listing.swarm(engine, why=said("read the node's swarm status"))
     except EngineError as problem:
         return SwarmState(engine.name, "", short(problem.stderr))
     return SwarmState(engine.name, found["LocalNodeState"], found["Error"])
@@ -62,7 +62,7 @@ def wait_complaint(cluster: Cluster, machines: Sequence[Machine], word: str) -> 
     Raises ConditionNotMet with what they last said after 60 s (scaled).
     """
     return cluster.wait(
-        said("{machines:,} complain of a {word}", machines=machines, word=word),
+        said("{machines:,} report a {word} error", machines=machines, word=word),
         partial(complain, cluster, machines, word),
         seconds=COMPLAINT_SECONDS,
     )
@@ -85,7 +85,7 @@ def wait_engine_failure(cluster: Cluster, machine: Machine, mark: LogMark, word:
     with what it last said after 60 s (scaled).
     """
     return cluster.wait(
-        said("{machine} fails on its {word}", machine=machine, word=word),
+        said("{machine} fails with a {word} error", machine=machine, word=word),
         partial(failed, machine, mark, word),
         seconds=FAILURE_SECONDS,
     )
@@ -122,7 +122,7 @@ def processes(machine: Machine) -> tuple[int, ...]:
 
     Raises LabBroken where the machine cannot tell (pgrep(1): an exit status above 1).
     """
-    found = machine.run("pgrep -x dockerd", why=said("see whether the engine runs"), check=False)
+    found = machine.run("pgrep -x dockerd", why=said("check whether Docker is running"), check=False)
     if found.exit_status > 1:
         raise LabBroken(said("{machine} cannot list its processes: {words}", machine=machine, words=found.stderr))
     return tuple(map(int, found.stdout.split()))

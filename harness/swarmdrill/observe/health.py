@@ -87,7 +87,7 @@ def read_health(cluster: Cluster, intended: Collection[Fault] = ()) -> LabHealth
 
 def _read(machine: Machine, others: Sequence[str]) -> MachineHealth:
     questions, before = f"others='{' '.join(others)}'{_QUESTIONS}", time.time()
-    asked = machine.run(questions, why=said("see whether the lab can be judged"), timeout=COMMAND_SECONDS)
+    asked = machine.run(questions, why=said("check the lab's health"), timeout=COMMAND_SECONDS)
     after = time.time()
     state, answer, free, clock, image, revived, unreached = asked.stdout.splitlines()
     loaded, _, active = state.partition(" ")

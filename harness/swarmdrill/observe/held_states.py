@@ -98,7 +98,7 @@ def make_old_state(cluster: Cluster) -> None:
 
 def make_newest_state(cluster: Cluster) -> None:
     """Remove what the backup has and make what it does not have: the newest state, on every manager."""
-    with trace.phase("change the state: what follows is in no backup"):
+    with trace.phase("change the state after the backup"):
         remove_config_once_led(cluster, cluster.managers[0], BACKED_UP)
         create_config_once_led(cluster, cluster.managers[0], NEWEST, "made after the backup")
         wait_everywhere(cluster, f"config/{NEWEST}")
@@ -155,9 +155,9 @@ def let_another_lead(cluster: Cluster) -> NextLeader:
         require_no_doubts(of_error(problem))
         found = leader_of_unready(cluster)
         if found.name:
-            trace.observe(said("another manager leads, but not all are ready"), of_error(problem))
+            trace.observe(said("there is a new leader, but not all nodes are ready"), of_error(problem))
         else:
-            trace.observe(said("nobody leads after the change of leader"), of_error(problem))
+            trace.observe(said("no new leader is elected"), of_error(problem))
         cluster.start_docker()
         return found
     return NextLeader(cluster.leader().name, common_state(states_shown(cluster)))

@@ -59,7 +59,7 @@ class LogsHeld:
         """One line: how far each log goes, and which managers do not hold the leader's."""
         each = [
             said(
-                "{machine}'s log: {entries} entries to term {term}",
+                "{machine}'s log: {entries} entries up to term {term}",
                 machine=name,
                 entries=log.last_index,
                 term=log.last_term,
@@ -94,7 +94,7 @@ def held_by(machine: Machine, directory: str = SWARM_DIR) -> HeldLog:
 
 def _segments(machine: Machine, directory: str) -> list[Segment]:
     """The log's segments, each up to where nothing follows any more."""
-    why = said("read what its log says without keys")
+    why = said("read the log's unencrypted metadata")
     found = read_enough(machine, directory, ".wal", has_all_records, why=why)
     return [Segment(name, content) for name, content in found.items()]
 
@@ -127,7 +127,7 @@ def settled(cluster: Cluster) -> LogsHeld:
         found = compare(cluster, cluster.leader(), cluster.managers)
     if not writes:
         found = LogsHeld(found.leader, found.logs, {**found.fates, found.leader: Fate.STUCK})
-    trace.observe(said("what the managers' own logs say"), found.describe())
+    trace.observe(said("contents of the managers' own logs"), found.describe())
     return found
 
 
@@ -171,7 +171,7 @@ def expect_newest(cluster: Cluster, newest: HeldLog) -> LogsHeld:
 def expect_alike(found: LogsHeld) -> None:
     """Give the verdict on R2. Raises ClaimRefuted, without a claim, when a manager is worse off than left behind."""
     seen, well = found.describe(), found.fate in (Fate.ALIKE, Fate.FROZEN)
-    expect((), said("who does not hold the leader's log was left behind, and nothing worse"), holds=well, observed=seen)
+    expect((), said("any manager whose log differs from the leader's is merely behind"), holds=well, observed=seen)
     expect(("R2",), said("all managers hold the same log"), holds=found.alike, observed=seen)
 
 

@@ -11,7 +11,7 @@ DATA_PATH_PORT = 4789
 
 def listening(machine: Machine) -> frozenset[int]:
     """The TCP ports at which anything on the machine listens."""
-    listed = machine.run("ss --listening --tcp --numeric --no-header", why=said("list the ports where it listens"))
+    listed = machine.run("ss --listening --tcp --numeric --no-header", why=said("list the listening ports"))
     # State, queues, and then the local address: `LISTEN 0 4096 *:2377 *:*` (ss(8)).
     return frozenset(int(line.split()[3].rpartition(":")[2]) for line in listed.stdout.splitlines())
 

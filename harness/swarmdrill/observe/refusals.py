@@ -50,4 +50,4 @@ def refused(kind: type[E]) -> Iterator[Refusal[E]]:
     except kind as problem:
         refusal._error = problem
     else:
-        raise ConditionNotMet(said("it was not refused: no {name}", name=kind.__name__))
+        raise ConditionNotMet(said("the command was not refused: expected {name}", name=kind.__name__))

@@ -120,7 +120,7 @@ def all_starts(name: str, log: str) -> tuple[StartPosition, ...]:
     """Where the manager's log stood at each start, by its engine's log. Raises LabBroken where that has none."""
     found = tuple(starts(log))
     if not found:
-        raise LabBroken(said("{name}'s engine log says nothing of a start of Raft", name=name))
+        raise LabBroken(said("{name}'s engine log does not show Raft starting", name=name))
     return found
 
 
@@ -140,7 +140,7 @@ def read(mark: LogMark) -> Restart:
     first = first_candidate(elections)
     lines = [
         said(
-            "{machine}: term {term}, {entries} entries to term {last_term}, {committed} committed",
+            "{machine}: term {term}, {entries} entries up to term {last_term}, {committed} committed",
             machine=name,
             term=at.term,
             entries=at.last_index,
@@ -150,7 +150,7 @@ def read(mark: LogMark) -> Restart:
         for name, at in positions.items()
     ]
     trace.observe(
-        said("where the logs stood"),
+        said("log positions at startup"),
         said("{lines:lines}", lines=[*lines, said("first candidate: {manager}", manager=first or said("none"))]),
     )
     return Restart(positions, first, elections)

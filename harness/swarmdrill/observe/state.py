@@ -99,9 +99,9 @@ def _is_whole_and_as_wanted(engine: Engine, holds: Callable[[ClusterState], bool
     except EngineRefused as problem:
         words = problem.stderr.lower()
         if "not found" in words or "no such" in words or leaderless(problem.stderr):
-            return NotYet(said("it cannot be read as a whole: {short}", short=short(problem.stderr)))
+            return NotYet(said("the state cannot be read in full: {short}", short=short(problem.stderr)))
         raise
-    return Done(state) if holds(state) else NotYet(said("it is another one"))
+    return Done(state) if holds(state) else NotYet(said("the state differs"))
 
 
 def _read_state(engine: Engine) -> ClusterState:

@@ -62,7 +62,7 @@ def wait_snapshots(cluster: Cluster, machine: Machine, count: int) -> Message:
 
 def snapshot_megabytes(machine: Machine) -> int:
     """How large the largest snapshot of the machine's log is, in 10^6 bytes. Raises CommandFailed where it has none."""
-    listed = machine.run(f"stat --format=%s {SWARM_DIR}/{SNAPSHOTS}/*.snap", why=said("see how large the snapshot is"))
+    listed = machine.run(f"stat --format=%s {SWARM_DIR}/{SNAPSHOTS}/*.snap", why=said("read the snapshot's size"))
     return max(map(int, listed.stdout.split())) // 10**6
 
 

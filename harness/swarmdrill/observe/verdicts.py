@@ -63,7 +63,7 @@ class Judgement:
     def require_verdict(self) -> None:
         """Raise HarnessError where the scenario has come to no verdict on any claim that it checks."""
         if self.owed and not self.given:
-            raise HarnessError(said("the scenario came to its end without a verdict on {claims:,}", claims=self.owed))
+            raise HarnessError(said("the scenario finished without a verdict on {claims:,}", claims=self.owed))
 
 
 _judgement: ContextVar[Judgement] = ContextVar("swarmdrill_judgement")
@@ -110,10 +110,10 @@ def not_of_the_scenario(problem: BaseException) -> HarnessError:
     """What is said of a failed assertion that stands in a library, or in any other package that is installed."""
     return HarnessError(
         said(
-            "an assertion failed that is not the scenario's: {problem} ({place}); "
-            "in a package of your own, say it with `expect` or `require`",
+            "an assertion failed outside the scenario: {problem} ({place}); in your own package, use `expect` or "
+            "`require`",
             problem=first_line_of(problem),
-            place=place_of(problem) or said("nobody knows where"),
+            place=place_of(problem) or said("unknown location"),
         )
     )
 
@@ -170,7 +170,7 @@ def _verdict(claims: tuple[str, ...], expected: Message, observed: Message, outc
     """Say a verdict. Raises HarnessError where it is on a claim that the scenario does not name."""
     judgement = _judgement.get(Judgement())
     if judgement.named is not None and (strange := [id_ for id_ in claims if id_ not in judgement.named]):
-        raise HarnessError(said("a verdict on {claims:,}, which the scenario does not name", claims=strange))
+        raise HarnessError(said("the scenario gave a verdict on {claims:,}, which it does not declare", claims=strange))
     judgement.given.update(claims)
     trace.verdict(claims, expected=expected, observed=observed, outcome=outcome, engine=judgement.engine)
 
@@ -206,12 +206,18 @@ def require_no_doubts(observed: Message, problem: Exception | None = None) -> No
         return
     if isinstance(problem, ConditionNotMet) and problem.momentary and (leader := judgement.leads()):
         words = said(
-            "asked once, while nobody led; {leader} leads by now: {observed}", leader=leader, observed=observed
+            "checked only once, while there was no leader; {leader} is now the leader: {observed}",
+            leader=leader,
+            observed=observed,
         )
         raise LabBroken(words)
     if doubts := judgement.doubts():
         raise LabBroken(
-            said("the lab cannot be judged: {doubts}. Observed: {observed}", doubts=doubts, observed=observed)
+            said(
+                "the lab is unhealthy, so there is no verdict: {doubts}. Observed: {observed}",
+                doubts=doubts,
+                observed=observed,
+            )
         )
 
 

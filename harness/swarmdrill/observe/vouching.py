@@ -32,7 +32,7 @@ def doubts(cluster: Cluster) -> Message:
     and has its image. An engine that ended with a panic or a fatal error of its own is Docker's answer, and no doubt of
     the lab.
     """
-    with trace.step("every machine vouches for itself"), trace.polling():
+    with trace.step("every node passes its health check"), trace.polling():
         return in_turn(attribute((), read_health(cluster)).why, none=UNSAID)
 
 

@@ -25,7 +25,7 @@ STEPS: Mapping[str, tuple[Message, Message]] = {
     "2": (_CLIENT, said("write the compose file backup.yaml")),
     "3": (_CLIENT, said("deploy it as stack test")),
     "4": (_CLIENT, said("list stacks, services and tasks; the task runs")),
-    "5": (_CLIENT, said("list configs; the config is there")),
+    "5": (_CLIENT, said("list configs; the config exists")),
     "5b": (_NODE, said("curl localhost in the container shows the index")),
     "6": (_ALL, said("the state directory exists")),
     "7": (_ALL, said("stop the docker service")),
@@ -104,13 +104,16 @@ class DocumentProcedure:
         started = time.monotonic()
         findings = self.put_back(cluster, backup, only=only, kind=kind)
         whole = only is None and kind is CopyKind.FAITHFUL
-        with numbered("16"), relying_on(RESTORED if whole else (), said("every manager is restored, and one leads")):
+        with (
+            numbered("16"),
+            relying_on(RESTORED if whole else (), said("every manager is restored and a leader is elected")),
+        ):
             self.steps.start(cluster)
             leader = cluster.leader()
         downtime = time.monotonic() - started
         trace.observe(
             said("time without a leader"),
-            said("{seconds:.1f} s from the first stop until every manager names a leader", seconds=downtime),
+            said("{seconds:.1f} s from the first stop until every manager reports a leader", seconds=downtime),
         )
         if whole:
             expect_held(leader, backup.inspections.values())

@@ -30,7 +30,7 @@ class InterruptedCopy(WithVictim):
             return
         machine.run(
             f"(ulimit -f {HALF_A_SEGMENT}; cp -r {backup.directory} {SWARM_DIR})",
-            why=said("a copy that is interrupted"),
+            why=said("an interrupted copy"),
             check=False,
         )
 
@@ -73,5 +73,7 @@ class SkippedDeletion(StepsAround):
     def delete(self, machine: Machine) -> None:
         """Leave step 13 out, and say so where it would have been."""
         trace.observe(
-            said("step 13 is left out on purpose"), said("{directory} stays", directory=SWARM_DIR), machine=machine.name
+            said("step 13 is left out on purpose"),
+            said("{directory} is not deleted", directory=SWARM_DIR),
+            machine=machine.name,
         )

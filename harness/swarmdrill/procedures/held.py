@@ -99,15 +99,15 @@ def objects_in(objects: Collection[StoredObject]) -> Held:
 def differences(foretold: Held, held: Held) -> Iterator[Message]:
     """Each object that is not held as it was foretold."""
     for key in foretold.keys() - held.keys():
-        yield said("{kind}/{name} is not there", kind=key[0], name=foretold[key].name)
+        yield said("{kind}/{name} is missing", kind=key[0], name=foretold[key].name)
     for key in held.keys() - foretold.keys():
-        yield said("{kind}/{name} is in no backup", kind=key[0], name=held[key].name)
+        yield said("{kind}/{name} is not in any backup", kind=key[0], name=held[key].name)
     for key in foretold.keys() & held.keys():
         before, now = foretold[key].what, held[key].what
         for what in now:
             if before[what] != now[what]:
                 yield said(
-                    "{kind}/{name} has {what} {now}, and {before} in its backup",
+                    "{kind}/{name} has {what} {now}, but {before} in its backup",
                     kind=key[0],
                     name=held[key].name,
                     what=what,

@@ -22,16 +22,16 @@ class InspectedSteps(StepsAround):
 
     def copy_away(self, machine: Machine) -> None:
         self.inner.copy_away(machine)
-        with trace.step("note what {machine}'s backup is", machine=machine):
+        with trace.step("record the fingerprint of {machine}'s backup", machine=machine):
             self._taken[machine.name] = status_of(looked_into(machine, BACKUP_DIR))
 
     def delete(self, machine: Machine) -> None:
         if taken := self._taken.get(machine.name):
-            with trace.step("compare {machine}'s backup with what was taken", machine=machine):
+            with trace.step("compare {machine}'s backup with its fingerprint", machine=machine):
                 changes = tuple(changed_since([taken], [looked_into(machine, BACKUP_DIR)]))
             trace.observe(
-                said("whether {machine}'s backup is what was taken", machine=machine),
-                in_turn(changes, none=said("it is")),
+                said("integrity of {machine}'s backup", machine=machine),
+                in_turn(changes, none=said("unchanged")),
             )
         self.inner.delete(machine)
 

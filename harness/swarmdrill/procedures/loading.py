@@ -27,7 +27,7 @@ def named(name: str) -> Procedure:
     if not all(callable(getattr(made, verb, None)) for verb in ("backup", "restore")):
         raise UsageProblem(
             said(
-                "{group}: {name} is no procedure: it needs backup(cluster) and restore(cluster, backup, only=None)",
+                "{group}: {name} is not a procedure: it needs backup(cluster) and restore(cluster, backup, only=None)",
                 group=plugins.PROCEDURES,
                 name=name,
             )

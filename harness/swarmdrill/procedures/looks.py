@@ -47,17 +47,17 @@ def expect_held(leader: Machine, backups: Collection[Inspection]) -> None:
     cold = [each for each in backups if not each.hot]
     reasons = [said("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in cold if each.fatal]
     _expect(
-        said("nothing that was read in the backups stood in the way"),
+        said("inspection found nothing in the backups that prevents a restore"),
         holds=not reasons,
-        observed=in_turn(reasons, none=said("nothing did")),
+        observed=in_turn(reasons, none=said("no problems found")),
     )
     foretold = [objects_in(each.state.objects) for each in cold if each.state]
     if not foretold:
-        trace.observe(said("what the backups hold"), said("they are locked, or were copied while docker ran"))
+        trace.observe(said("what the backups hold"), said("they are locked, or were copied while Docker was running"))
         return
     number, found = _held(leader, foretold)
     _expect(
-        said("the managers hold what is read in their backups"),
+        said("the restored state matches the backups"),
         holds=not found,
         observed=in_turn(found, none=said("{number} objects", number=number)),
     )
@@ -70,7 +70,7 @@ def _held(leader: Machine, foretold: Sequence[Mapping[tuple[str, str], HeldObjec
     """
     as_foretold = _HoldsAsForetold(leader, foretold)
     try:
-        leader.engine.wait(said("the managers hold what is read in their backups"), as_foretold, seconds=READY_SECONDS)
+        leader.engine.wait(said("the restored state matches the backups"), as_foretold, seconds=READY_SECONDS)
     except ConditionNotMet:
         if as_foretold.last is None:
             raise
@@ -108,7 +108,7 @@ def looked_into(machine: Machine, directory: str) -> Inspection:
     state = StateFiles(machine.name)
 
     def read(folder: str, ending: str, is_enough: Callable[[bytes], bool] = lambda _beginning: False) -> None:
-        path, why = f"{directory}/{folder}", said("look into the backup")
+        path, why = f"{directory}/{folder}", said("inspect the backup")
         found = files.read_enough(machine, path, ending, is_enough, needed=False, why=why)
         state.contents.update({f"{folder}/{name}".removeprefix("./"): content for name, content in found.items()})
 

@@ -88,10 +88,10 @@ def _require_serial(settings: Settings) -> None:
     """Raise UsageProblem where workers cannot have what was asked for."""
     if settings.reuse:
         origin = settings.origin["reuse"]
-        raise UsageProblem(said("{origin} has one lab, so it cannot be used with -n", origin=origin))
+        raise UsageProblem(said("{origin} uses a single lab, so it cannot be used with -n", origin=origin))
     if settings.pause:
         origin = settings.origin["pause"]
-        raise UsageProblem(said("{origin} waits at this terminal, so it cannot be used with -n", origin=origin))
+        raise UsageProblem(said("{origin} needs this terminal, so it cannot be used with -n", origin=origin))
 
 
 def remember_sources(items: Iterable[pytest.Item]) -> None:

@@ -35,8 +35,8 @@ def _swarmdrill_keeper(pytestconfig: pytest.Config, drill_settings: Settings) ->
     if not is_drill(pytestconfig):
         raise UsageProblem(
             said(
-                "in a parallel session only a @scenario gets a cluster, and the test file itself has to import the "
-                "decorator from swarmdrill.pytestplugin.markers: do that, or use -n0"
+                "in a parallel session, only a @scenario can use a cluster: import the decorator from "
+                "swarmdrill.pytestplugin.markers in the test file itself, or use -n0"
             )
         )
     keeper = lab_keeper.LabKeeper(drill_settings, worker_id(pytestconfig))

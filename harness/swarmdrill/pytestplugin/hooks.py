@@ -47,8 +47,8 @@ pytest_plugins = (
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: pytest.Config) -> None:
     """Check the options that were given, and let a controller of workers begin its drill before it starts them."""
-    config.addinivalue_line("markers", f"{MARKER}(about): a drill; what markers.scenario puts on it")
-    config.addinivalue_line("markers", f"{CASE_MARKER}(about): a row of its parameters; what markers.case puts on it")
+    config.addinivalue_line("markers", f"{MARKER}(about): a drill; set by markers.scenario")
+    config.addinivalue_line("markers", f"{CASE_MARKER}(about): one case of a drill; set by markers.case")
     _note_a_shard(config)
     # Before the first test file is imported, which may name one of them.
     if (own := claims_file(config)) != places.claims():
@@ -136,9 +136,9 @@ def _skip_what_machines_cannot(item: pytest.Item, settings: Settings) -> None:
     shape = settings_for(item, settings)
     if settings.reuse and shape != settings:
         needed = f"{shape.managers} managers and {shape.workers} workers with engine {shape.engine}"
-        item.add_marker(pytest.mark.skip(reason=f"needs {needed}, which the lab that is reused has not"))
+        item.add_marker(pytest.mark.skip(reason=f"needs {needed}, which the reused lab lacks"))
     elif settings.reuse and capabilities.ENGINE_CHANGE in needs:
-        item.add_marker(pytest.mark.skip(reason="changes the machines' engines, and the lab that is reused stays"))
+        item.add_marker(pytest.mark.skip(reason="changes the Docker version, so it cannot run in a reused lab"))
 
 
 def _skip_what_the_procedure_cannot(item: pytest.Item, settings: Settings) -> None:
@@ -148,5 +148,5 @@ def _skip_what_the_procedure_cannot(item: pytest.Item, settings: Settings) -> No
     from swarmdrill.procedures import document, loading  # noqa: PLC0415  (they load the lab)
 
     if not isinstance(loading.named(settings.procedure), document.DocumentProcedure):
-        reason = f"goes through the document's steps, which the procedure {settings.procedure} has not"
+        reason = f"needs the steps of the cold backup, which the procedure {settings.procedure} lacks"
         item.add_marker(pytest.mark.skip(reason=reason))

@@ -77,7 +77,7 @@ class LabKeeper:
             return
         if not last and held.lab.other_engines:
             trace.observe(
-                said("the lab is replaced: its engines were changed"),
+                said("replacing the lab because its Docker version was changed"),
                 said("{machines:,}", machines=held.lab.other_engines),
             )
             self.close(broken=True)
@@ -92,7 +92,7 @@ class LabKeeper:
             diagnostics.collect(held.cluster, since)
             self.close(broken=True)
             raise LabBroken(
-                said("the lab could not be brought back and was replaced: {problem}", problem=problem)
+                said("the lab could not be reset and was replaced: {problem}", problem=problem)
             ) from problem
         if done_with and not last:
             self.close(broken=True)
@@ -109,4 +109,4 @@ class LabKeeper:
 
 
 def _answers(machine: Machine) -> None:
-    machine.run("true", why=said("see whether the machine answers"))
+    machine.run("true", why=said("check that the node answers"))

@@ -48,7 +48,7 @@ class Lease:
             trace.observe(
                 said("lab kept"),
                 said(
-                    "{directory}: ssh -F {config} manager1; `swarmdrill down` ends it",
+                    "{directory}: ssh -F {config} manager1; remove it with `swarmdrill down`",
                     directory=self.lab.directory,
                     config=self.lab.ssh_config,
                 ),

@@ -54,7 +54,7 @@ class Shape:
         numbers: dict[str, object] = {"managers": self.managers, "workers": self.workers}
         for name, number in numbers.items():
             if isinstance(number, str):
-                return said("{name}={number!r}: a number, without quotes", name=name, number=number)
+                return said("{name}={number!r}: expected a number, without quotes", name=name, number=number)
             if number is not None and (problem := _wrong_type(int, **{name: number})):
                 return problem
         if self.even_managers is not None and (problem := _wrong_type(bool, even_managers=self.even_managers)):
@@ -65,15 +65,15 @@ class Shape:
             if problem := _wrong_type(str, **{name: engine}) or _unknown_engine(engine):
                 return problem
         if self.managers is not None and not 1 <= self.managers <= 7:
-            return said("{managers} managers: a swarm here has 1 to 7", managers=self.managers)
+            return said("{managers} managers: a lab has 1 to 7", managers=self.managers)
         if self.managers is not None and self.managers % 2 == 0 and not self.even_managers:
             return said(
-                "{managers} managers tolerate no more loss than {fewer}: say even_managers=True",
+                "{managers} managers tolerate no more failures than {fewer}: set even_managers=True to allow it",
                 managers=self.managers,
                 fewer=self.managers - 1,
             )
         if self.workers is not None and not 0 <= self.workers <= 8:
-            return said("{workers} workers: a swarm here has 0 to 8", workers=self.workers)
+            return said("{workers} workers: a lab has 0 to 8", workers=self.workers)
         return UNSAID
 
 
@@ -158,7 +158,7 @@ def scenario(
 
     def mark(function: F) -> F:
         if not inspect.isfunction(function):
-            raise refusal(about.place, said("@scenario {id!r} is for a function", id=id))
+            raise refusal(about.place, said("@scenario {id!r} must decorate a function", id=id))
         marked: F = getattr(pytest.mark, MARKER).with_args(about)(function)
         return marked
 
@@ -202,15 +202,13 @@ def about_of_function(function: object) -> About | None:
 
 def _problem(about: About) -> Message:
     if not _ID.fullmatch(about.id):
-        return said(
-            "id {id!r}: small letters and digits in words with hyphens between them, such as restore-one", id=about.id
-        )
+        return said("id {id!r}: use lowercase letters, digits and hyphens, as in restore-one", id=about.id)
     if not about.title.strip():
         return said("scenario {id!r} has no title", id=about.id)
     if about.severity not in get_args(Severity):
         return said("severity {severity!r}: choose one of {known:,}", severity=about.severity, known=get_args(Severity))
     if _wrong_type(int, restarts=about.restarts) or about.restarts < 0:
-        return said("restarts={restarts!r}: how often, 0 or more", restarts=about.restarts)
+        return said("restarts={restarts!r}: expected an integer, 0 or higher", restarts=about.restarts)
     if about.revision is not None and (_wrong_type(int, revision=about.revision) or about.revision < 1):
         return said("revision={revision}: expected an integer, 1 or higher", revision=repr(about.revision))
     return _unknown_claims(about.claims) or _unknown_needs(about.needs) or about.shape.problem()
@@ -237,7 +235,7 @@ def _wrong_type(kind: type, **given: object) -> Message:
     """Name the first argument that is not of that type. Not every author of a scenario runs a type checker."""
     for name, value in given.items():
         if not isinstance(value, kind) or (isinstance(value, bool) and kind is not bool):
-            return said("{name}={value}: its type has to be {kind}", name=name, value=repr(value), kind=kind.__name__)
+            return said("{name}={value}: expected type {kind}", name=name, value=repr(value), kind=kind.__name__)
     return UNSAID
 
 
@@ -259,7 +257,9 @@ def _unknown_needs(needs: tuple[str, ...]) -> Message:
     unknown = [repr(need) for need in needs if need not in NEEDS]
     if not unknown:
         return UNSAID
-    return said("need {unknown:,}: choose of {known:,}", unknown=unknown, known=[repr(need) for need in NEEDS])
+    return said(
+        "unknown need {unknown:,}: choose from {known:,}", unknown=unknown, known=[repr(need) for need in NEEDS]
+    )
 
 
 def _texts(given: Sequence[str]) -> tuple[str, ...]:

@@ -25,7 +25,7 @@ _ORIGINS = "swarmdrill_origins"
 DRILL_FILE, AS_HOST = "swarmdrill_drill_file", "swarmdrill_publish_as_host"
 DRILLED = {
     DRILL_FILE: "the user's drill",
-    AS_HOST: "whether ports are published by the machine that runs the task alone",
+    AS_HOST: "publish ports only on the node that runs the task",
 }
 SCENARIO_NAMES = ("--scenario", "--swarmdrill-scenario")
 _SHORT_NAMES = {SCENARIO: SCENARIO_NAMES[0], **{each.dest: each.flag for each in OPTIONS}}
@@ -43,7 +43,7 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
         parser.addini(name, help=f"for `swarmdrill certify`: {meaning}", default="")
     parser.addini(projects.CONFTEST, help="for `swarmdrill drill`: the project's conftest.py", default="")
     parser.addini("swarmdrill_command", help="for `swarmdrill export`: the command that repeats the run", default="")
-    parser.addini(_ORIGINS, help="for `swarmdrill drill`: by what name a refusal calls an option", type="args")
+    parser.addini(_ORIGINS, help="for `swarmdrill drill`: option names to use in error messages", type="args")
     if any(name.endswith("conftest.py") for name, _ in pluginmanager.list_name_plugin()):
         _add(parser, unused=set())
 

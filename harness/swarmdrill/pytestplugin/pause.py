@@ -25,14 +25,14 @@ def until_looked_at(config: pytest.Config, lab: Lab, minutes: float) -> None:
     try:
         terminal.ensure_newline()
         terminal.write_line(
-            localized(said("paused: the lab is as the scenario left it, for {minutes:g} minutes", minutes=minutes))
+            localized(said("paused for up to {minutes:g} minutes; the lab is as the scenario left it", minutes=minutes))
         )
         for node in lab.plan().nodes:
             terminal.write_line(f"  ssh -F {shlex.quote(str(lab.ssh_config))} {node.name}")
         if not sys.stdin.isatty():
             time.sleep(seconds)
             return
-        terminal.write_line(localized(said("Enter goes on")))
+        terminal.write_line(localized(said("press Enter to continue")))
         if select.select([sys.stdin], [], [], seconds)[0]:
             sys.stdin.readline()
     finally:

@@ -221,7 +221,13 @@ class Reporting:
         """What did not run that should have; a shard of a shared run leaves the numbers to `swarmdrill merge`."""
         ran = Counter(label(record.name, record.trial) for record in self.records)
         if self._began and (left := Counter(selected_by(self._config)) - ran):
-            return [said("selected but not drilled: {count}, first {name}", count=left.total(), name=next(iter(left)))]
+            return [
+                said(
+                    "{count} selected scenarios did not run, starting with {name}",
+                    count=left.total(),
+                    name=next(iter(left)),
+                )
+            ]
         if self._settings.shard is not None or not self.records:
             return []
         return too_little(self.records, self._profile, said("nothing was drilled: every scenario was skipped"))

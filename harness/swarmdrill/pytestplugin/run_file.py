@@ -62,7 +62,7 @@ class RunFile:
         try:
             self._checkpoint = _write(StoredRun(self._run(), tuple(records)), self._settings.stored_runs / UNFINISHED)
         except OSError as problem:
-            return said("no results are kept: {problem}", problem=problem)
+            return said("cannot store the results: {problem}", problem=problem)
         return said("results so far: {checkpoint}", checkpoint=self._checkpoint)
 
     def so_far(self, records: Iterable[ScenarioRecord]) -> StoredRun:
@@ -76,7 +76,7 @@ class RunFile:
         try:
             path = _write(stored, self._settings.stored_runs)
         except OSError as problem:
-            return said("no results are kept: {problem}", problem=problem)
+            return said("cannot store the results: {problem}", problem=problem)
         if self._checkpoint:
             # The directory stays where it has another session's checkpoint.
             with suppress(OSError):

@@ -68,7 +68,7 @@ class Log:
     def describe(self) -> Message:
         """One line: what it holds, how far it goes, and how much of that is committed."""
         return said(
-            "{history}, {entries} entries to term {last_term}, {committed} committed",
+            "{history}, {entries} entries up to term {last_term}, {committed} committed",
             history=self.history,
             entries=self.last_index,
             last_term=self.last_term,
@@ -156,7 +156,7 @@ def predict(logs: Mapping[str, Log]) -> Prediction:
     able = electable(logs)
     if not able:
         outcome = frozenset({StartOutcome("", Fate.LEADERLESS)})
-        return Prediction(outcome, outcome, _lines([*_who(logs), said("None of them can get a majority's votes.")]))
+        return Prediction(outcome, outcome, _lines([*_who(logs), said("None of them can win a majority.")]))
     usual: set[StartOutcome] = set()
     possible: set[StartOutcome] = set()
     reasons: dict[Message, None] = {}
@@ -186,47 +186,47 @@ def _if_first(name: str, logs: Mapping[str, Log]) -> tuple[Fate | None, Message]
     log, ahead = logs[name], _ahead(name, logs)
     outside = [other for other in logs if other not in _members(name, logs)]
     if outside:
-        return Fate.LEFT_OUT, said("In its log, {managers} is no member.", managers=outside)
+        return Fate.LEFT_OUT, said("Its log does not list {managers} as a member.", managers=outside)
     if not ahead:
-        return Fate.ALIKE, said("No log is newer, so the others get what they lack.")
+        return Fate.ALIKE, said("No log is newer, so the others catch up.")
     term, highest = log.term + 1, max(other.term for other in logs.values())
     if term < highest:
         leads = said(
-            "It leads at term {term}, below term {highest}, and steps down as soon as it hears of that.",
+            "It leads in term {term} and steps down as soon as it learns of term {highest}.",
             term=term,
             highest=highest,
         )
         if min(_sure_votes(other, ahead, term, logs) for other in ahead) >= _quorum(name, logs):
             return None, said(
-                "{leads} With its vote {newer} can be elected before anybody else stands again.",
+                "{leads} With its vote, {newer} can be elected before another election starts.",
                 leads=leads,
                 newer=ahead,
             )
         term = highest + 1
         leads = said(
-            "{leads} Its vote is not enough for {newer}, so that it can lead again, above all terms.",
+            "{leads} Its vote is not enough to elect {newer}, so it can be re-elected in a higher term.",
             leads=leads,
             newer=ahead,
         )
     else:
-        leads = said("It leads at term {term}, and nobody has a higher one.", term=term)
+        leads = said("It leads in term {term}, and no manager has a higher term.", term=term)
     if same := [other for other in ahead if logs[other].last_term == term]:
         return Fate.DIVERGED, said(
-            "{leads} Entries of that term are in the log of {same} too, with other content, and taken for the "
-            "leader's. All show the leader's state; whoever leads next shows its own.",
+            "{leads} The log of {same} has different entries in that term, which are mistaken for the leader's. All "
+            "managers show the leader's state until the next leader shows its own.",
             leads=leads,
             same=same,
         )
     keep = _keeping(name, logs)
     if not keep:
         return Fate.ALIKE, said(
-            "{leads} Nothing is committed of what {newer} has beyond its log, so that is replaced.",
+            "{leads} The extra entries on {newer} are uncommitted, so they are overwritten.",
             leads=leads,
             newer=ahead,
         )
     return Fate.FROZEN, said(
-        "{leads} {keep} has committed entries that its log lacks, is taken for up to date, and gets nothing more. "
-        "All show the leader's state.",
+        "{leads} {keep} has committed entries that the leader lacks, so it is considered up to date and receives no "
+        "more. All managers show the leader's state.",
         leads=leads,
         keep=keep,
     )

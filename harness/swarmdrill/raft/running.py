@@ -35,7 +35,7 @@ def predict_running(
     if leader in restored:
         after = predict(logs)
         why = said(
-            "{leader} led. The others elect a new leader, which remembers nothing of it.\n{after}",
+            "{leader} was the leader. The others elect a new one, which has no record of its log position.\n{after}",
             leader=leader,
             after=after.why,
         )
@@ -47,7 +47,7 @@ def predict_running(
     panicking = [name for name in restored if told[name] > logs[name].last_index]
     alike = StartOutcome(history, Fate.ALIKE)
     if not panicking:
-        why = said("No restored manager lacks what {leader} counts on.", leader=leader)
+        why = said("Every restored manager has the entries that {leader} expects.", leader=leader)
         return Prediction(frozenset({alike}), frozenset({alike}), why)
     panic = StartOutcome(history, Fate.PANIC)
     panics = [
@@ -63,8 +63,8 @@ def predict_running(
     ]
     if len(logs) - len(panicking) >= len(logs) // 2 + 1:
         why = said(
-            "{panics:lines}\nThe others have a majority, so {leader} goes on leading and nothing ends that but a "
-            "change of leader.",
+            "{panics:lines}\nThe others have a majority, so {leader} remains the leader. The panics continue until "
+            "the leader changes.",
             panics=panics,
             leader=leader,
         )

@@ -208,7 +208,7 @@ def _head(path: Path) -> str:
 
 def _foreign(path: Path, option: str, directory: Path) -> UsageProblem:
     problem: Message = said(
-        "{path} was not written by swarmdrill, and would be replaced: move it away, or give a {option} other than "
+        "{path} was not written by swarmdrill and would be overwritten: move it, or use a {option} other than "
         "{directory}",
         path=path,
         option=option,

@@ -146,7 +146,7 @@ class TranscriptWriter:
         if wait != self._last_wait:
             self._last_wait = wait
             text = said(
-                "waiting for {what}: {why}, {seconds:.1f} s", what=event.what, why=event.why, seconds=event.elapsed
+                "waiting until {what}: {why}, {seconds:.1f} s", what=event.what, why=event.why, seconds=event.elapsed
             )
             self._write_line(f"{_clock(event.at)} {indent}… {text}")
 

@@ -73,7 +73,7 @@ class ScenarioTrials:
         text = (
             said("{number} trials, {seconds:.1f} s each", number=number, seconds=self.mean_seconds)
             if number > 1
-            else said("1 trial, {seconds:.1f} s each", seconds=self.mean_seconds)
+            else said("1 trial, {seconds:.1f} s", seconds=self.mean_seconds)
         )
         if all(record.status == "passed" for record in self.records):
             return localized(text)
@@ -155,7 +155,7 @@ def _spread(title: str, seconds: Sequence[float]) -> str:
     """`recovery after the restore: median 58.3 s, 41.0 to 66.9 s in 6`."""
     return _line(
         said(
-            "{title}: median {median:.1f} s, {min:.1f} to {max:.1f} s in {number}",
+            "{title}: median {median:.1f} s, {min:.1f} to {max:.1f} s (n={number})",
             title=title,
             median=median(seconds),
             min=min(seconds),
@@ -180,12 +180,12 @@ def _together(claim: str, records: Sequence[ScenarioRecord]) -> str:
     """`D6 varies: held 13 of 20, refuted 7 of 20`, or `D6 held in 20 of 20: ...` with what the last one observed."""
     spoke = [(outcome, each) for each in records if (outcome := verdict_on(claim, each)) is not None]
     if not spoke:
-        return said("{claim} unknown: the lab broke in every trial that spoke of it", claim=claim)
+        return said("{claim} unknown: the lab broke in every trial that checked it", claim=claim)
     counts = Counter(outcome for outcome, _ in spoke)
     if len(counts) == 1:
         outcome, last = spoke[-1]
         seen = next((each.observed for each in last.verdicts if (each.claim, each.outcome) == (claim, outcome)), "")
-        why = seen or said("the scenario did not come to its end: {reason}", reason=last.reason)
+        why = seen or said("the scenario did not finish: {reason}", reason=last.reason)
         return _line(
             said(
                 "{claim} {outcome_word} in {spoke} of {spoke}: {why}",

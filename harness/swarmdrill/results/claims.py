@@ -103,7 +103,7 @@ class _Entry:
     def _says_why(self) -> "_Entry":
         unusual = {self.expected, *self.expected_on.values()} - {"held"}
         if unusual and not self.because:
-            raise ValueError(f"it is expected to be {', '.join(sorted(unusual))}; `because` of what?")
+            raise ValueError(f"it is expected to be {', '.join(sorted(unusual))}, so `because` is required")
         return self
 
 
@@ -136,7 +136,7 @@ def _all_claims(own: Path | None) -> dict[str, Claim]:
         if taken:
             raise UsageProblem(
                 said(
-                    "{kind} {taken:,} in {registry}: swarmdrill has that already; choose another name",
+                    "{kind} {taken:,} in {registry}: that name is built in; choose another",
                     kind=kind,
                     taken=sorted(taken),
                     registry=shown,
@@ -224,6 +224,10 @@ def claim(id_: str) -> Claim:
     known = all_claims()
     if id_ not in known:
         raise UsageProblem(
-            said("claim '{claim}' is in no registry (results/claims.toml); there are {known:,}", claim=id_, known=known)
+            said(
+                "claim '{claim}' is not registered (results/claims.toml); known claims: {known:,}",
+                claim=id_,
+                known=known,
+            )
         )
     return known[id_]

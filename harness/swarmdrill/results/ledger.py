@@ -14,6 +14,7 @@ from functools import cached_property
 from pathlib import Path
 
 from swarmdrill.base.messages import said
+from swarmdrill.base.wording import current_wording
 from swarmdrill.results import first_revision
 from swarmdrill.results.names import id_of
 from swarmdrill.results.records import RunRecord, ScenarioRecord, StoredRun
@@ -59,8 +60,11 @@ class Digests:
         return Standing.TODAY if record.revision or record.source or run.clean else Standing.UNKNOWN
 
     def _reworded(self, record: ScenarioRecord) -> bool:
-        """Whether a claim that it judged says something else today."""
-        return any(each.text and each.text != self.claims.get(each.claim, each.text) for each in record.verdicts)
+        """Whether a claim that it judged has changed since, other than by a listed rewording."""
+        return any(
+            each.text and self.claims.get(each.claim, each.text) not in (each.text, current_wording(each.text))
+            for each in record.verdicts
+        )
 
 
 @dataclass(frozen=True)

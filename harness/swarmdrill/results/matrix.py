@@ -165,7 +165,7 @@ def _why_not(claim: Claim, cell: Cell, passed: int) -> str:
     if claim.out_of_reach:
         return f"out of reach: {claim.out_of_reach}"
     if passed:
-        return f"did not arise: its scenarios passed {passed} {'time' if passed == 1 else 'times'} without coming to it"
+        return f"did not arise: its scenarios passed {passed} {'time' if passed == 1 else 'times'} without reaching it"
     if cell.outdated.seen:
         return "outdated evidence only: its scenarios changed since"
     return "no scenario that checks it was run here"

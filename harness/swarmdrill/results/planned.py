@@ -52,7 +52,7 @@ class ProfileRecord:
         number = Counter(id_of(name) for name in ran)
         return [
             said(
-                "profile {profile}: {scenario} ran {ran} times, {expected} are expected",
+                "profile {profile}: {scenario} ran {ran} times; expected {expected}",
                 profile=self.name,
                 scenario=id_,
                 ran=number[id_],

@@ -264,7 +264,10 @@ def read(path: Path) -> StoredRun:
         if found["schema"] != SCHEMA:
             raise UsageProblem(
                 said(
-                    "{path}: schema {found}, this reads {schema}", path=path, found=repr(found["schema"]), schema=SCHEMA
+                    "{path}: unsupported schema {found}; this version reads schema {schema}",
+                    path=path,
+                    found=repr(found["schema"]),
+                    schema=SCHEMA,
                 )
             )
         for entry in found["scenarios"]:
@@ -277,9 +280,11 @@ def read(path: Path) -> StoredRun:
         # As JSON again: there a list is a tuple's form, which strict models do not take from Python.
         return STORED.validate_json(json.dumps(writable(found)))
     except ValidationError as wrong:
-        raise UsageProblem(said("{path} is no stored run: {problem}", path=path, problem=problem(wrong))) from None
+        raise UsageProblem(
+            said("{path} is not a valid stored run: {problem}", path=path, problem=problem(wrong))
+        ) from None
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as wrong:
-        raise UsageProblem(said("{path} is no stored run: {wrong}", path=path, wrong=repr(wrong))) from None
+        raise UsageProblem(said("{path} is not a valid stored run: {wrong}", path=path, wrong=repr(wrong))) from None
 
 
 def too_little(records: Iterable[ScenarioRecord], profile: ProfileRecord | None, nothing: Message) -> list[Message]:

@@ -99,7 +99,7 @@ class _Player:
             if self._ledger.in_line:
                 raise
             raise _Ends(
-                said("Managers may hold different entries since an earlier start. {problem}", problem=problem)
+                said("The managers' logs may have diverged at an earlier start. {problem}", problem=problem)
             ) from problem
 
     def _do(self, step: Action) -> None:

@@ -144,7 +144,7 @@ def search(
     contradiction = judge.contradiction_of(found)
     if judge.broken:
         contradiction = said(
-            "{contradiction}\nThe lab broke while a shorter one was looked for: {problem}",
+            "{contradiction}\nThe lab broke while shrinking the sequence: {problem}",
             contradiction=contradiction,
             problem=judge.broken,
         )

@@ -73,7 +73,7 @@ def set_up(provider: str, docker_host: str, table: Sequence[Requirement] = ()) -
 
     this = how_to("setup")
     try:
-        install.set_up(table or requirements.table(provider, docker_host), drill=how_to("drill", provider))
+        install.set_up(table or requirements.table(provider, docker_host), drill=how_to("quickstart", provider))
         directories.hide_from_git(places.state())
     except steps.UserMustAct as problem:
         print(f"{this}: {localized(of_error(problem))}", file=sys.stderr)

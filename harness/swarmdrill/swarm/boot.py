@@ -46,13 +46,13 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
         cluster = Cluster.of(lab, clock)
         if client := cluster.outside:
             # A member without its address joins no swarm; of the client nobody would notice.
-            client.run(f"ip -oneline -4 address | grep -F ' {client.address}/'", why=said("it has its address"))
-            client.run(_NO_ENGINE, why=said("the client has no engine that runs"))
+            client.run(f"ip -oneline -4 address | grep -F ' {client.address}/'", why=said("check the node's address"))
+            client.run(_NO_ENGINE, why=said("stop Docker on the client"))
         try:
             form(cluster)
             require_version(cluster.client, settings.engine)
         except ConditionNotMet as problem:
-            raise LabBroken(said("no swarm can be formed: {problem}", problem=problem)) from problem
+            raise LabBroken(said("cannot form a swarm: {problem}", problem=problem)) from problem
     keep_golden_state(cluster)
     return cluster
 
@@ -64,7 +64,7 @@ def require_version(engine: Engine, version: str) -> None:
     if found.partition("+")[0] != version.partition("+")[0]:
         raise LabBroken(
             said(
-                "{engine} runs Docker {found}, not {version}: its image is stale, `swarmdrill clean`",
+                "{engine} runs Docker {found}, not {version}: its image is stale; run `swarmdrill clean`",
                 engine=engine,
                 found=found,
                 version=version,

@@ -23,7 +23,7 @@ def set_right(machine: Machine) -> None:
     machines 7 s and more to open again (2026-12-20), by which their clocks were late.
     """
     machine.run(_NOW, why=said("read the clock before it is set"))
-    machine.run(f"date --utc --set=@{time.time():.3f}", why=said("set the clock right"))
+    machine.run(f"date --utc --set=@{time.time():.3f}", why=said("reset the clock"))
     machine.taken.discard(Taken.CLOCK)
 
 

@@ -165,7 +165,7 @@ class Cluster:
     def leader(self) -> Machine:
         """The machine that every manager says is the leader. Raises ConditionNotMet when they do not agree."""
         leader = self.wait(
-            said("every manager names the same leader"),
+            said("every manager reports the same leader"),
             self._agreed_leader,
             seconds=ELECTION_SECONDS,
             last_words=self.describe_views,
@@ -192,13 +192,13 @@ class Cluster:
         former = self.leader()
         others = [machine for machine in self.managers if machine != former]
         former.stop_docker()
-        self.wait(said("another manager leads"), partial(_another_leads, others, former), seconds=ELECTION_SECONDS)
+        self.wait(said("a new leader is elected"), partial(_another_leads, others, former), seconds=ELECTION_SECONDS)
         former.start_docker()
         self.wait_ready()
 
     def _agreed_leader(self) -> Answer[str]:
         views = self.ask_managers(
-            partial(view_of, why=said("list the members, to see who leads")), lambda view: view.leader is not None
+            partial(view_of, why=said("list the nodes to find the leader")), lambda view: view.leader is not None
         )
         leaders = {view.leader for view in views}
         if len(leaders) == 1 and (leader := leaders.pop()) is not None:
@@ -221,7 +221,7 @@ class Cluster:
         def ready(view: View) -> bool:
             return view.healthy() and len(view.nodes) == len(self.machines)
 
-        views = self.ask_managers(partial(view_of, why=said("list the members, to see whether all are ready")), ready)
+        views = self.ask_managers(partial(view_of, why=said("list the nodes to check that all are ready")), ready)
         return Done(None) if all(map(ready, views)) else NotYet(in_turn(view.describe() for view in views))
 
     def wait_engines(self, machines: Sequence[Machine]) -> None:
@@ -245,7 +245,7 @@ class Cluster:
         """The engine answers, and has the workload image if the lab brings it."""
         try:
             found = engine.listed(
-                IMAGES, {"reference": WORKLOAD}, why=said("see whether the engine answers"), timeout=10
+                IMAGES, {"reference": WORKLOAD}, why=said("check that Docker answers"), timeout=10
             ).rows()
         except EngineError as problem:
             return NotYet(said("{engine} says {short}", engine=engine, short=short(problem.stderr)))
@@ -278,5 +278,5 @@ class Cluster:
 
 def _another_leads(others: Sequence[Machine], former: Machine) -> Answer[str]:
     """The first of the `others` names another leader than `former`."""
-    view = view_of(others[0].engine, why=said("list the members, to see who leads now"))
+    view = view_of(others[0].engine, why=said("list the nodes to find the new leader"))
     return NotYet(view.describe()) if view.leader in (None, former.name) else Done(view.leader)

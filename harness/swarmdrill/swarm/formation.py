@@ -21,11 +21,13 @@ def form(cluster: Cluster) -> None:
     """
     cluster.wait_engines(cluster.machines)
     first = cluster.managers[0]
-    view = view_of(first.engine, why=said("see whether there is a swarm already"))
+    view = view_of(first.engine, why=said("check for an existing swarm"))
     if view.error or {node.hostname for node in view.nodes} != {m.name for m in cluster.machines}:
         with trace.step("form the swarm"):
             engine = first.engine
-            engine.ask(lambda client: client.swarm.init(advertise_address=first.address), why=said("make the swarm"))
+            engine.ask(
+                lambda client: client.swarm.init(advertise_address=first.address), why=said("initialise the swarm")
+            )
             _join(cluster, "manager", cluster.managers[1:], through=first)
             _join(cluster, "worker", cluster.workers, through=first)
     cluster.wait_ready()
@@ -36,11 +38,11 @@ def form_anew(cluster: Cluster, options: Sequence[str]) -> None:
 
     Engines are wiped: one that merely left its swarm can stay outside of the next one's gossip.
     """
-    with trace.step("form the swarm anew"):
+    with trace.step("recreate the swarm"):
         cluster.on_each(Machine.wipe_engine, cluster.machines)
         first = cluster.managers[0]
         words = ("swarm", "init", f"--advertise-addr={first.address}", *options)
-        first.engine.docker(*words, why=said("make the swarm")).or_raise()
+        first.engine.docker(*words, why=said("initialise the swarm")).or_raise()
         _join(cluster, "manager", cluster.managers[1:], through=first)
         _join(cluster, "worker", cluster.workers, through=first)
     cluster.wait_ready()
@@ -51,7 +53,7 @@ def join_token(through: Machine, role: str, *, rotate: bool = False) -> str:
 
     It is a secret. Raises EngineRefused where the manager has no leader.
     """
-    why = said("rotate the token of a {role}", role=role) if rotate else said("read the token of a {role}", role=role)
+    why = said("rotate the {role} token", role=role) if rotate else said("read the {role} token", role=role)
     return through.engine.ask(lambda client: str(client.swarm.join_token(role, rotate=rotate)), why=why)
 
 
@@ -74,14 +76,14 @@ def _join(cluster: Cluster, role: str, machines: Sequence[Machine], *, through: 
                 raise
             # The engine says that it goes on with it by itself; the next may join when this one is a member.
             cluster.wait(
-                said("{machine} has joined, which took its engine more than 20 s", machine=machine),
+                said("{machine} finishes joining in the background", machine=machine),
                 partial(_is_member, through, machine),
                 seconds=READY_SECONDS,
             )
 
 
 def _is_member(manager: Machine, machine: Machine) -> Answer[Message]:
-    view = view_of(manager.engine, why=said("list the members, to see who has joined"))
+    view = view_of(manager.engine, why=said("list the nodes that have joined"))
     return once(view.describe(), holds=view.healthy() and machine.name in {node.hostname for node in view.nodes})
 
 

@@ -97,7 +97,7 @@ class Machine:
         if done.exit_status != 0:
             raise CommandFailed(
                 said(
-                    "{machine}: the engine is not stopped (exit status {status} from: {command})\n{output}",
+                    "{machine}: Docker did not stop (exit status {status} from: {command})\n{output}",
                     machine=self.name,
                     status=done.exit_status,
                     command=self.shell.pasteable(stop),
@@ -140,7 +140,7 @@ class Machine:
 
     def tell_ended(self) -> None:
         """Say in the engine's log that it ends without a word, or has, and that the scenario did that."""
-        self.run(_TELL_ENDED, why=said("say in the engine's log who ends it"))
+        self.run(_TELL_ENDED, why=said("mark the stop as deliberate in the engine log"))
 
     def engine_log_position(self) -> int:
         """Where the engine's log ends now, in bytes, to ask for what follows later."""

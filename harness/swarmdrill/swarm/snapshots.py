@@ -15,7 +15,7 @@ def keep_golden_state(cluster: Cluster) -> None:
     """Keep the cluster as it is now for resets, where the provider has snapshots and none is kept yet."""
     names = [machine.name for machine in cluster.machines]
     if cluster.hypervisor.there and not cluster.hypervisor.has(GOLDEN, names):
-        with trace.phase("keep the golden state"):
+        with trace.phase("save the golden snapshot"):
             snapshot(cluster, GOLDEN)
 
 

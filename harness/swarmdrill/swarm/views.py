@@ -11,7 +11,7 @@ from swarmdrill.swarm.replies import EngineError, short
 
 # Without a leader the engine itself gives up after some seconds; this bounds what it would not.
 VIEW_SECONDS = 20
-ASK = said("ask for its view")
+ASK = said("read the manager's view of the swarm")
 
 
 @dataclass(frozen=True)

@@ -125,22 +125,22 @@ def _mistakes(challenge: Challenge) -> Iterator[tuple[Where, Message]]:
     """Fields that do not fit together, each with its path in the file."""
     lab, steps, solve = challenge.lab, len(challenge.steps), len(challenge.solve)
     if bool(challenge.breaks) == bool(steps):
-        yield ("steps",), said("it has either something that breaks the swarm (`break`), or `steps` to do")
+        yield ("steps",), said("a challenge needs exactly one of `break` and `steps`")
     if lab.managers % 2 == 0:
         yield (
             ("lab", "managers"),
-            said("{even} managers outlive no more losses than {odd}", even=lab.managers, odd=lab.managers - 1),
+            said("{even} managers tolerate no more failures than {odd}", even=lab.managers, odd=lab.managers - 1),
         )
     for field, engine in (("engine", lab.engine), ("upgrade", lab.upgrade)):
         if engine and engine not in (known := list(releases.releases())):
-            yield ("lab", field), said("no engine is called {name}; there are {names:,}", name=engine, names=known)
+            yield ("lab", field), said("unknown Docker version {name}; available: {names:,}", name=engine, names=known)
     there = [each for each in GROUPS if {"workers": lab.workers, "followers": lab.managers - 1}.get(each, True)]
     there += [f"manager{n + 1}" for n in range(lab.managers)] + [f"worker{n + 1}" for n in range(lab.workers)]
     for where, script in challenge.scripts():
         if script.on not in there:
             yield (
                 (*where, "on"),
-                said("there is no {name} in its lab; there are {names:,}", name=script.on, names=there),
+                said("the challenge's lab has no {name}; available: {names:,}", name=script.on, names=there),
             )
     if steps and steps != solve:
         yield ("solve",), said("`solve` has {scripts} scripts for {steps} steps", scripts=solve, steps=steps)
@@ -157,7 +157,7 @@ def read(name: str) -> Challenge:
     if file.parent.is_dir() and not file.is_file():
         raise UsageProblem(said("the folder {folder} has no {file}", folder=file.parent, file=FILE))
     if not file.is_file():
-        raise UsageProblem(said("there is no challenge {name}; there are {names:,}", name=name, names=names()))
+        raise UsageProblem(said("unknown challenge {name}; available: {names:,}", name=name, names=names()))
     written = read_yaml(file)
     challenge = as_form(written, Challenge, (Text, TrainingStep, ChallengeLab))
     for where, what in _mistakes(challenge):

@@ -92,43 +92,51 @@ class Checkup:
     def _of_engine(self, machine: Machine) -> Iterator[tuple[Message, Message, bool]]:
         facts = self._facts[machine.name]
         if not facts.runs:
-            yield said("docker does not run: {unit}", unit=" ".join(facts.unit)), self._missing(machine), False
+            yield said("Docker is not running: {unit}", unit=" ".join(facts.unit)), self._missing(machine), False
             return
         state = self._answers[machine.name].swarm
         if facts.expired:
-            yield said("its certificate has expired"), said("no member talks to it, and it starts no swarm"), False
+            yield (
+                said("its certificate has expired"),
+                said("other nodes reject it, and swarm mode does not start"),
+                False,
+            )
         elif not self._answers[machine.name].version:
-            yield said("docker does not answer yet"), said("nobody knows what it holds"), True
+            yield said("docker does not answer yet"), said("its state is unknown"), True
         elif state.says("locked"):
-            yield said("its swarm is locked"), said("it takes no part until somebody gives it the key"), False
+            yield said("its swarm is locked"), said("it stays inactive until it is unlocked"), False
         elif state.error and not (state.says("active") and leaderless(state.error)):
             # Only one that gave up does not come back.
             yield said("docker says {error}", error=state.error), self._missing(machine), not state.says("error")
         elif facts.swarm and facts.swarm != self._before.cluster_id:
-            yield said("it is in another swarm"), said("nothing that yours held is in that one"), False
+            yield said("it is in another swarm"), said("that swarm has none of your objects"), False
         elif state.error or not state.state:
-            why = said("a majority of the managers has to reach each other to elect one")
+            why = said("an election needs a connected majority of the managers")
             yield said("it gets no answer from a leader"), why, True
         elif not state.says("active"):
-            yield said("it is in no swarm"), self._missing(machine), state.says("pending")
+            yield said("it is not in a swarm"), self._missing(machine), state.says("pending")
 
     def _of_membership(self, machine: Machine) -> Iterator[tuple[Message, Message, bool]]:
         listed = [node for node in self._nodes if node.hostname == machine.name]
         blocked = [name for name, facts in self._facts.items() if machine.address in facts.closed and facts.runs]
         if blocked and set(blocked) != {machine.name}:
-            what = said("{others} do not get to its port {port}", others=blocked, port=GOSSIP_PORT)
+            what = said("{others} cannot reach its port {port}", others=blocked, port=GOSSIP_PORT)
             # An engine that has just started opens it when it has its keys.
             can_pass = not self._facts[machine.name].listens
-            yield what, said("by it the machines tell each other where tasks are"), can_pass
+            yield what, said("service discovery uses that port"), can_pass
         if self._leader is None:
             return
         if not listed:
             yield said("the leader does not list it"), said("it has no vote and gets no task"), False
         elif len(listed) > 1:
-            why = said("an entry that nobody stands behind counts as a member that is down, and perhaps as a vote")
+            why = said("a stale entry counts as a node that is down, and may count towards the quorum")
             yield said("it is listed {number} times", number=len(listed)), why, False
         elif listed[0].state != "ready" or listed[0].reachability == "unreachable":
-            yield said("it is listed as {state}", state=listed[0].describe()), said("its leader does not hear it"), True
+            yield (
+                said("it is listed as {state}", state=listed[0].describe()),
+                said("the leader gets no heartbeat from it"),
+                True,
+            )
         elif listed[0].availability != "active":
             yield (
                 said("it is set to {availability}", availability=listed[0].availability),
@@ -136,16 +144,16 @@ class Checkup:
                 False,
             )
         elif machine in self._cluster.managers and not listed[0].reachability:
-            why = said("the swarm outlives fewer losses than before")
+            why = said("the swarm tolerates fewer failures than before")
             if self._is_promoted(listed[0]):
                 yield said("it is becoming a manager"), why, True
             else:
-                yield said("it is no manager any more"), why, False
+                yield said("it is no longer a manager"), why, False
 
     def _is_promoted(self, node: NodeView) -> bool:
         """Whether the leader may want it to be a manager, which takes some seconds."""
         assert self._leader is not None
-        why = said("see whether it is being promoted")
+        why = said("check whether the node is being promoted")
         try:
             asked = self._leader.engine.docker("node", "inspect", "--format", "{{.Spec.Role}}", node.id, why=why)
         except EngineSilent:
@@ -156,24 +164,40 @@ class Checkup:
     def _of_log(self, machine: Machine) -> Iterator[tuple[Message, Message, bool]]:
         fate = self._fates.get(machine.name, Fate.ALIKE)
         if fate is not Fate.ALIKE:
-            why = said("when it leads, the swarm is another one")
-            yield said("its own log is not the leader's: {fate}", fate=fate), why, True
+            why = said("the swarm's state will change if it becomes the leader")
+            yield said("its log differs from the leader's: {fate}", fate=fate), why, True
 
     def _of_next_boot(self, machine: Machine) -> Iterator[tuple[Message, Message, bool]]:
         facts = self._facts[machine.name]
         unfinished = said("its upgrade is not finished")
         if facts.by_hand:
-            yield said("docker was started by hand"), said("nobody starts it when it ends, or after a boot"), False
+            yield said("docker was started by hand"), said("it will not restart after a crash or a reboot"), False
         elif not facts.starts_again:
-            yield said("the docker service is {unit}", unit=" ".join(facts.unit)), said("no boot starts it"), False
+            yield (
+                said("the docker service is {unit}", unit=" ".join(facts.unit)),
+                said("it will not start at boot"),
+                False,
+            )
         elif lacks := [each for each in facts.missing if each != LOG or machine in self._cluster.managers]:
             # A manager that has just joined writes them in a moment.
             joins = self._views[machine.name].leader is None and machine in self._cluster.managers
-            yield said("its state directory lacks {files}", files=lacks), said("its next start loses the swarm"), joins
+            yield (
+                said("its state directory lacks {files}", files=lacks),
+                said("the node will drop out of the swarm at its next start"),
+                joins,
+            )
         elif facts.has_bad_settings:
-            yield said("daemon.json is no JSON, or has live-restore"), said("docker will not start again"), False
+            yield (
+                said("daemon.json is invalid JSON or enables live-restore"),
+                said("docker will not start again"),
+                False,
+            )
         elif facts.moves_its_data:
-            yield said("daemon.json names another data-root"), said("its next start loses the swarm"), False
+            yield (
+                said("daemon.json sets a different data-root"),
+                said("the node will drop out of the swarm at its next start"),
+                False,
+            )
         elif facts.refusal:
             what = said("dockerd refuses daemon.json: {words}", words=facts.refusal)
             yield what, said("docker will not start again"), False
@@ -188,7 +212,7 @@ class Checkup:
         if machine not in managers:
             return said("its tasks run elsewhere, or nowhere")
         return said(
-            "{members} of {all} managers take part, and {needed} have to agree",
+            "{members} of {all} managers are active, and the quorum is {needed}",
             members=sum(map(self._is_member, managers)),
             all=len(managers),
             needed=len(managers) // 2 + 1,
@@ -204,36 +228,38 @@ class Checkup:
     def _of_swarm(self) -> Iterator[StillWrong]:
         """What the swarm held and does not hold any more, or otherwise. Members are looked at one by one."""
         if self._leader is None:
-            why = said("nothing can be changed, and nothing that ends is replaced")
+            why = said("nothing can be changed, and failed tasks are not replaced")
             if self._only_timed_out():
-                why = said("this rests on time-outs alone; on a busy host, raise --timeout-scale")
+                why = said("this result is based only on timeouts; on a busy host, raise --timeout-scale")
                 self._silent = tuple(each.name for each in self._cluster.managers if each.name in self._answers)
             yield StillWrong("", said("no manager names a leader"), why, can_pass=True)
             return
-        why = said("an entry that nobody stands behind counts as a member that is down, and perhaps as a vote")
+        why = said("a stale entry counts as a node that is down, and may count towards the quorum")
         for node in self._nodes:
             if node.hostname not in self._facts:
-                yield StillWrong("", said("{node} is listed, and is no machine of this lab", node=node.hostname), why)
+                yield StillWrong("", said("{node} is listed but is not a node of this lab", node=node.hostname), why)
         try:
             now = state_of(self._leader.engine).without((*OF_SERVICES, *OF_THE_VERSION))
         except (EngineError, ConditionNotMet) as problem:
             if isinstance(problem, EngineSilent):
                 self._silent += (self._leader.name,)
-            yield StillWrong("", first_line_of(problem), said("nobody knows what it holds"), can_pass=True)
+            yield StillWrong("", first_line_of(problem), said("its state is unknown"), can_pass=True)
             return
         before = self._before.without(OF_THE_VERSION)
         changed = [each for each in compared(before, now) if not each.subject.startswith("node/")]
         firsts = {each.subject: each for each in reversed(changed)}
-        why = said("it was so before this began, and somebody needs it")
+        why = said("it must be restored to its original state")
         for subject in sorted(firsts)[:NAMED]:
             if subject in before.names:
                 yield StillWrong("", firsts[subject].shortly(), why)
             else:
                 # An engine lists a network that was removed until its last task there has ended.
                 can_pass = subject.startswith("network/")
-                yield StillWrong("", firsts[subject].shortly(), said("it was not there before this began"), can_pass)
+                yield StillWrong("", firsts[subject].shortly(), said("it did not exist before the challenge"), can_pass)
         if len(firsts) > NAMED:
-            yield StillWrong("", said("{number} more objects are not as they were", number=len(firsts) - NAMED), why)
+            yield StillWrong(
+                "", said("{number} more objects differ from the original", number=len(firsts) - NAMED), why
+            )
 
     def _of_users(self) -> Iterator[StillWrong]:
         try:
@@ -246,7 +272,7 @@ class Checkup:
             self._silent += tuple(each.machine for each in causes if isinstance(each, EngineSilent | ProbeSilent))
             blind = first_line_of(problem)
         if blind:
-            why = in_turn([said("users who ask there get no answer"), *self._task_errors()])
+            why = in_turn([said("requests to that node get no answer"), *self._task_errors()])
             yield StillWrong("", blind, why, can_pass=True)
 
     def _task_errors(self) -> Iterator[Message]:
@@ -257,4 +283,4 @@ class Checkup:
                 yield said("docker says {error}", error=error)
                 if LEFT_OVER in error:
                     line = "systemctl stop docker.socket docker; umount -l /run/docker/netns/*; systemctl start docker"
-                    yield said("that is a fault of Docker's (libnetwork#1765); try there: {line}", line=line)
+                    yield said("this is a Docker bug (libnetwork#1765); on that node, try: {line}", line=line)

@@ -128,12 +128,12 @@ class GameDay:
         if left := [each.machine for each in spells if not each.over]:
             yield said("the last request failed on {machines}", machines=sorted(left))
         elif gaps:
-            yield said("nobody knows since when all users were served")
+            yield said("it is unknown when service was fully restored")
         elif spells:
             seconds = max(each.until for each in spells) - broke
             yield said("all users were served again after {seconds:.0f} s", seconds=seconds)
         else:
-            yield said("no request failed after it broke")
+            yield said("no request failed after the fault")
 
     def told(self) -> Iterator[tuple[float, Message]]:
         """All that belongs into a debrief, in its order, each with its moment."""
@@ -157,7 +157,9 @@ def stored(directory: Path) -> GameDay:
         for event in events_in(directory / "events.jsonl"):
             day.take(event)
     except (OSError, ValueError, KeyError, TypeError) as problem:
-        raise UsageProblem(said("{file} is no recorded run: {problem}", file=directory, problem=problem)) from None
+        raise UsageProblem(
+            said("{file} is not a valid recording: {problem}", file=directory, problem=problem)
+        ) from None
     if not day.ended:
-        raise UsageProblem(said("{directory} has no game day that was played to its end", directory=directory))
+        raise UsageProblem(said("{directory} contains no completed game day", directory=directory))
     return day

@@ -111,7 +111,7 @@ class Facts:
 def facts_of(machines: Sequence[Machine], machine: Machine) -> Facts:
     """Look at one machine, and from there at the ports of all. Raises LabBroken."""
     questions = _QUESTIONS % " ".join(each.address for each in machines)
-    asked = machine.run(questions, why=said("look at its docker service, its certificate and its ways to the others"))
+    asked = machine.run(questions, why=said("check the node's Docker service, certificate and connectivity"))
     lines = asked.stdout.split("\n", 11)
     unit, seconds, started, listens, closed, missing, unconfigured, settings, refusal, raft, now, pem = lines
     try:

@@ -75,7 +75,7 @@ def play(
     mended = _BrokenAndMended(cluster, lab, begun, hidden, minutes, tick)
     try:
         # The condition ends the day by the wall clock, which is not scaled.
-        cluster.wait(said("the swarm is mended"), mended, seconds=2 * minutes * 60 / cluster.clock.scale)
+        cluster.wait(said("the swarm is repaired"), mended, seconds=2 * minutes * 60 / cluster.clock.scale)
     except (LabBroken, ConditionNotMet) as problem:  # the fault could not be made, or the last look failed
         Happened.TROUBLE.emit(first_line_of(problem))
     except KeyboardInterrupt:  # a team that gives up gets its debrief
@@ -108,7 +108,7 @@ def _wait_asked(cluster: Cluster, since: float, counts: Callable[[UserRequest], 
         return UNSAID if asked else said("requests fail on {machine}", machine=machine)
 
     cluster.wait_for_each(
-        said("users ask on every machine"), objection, seconds=ASKED_SECONDS, machines=cluster.machines
+        said("start user traffic on every node"), objection, seconds=ASKED_SECONDS, machines=cluster.machines
     )
 
 
@@ -135,7 +135,7 @@ class _BrokenAndMended:
                 Happened.BROKE.emit(at=began)
                 self.begun.keep(self.lab)
             is_over = self._left() <= 0
-        return Done(None) if is_over else NotYet(said("it is not mended"))
+        return Done(None) if is_over else NotYet(said("the swarm is not repaired"))
 
     def _left(self) -> float:
         return self.begun.at + self.minutes * 60 - time.time()

@@ -52,7 +52,7 @@ def judge_unanswered(cluster: Cluster, begun: Begun, number: int, late: tuple[st
     facts = cluster.on_each(partial(facts_of, cluster.machines), cluster.machines)
     what = said("step {number} cannot be checked on {machines}", number=number, machines=late)
     if stopped := [name for name, each in facts.items() if not each.runs]:
-        why = said("docker does not run on {machines}", machines=stopped)
+        why = said("Docker is not running on {machines}", machines=stopped)
         return _judged(begun, Result((StillWrong("", what, why),), 0))
     denied = any(each.denies_a_leader for each in cluster.on_each(answers_of, hurried(cluster).managers).values())
     denied = denied or any(each.leaderless for each in facts.values())

@@ -98,6 +98,6 @@ def begun(lab: Lab) -> Begun:
     try:
         return _FORM.validate_json(file.read_bytes())
     except FileNotFoundError:
-        raise UsageProblem(said("no challenge was begun here; `swarmdrill challenge list` names them")) from None
+        raise UsageProblem(said("no challenge has been started; see `swarmdrill challenge list`")) from None
     except ValidationError as wrong:
         raise UsageProblem(said("{path}: {problem}", path=file, problem=problem(wrong))) from None

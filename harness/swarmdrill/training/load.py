@@ -105,7 +105,7 @@ def _spells(machine: str, requests: Sequence[UserRequest]) -> Iterator[UnservedS
 def start(service: str, machine: Machine) -> None:
     """Let users ask on a machine, for as long as it exists. Raises LabBroken."""
     program = (Path(__file__).parent / "on_machines" / NAME).read_text(encoding="utf-8")
-    machine.run(_START % service, stdin=program, why=said("let users ask {service}", service=service))
+    machine.run(_START % service, stdin=program, why=said("send user requests to {service}", service=service))
 
 
 def log_of(machine: Machine) -> str:

@@ -65,7 +65,7 @@ class Result:
         if self.silent and not (healing or self.certain):
             raise LabBroken(
                 said(
-                    "docker runs on {machines} and does not answer; on a busy host, raise --timeout-scale",
+                    "Docker is running on {machines} but does not answer; on a busy host, raise --timeout-scale",
                     machines=self.silent,
                 )
             )

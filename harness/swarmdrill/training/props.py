@@ -38,7 +38,7 @@ def expired_certificate(manager: Machine, machine: Machine) -> str:
     try:
         ca_key = Replay(held_by(manager), snapshots, keys).ca_key()
     except Sealed:
-        raise UsageProblem(said("EXPIRED_CERTIFICATE cannot be made in a swarm that is locked")) from None
+        raise UsageProblem(said("EXPIRED_CERTIFICATE is not available with autolock")) from None
     own = machine.shell.quietly(f"cat {SWARM_DIR}/{identity.CERTIFICATE}").encode()
     return backdated(own, ca_key, datetime.now(UTC) - EXPIRED_FOR).decode()
 
@@ -61,7 +61,9 @@ def packages_of(engine: str) -> Sequence[Path]:
     """An engine's packages, downloaded once. Raises UsageProblem where there are none, LabBroken where that fails."""
     if files := packages.of(releases.release(engine)):
         return files
-    raise UsageProblem(said("this challenge needs the packages of Docker {version}; apt has none here", version=engine))
+    raise UsageProblem(
+        said("this challenge needs the Docker {version} packages, which apt cannot find", version=engine)
+    )
 
 
 def bring(files: Sequence[Path], machine: Machine) -> None:

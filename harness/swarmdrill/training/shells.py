@@ -21,7 +21,7 @@ HISTORY = "/var/log/gameday"
 RECORDED = f"""
 export HISTFILE={HISTORY} HISTTIMEFORMAT='%F %T ' PROMPT_COMMAND='history -a' PS0='$(history -a)'
 """
-NOTICE = said("A game day is on: what you type on this machine is kept for the debrief.")
+NOTICE = said("Game day in progress: your commands on this node are recorded for the debrief.")
 
 
 @dataclass(frozen=True)
@@ -35,7 +35,7 @@ class Typed:
 
 def record(lab: Lab, machine: "Machine") -> None:
     """Keep what is typed on the machine from now on, and tell whoever enters. Raises LabBroken."""
-    why = said("keep what the team types, and tell them")
+    why = said("enable command recording and its login notice")
     told = "".join(f"echo {shlex.quote(translated(NOTICE, language))}\n" for language in LANGUAGES)
     machine.run("cat > /etc/profile.d/gameday.sh", stdin=RECORDED + told, why=why)
     _sent(lab, machine.name).touch(0o600)

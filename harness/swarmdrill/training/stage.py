@@ -40,7 +40,7 @@ def begin(cluster: Cluster, challenge: Challenge) -> ClusterState:
     """
     state = set_up(cluster, challenge)
     if challenge.breaks:
-        with trace.phase("it breaks: what is wrong is yours to find out"):
+        with trace.phase("break the swarm (finding the fault is up to you)"):
             do(cluster, challenge.breaks)
     return state
 
@@ -59,12 +59,12 @@ def set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
 def _set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
     if challenge.lab.upgrade:
         cluster.on_each(partial(props.bring, props.packages_of(challenge.lab.upgrade)), cluster.machines)
-    with trace.phase("a swarm that is well: a service on every machine, one with a secret and a config"):
+    with trace.phase("deploy a global service, and a service with a secret and a config"):
         service = Probed.create(cluster, WEB.name, WEB.network, published=False)
         Canaries().plant(cluster, networks=[WEB.network])
         service.wait_whole(cluster)
     if challenge.prepare:
-        with trace.phase("what has happened before"):
+        with trace.phase("prepare the challenge"):
             do(cluster, challenge.prepare)
             cluster.wait_ready()
             _wait_running(cluster, service)
@@ -83,7 +83,7 @@ def free_networks(cluster: Cluster) -> None:
     with suppress(EngineError):
         stuck = stuck_with(cluster, WEB, stuck_networks.LEFT_OVER)
     if stuck:
-        with trace.phase("free {machines:,} of networks that are left over", machines=stuck):
+        with trace.phase("remove stale overlay interfaces on {machines:,}", machines=stuck):
             stuck_networks.free(cluster, stuck)
             cluster.wait_ready()
 
@@ -102,14 +102,12 @@ def do(cluster: Cluster, deeds: Sequence[Deed]) -> None:
     for deed in deeds:
         for name, done in _run_script(cluster, deed, said("a step of the challenge"), {}).items():
             if done is None:
-                raise CommandFailed(
-                    said("{place}: the script did not end in time on {machine}", place=deed.place, machine=name)
-                )
+                raise CommandFailed(said("{place}: the script timed out on {machine}", place=deed.place, machine=name))
             if done.exit_status:
                 words = " / ".join(line.strip() for line in (done.stderr or done.stdout).strip().splitlines()[-3:])
                 raise CommandFailed(
                     said(
-                        "{place}: the script ended with status {status} on {machine}: {words}",
+                        "{place}: the script exited with status {status} on {machine}: {words}",
                         place=deed.place,
                         status=done.exit_status,
                         machine=name,
@@ -128,7 +126,7 @@ class StepSeen(NamedTuple):
 def look_at(cluster: Cluster, step: TrainingStep) -> StepSeen:
     """See whether a step was done. Changes nothing. Raises LabBroken."""
     # A request at Docker's own socket would start a stopped engine.
-    ended = _run_script(cluster, step, said("see whether the step was done"), {"DOCKER_HOST": f"unix://{SOCKET}"})
+    ended = _run_script(cluster, step, said("check the step"), {"DOCKER_HOST": f"unix://{SOCKET}"})
     failed = {name: done for name, done in ended.items() if done is None or done.exit_status}
     late = tuple(
         name for name, done in failed.items() if done is None or is_silent(done.stderr) or leaderless(done.stderr)

@@ -42,13 +42,13 @@ def tried(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
     if challenge.steps:
         yield from _steps(cluster, challenge)
     else:
-        yield _expect(cluster, begun, said("it is broken"), Outlook.WRONG)
+        yield _expect(cluster, begun, said("the fault is detected"), Outlook.WRONG)
         for deed in challenge.not_enough:
             stage.do(cluster, [deed])
             yield _expect(cluster, begun, said("this is not enough: {deed}", deed=deed.run.strip()), Outlook.WRONG)
         stage.do(cluster, challenge.solve)
         stage.free_networks(cluster)
-    yield _expect(cluster, begun, said("its solution mends it"), Outlook.SOLVED)
+    yield _expect(cluster, begun, said("the solution repairs the swarm"), Outlook.SOLVED)
     yield from _wrong_solutions(cluster, begun)
 
 
@@ -59,15 +59,13 @@ def _wrong_solutions(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
         cluster.wait_ready()
         return _expect(cluster, begun, what, Outlook.WRONG, reason)
 
-    first, why = cluster.managers[0], said("mend it until the next boot only")
+    first, why = cluster.managers[0], said("apply a repair that would not survive a reboot")
     for spoil, undo, reason in UNTIL_THE_NEXT_START:
         first.run(spoil, why=why)
-        yield is_seen_through(said("mended until the next boot"), reason)
+        yield is_seen_through(said("a repair that would not survive a reboot"), reason)
         first.run(undo, why=why)
     services.remove(first, stage.WEB.name)
-    yield is_seen_through(
-        said("well for `docker node ls`, without a service that was there"), f"service/{stage.WEB.name}"
-    )
+    yield is_seen_through(said("healthy nodes, but a missing service"), f"service/{stage.WEB.name}")
     cluster.on_each(membership.leave, cluster.machines)
     form(cluster)
     yield is_seen_through(said("a new, empty swarm"), "another swarm")
@@ -75,7 +73,9 @@ def _wrong_solutions(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
 
 def _expect(cluster: Cluster, begun: Begun, what: Message, expected: Outlook, reason: str = "") -> Tried:
     """Look until the swarm is not healing any more. The checker's English words have to name the `reason`."""
-    found = cluster.wait(said("the checker is certain"), _CheckerIsCertain(cluster, begun), seconds=SETTLED_SECONDS)
+    found = cluster.wait(
+        said("the checker reaches a verdict"), _CheckerIsCertain(cluster, begun), seconds=SETTLED_SECONDS
+    )
     told = _describe(found)
     right = found.outlook is expected and reason in str(told)
     return Tried(what, right, told if right else in_turn([each.describe() for each in found.findings], none=told))
@@ -95,7 +95,7 @@ class _CheckerIsCertain:
 
 
 def _describe(found: Judged) -> Message:
-    return in_turn([each.what for each in found.findings], none=said("all is as it was"))
+    return in_turn([each.what for each in found.findings], none=said("the original state is restored"))
 
 
 def _steps(cluster: Cluster, challenge: Challenge) -> Iterator[Tried]:
@@ -110,14 +110,16 @@ def _steps(cluster: Cluster, challenge: Challenge) -> Iterator[Tried]:
     for number, (step, deed) in enumerate(zip(challenge.steps, challenge.solve, strict=True), 1):
         stage.do(cluster, [deed])
         own = cluster.wait(
-            said("the checker is certain"), partial(_is_answered, cluster, step), seconds=SETTLED_SECONDS
+            said("the checker reaches a verdict"), partial(_is_answered, cluster, step), seconds=SETTLED_SECONDS
         )
         note_refusals()
-        yield Tried(said("step {number} is seen done", number=number), not own, _on(own))
+        yield Tried(said("step {number} passes its check", number=number), not own, _on(own))
     for number in range(1, len(challenge.steps) + 1):
         once = number in refused
         yield Tried(
-            said("step {number} can be refused", number=number), once, said("it was") if once else said("never")
+            said("the check of step {number} can fail", number=number),
+            once,
+            said("it failed at least once") if once else said("never"),
         )
 
 
@@ -128,4 +130,4 @@ def _is_answered(cluster: Cluster, step: TrainingStep) -> Answer[tuple[str, ...]
 
 
 def _on(machines: Sequence[str]) -> Message:
-    return said("undone on {machines}", machines=machines) if machines else said("done")
+    return said("not done on {machines}", machines=machines) if machines else said("done")

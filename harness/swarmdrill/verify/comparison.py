@@ -68,7 +68,7 @@ def listings(cluster: Cluster) -> tuple[dict[str, ManagerListing], dict[str, Mes
         return UNSAID
 
     try:
-        cluster.wait_for_each(said("every manager lists what it has"), objection, seconds=ELECTION_SECONDS)
+        cluster.wait_for_each(said("every manager lists its objects"), objection, seconds=ELECTION_SECONDS)
     except ConditionNotMet:
         require_answers(cluster)
         for problem in failed.values():
@@ -87,7 +87,7 @@ def _listing(machine: Machine) -> ManagerListing:
     for kind, listed in LISTS.items():
         rows = engine.listed(listed, why=said("list every {kind}", kind=kind.value)).rows()
         objects[kind] = {row["ID"]: row for row in rows}
-    part = listing.swarm(engine, why=said("read its own part in the swarm"))
+    part = listing.swarm(engine, why=said("read the node's swarm status"))
     if part.get("Error") or not (own := part.get("Cluster")):
         raise EngineRefused(engine.name, "info", part.get("Error") or part["LocalNodeState"])
     # An engine leaves the swarm's networks out where it cannot ask for them (moby network_routes.go, getNetworksList).
@@ -107,7 +107,7 @@ def compared(objects: Sequence[StoredObject], seen: Mapping[str, ManagerListing]
         if without := [manager for manager, row in rows.items() if row is None]:
             state, short = RestoredAs.LOST, said("lost")
             problem = said(
-                "{kind} {name} did not come back with its id {id} on {managers:,}",
+                "{kind} {name} was not restored with its ID {id} on {managers:,}",
                 kind=kind,
                 name=name,
                 id=each.id,
@@ -115,7 +115,9 @@ def compared(objects: Sequence[StoredObject], seen: Mapping[str, ManagerListing]
             )
         elif changes:
             state, short = RestoredAs.CHANGED, said("{each:;}", each=changes)
-            problem = said("{kind} {name} came back changed: {changes:;}", kind=kind, name=name, changes=changes)
+            problem = said(
+                "{kind} {name} was restored with changes: {changes:;}", kind=kind, name=name, changes=changes
+            )
         else:
             state, short, problem = RestoredAs.SAME, UNSAID, UNSAID
         yield Restored(kind, name, each.id, state, short), problem

@@ -22,7 +22,7 @@ def write(found: Verification, file: Path) -> None:
     for each in BackupVerdict:
         verdict.labels(each.value).set(each is found.verdict)
     written = gauge("backup_timestamp_seconds", "When the newest file of a backup was written", "backup", "node")
-    ends = gauge("certificate_end_timestamp_seconds", "When the certificate in a backup ends", "backup", "node")
+    ends = gauge("certificate_end_timestamp_seconds", "When the certificate in a backup expires", "backup", "node")
     for backup in found.backups:
         written.labels(backup.backup, backup.node).set(backup.written.timestamp())
         if backup.certificate_until:

@@ -104,13 +104,15 @@ def _of_placement(needs: ServiceNeeds, here: Equipment, known: BackedUpNodes) ->
         return
     answers = [(node, meets(node, known.engines.get(node.id), wanted)) for node in known.nodes]
     if others := sorted(node.name for node, answer in answers if answer):
-        what = said("no machine here meets {wanted:,}; in the backup: {nodes:,}", wanted=wanted, nodes=others)
+        what = said(
+            "no lab node satisfies {wanted:,}; matching nodes in the backup: {nodes:,}", wanted=wanted, nodes=others
+        )
         yield LackKind.CONSTRAINT_HERE, what
     elif any(answer is None for _, answer in answers):
-        what = said("no machine here meets {wanted:,}; the managers' own engines may", wanted=wanted)
+        what = said("no lab node satisfies {wanted:,}, but the original managers might", wanted=wanted)
         yield LackKind.CONSTRAINT_HERE, what
     else:
-        yield LackKind.CONSTRAINT_IN_BACKUP, said("no node of the backup meets {wanted:,}", wanted=wanted)
+        yield LackKind.CONSTRAINT_IN_BACKUP, said("no node in the backup satisfies {wanted:,}", wanted=wanted)
 
 
 def _of_plugins(needs: ServiceNeeds, here: Equipment, drivers: Mapping[str, str]) -> Iterator[tuple[LackKind, Message]]:
@@ -118,24 +120,24 @@ def _of_plugins(needs: ServiceNeeds, here: Equipment, drivers: Mapping[str, str]
         return [name for name in names if name and name not in (here.plugins.get(kind) or ())]
 
     for name in missing("Volume", *needs.volume_drivers):
-        yield LackKind.VOLUME_PLUGIN, said("the volume plugin {name} is not here", name=name)
+        yield LackKind.VOLUME_PLUGIN, said("the volume plugin {name} is not available in the lab", name=name)
     for name in missing("Network", *(drivers.get(each, "") for each in needs.networks)):
-        yield LackKind.NETWORK_PLUGIN, said("the network plugin {name} is not here", name=name)
+        yield LackKind.NETWORK_PLUGIN, said("the network plugin {name} is not available in the lab", name=name)
     if needs.log_driver != "none" and missing("Log", needs.log_driver):
-        yield LackKind.LOG_DRIVER, said("the log driver {name} is not here", name=needs.log_driver)
+        yield LackKind.LOG_DRIVER, said("the log driver {name} is not available in the lab", name=needs.log_driver)
 
 
 def _of_machine(needs: ServiceNeeds, here: Equipment) -> Iterator[tuple[LackKind, Message]]:
     for path in needs.bind_paths:
         if path not in here.paths:
-            yield LackKind.BIND_PATH, said("the bind path {path} is not here", path=path)
+            yield LackKind.BIND_PATH, said("the bind path {path} does not exist in the lab", path=path)
     # No engine of a lab offers any.
     for name in needs.generic_resources:
-        yield LackKind.GENERIC_RESOURCE, said("the generic resource {name} is not here", name=name)
+        yield LackKind.GENERIC_RESOURCE, said("the generic resource {name} is not available in the lab", name=name)
     if needs.cpus > here.cpus * _NANO or needs.memory > here.memory:
-        yield LackKind.RESOURCES, said("it reserves more processors or memory than a machine here has")
+        yield LackKind.RESOURCES, said("it reserves more CPU or memory than a lab node has")
     if needs.platforms and not any(_is_platform(each, here.engine) for each in needs.platforms):
-        yield LackKind.PLATFORM, said("its image is for {platforms:,} alone", platforms=needs.platforms)
+        yield LackKind.PLATFORM, said("its image supports only {platforms:,}", platforms=needs.platforms)
 
 
 def _is_platform(platform: str, engine: EngineTraits) -> bool:

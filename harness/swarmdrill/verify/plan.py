@@ -107,10 +107,13 @@ def plan(files: Sequence[StateFiles], found: Sequence[Inspection], keys: Sequenc
 def _require(found: Sequence[Inspection], all_: BackupSet | None, any_good: bool) -> None:
     """Raise UsageProblem where these backups come to no swarm."""
     if all_ and not all_.of_one_swarm:
-        raise UsageProblem(said("these are backups of different swarms: verify each by itself"))
+        raise UsageProblem(said("these are backups of different swarms: verify each swarm separately"))
     if all_ and all_.twice:
         raise UsageProblem(
-            said("there are several backups of {managers:,}: name one of each, or use --latest", managers=all_.twice)
+            said(
+                "there are several backups of {managers:,}: specify one per manager, or use --latest",
+                managers=all_.twice,
+            )
         )
     if any_good:
         locked = any(look.is_good and look.locked and look.state is None for look in found)
@@ -118,7 +121,7 @@ def _require(found: Sequence[Inspection], all_: BackupSet | None, any_good: bool
             raise UsageProblem(said("the swarm is locked: give its unlock key (--unlock-key-file, --ask-unlock-key)"))
         if all_ and not all_.elects and any(look.locked for look in found):
             raise UsageProblem(
-                said("the swarm is locked and there are too few backups: no new cluster can be forced (moby#36852)")
+                said("there are too few backups for a quorum, and autolock prevents forcing a new cluster (moby#36852)")
             )
         return
     reasons = [said("{backup}: {why:,}", backup=look.name, why=look.fatal) for look in found]
@@ -146,7 +149,9 @@ def _host(look: Inspection) -> str:
     address = _host_of(own[0] if own else look.address)
     if not _is_address(address):
         raise UsageProblem(
-            said("{backup}: its manager is at {address!r}, which is no IPv4 address", backup=look.name, address=address)
+            said(
+                "{backup}: its manager's address {address!r} is not an IPv4 address", backup=look.name, address=address
+            )
         )
     return address
 
@@ -199,7 +204,9 @@ def expected(names: Sequence[str], objects: Sequence[StoredObject]) -> Mapping[s
     kinds = {"stack", *map(str, ObjectKind)}
     for name in names:
         if name.partition("=")[0] not in kinds or not name.partition("=")[2]:
-            raise UsageProblem(said("--expect {name!r}: say stack=web or secret=tls", name=name))
+            raise UsageProblem(
+                said("--expect {name!r}: expected KIND=NAME, such as stack=web or secret=tls", name=name)
+            )
     return {name: name in there for name in names}
 
 

@@ -56,11 +56,11 @@ class LookedAt:
         """Lines for people."""
         node = said("{node_id} at {address}", node_id=self.node, address=self.address) if self.address else self.node
         day = f"{self.written:%Y-%m-%d %H:%M}"
-        copy = said("hot copy of {day}", day=day) if self.hot else said("cold copy of {day}", day=day)
+        copy = said("hot copy from {day}", day=day) if self.hot else said("cold copy from {day}", day=day)
         held = (
             said("{objects} objects", objects=self.objects)
             if self.objects is not None
-            else said("nothing that can be read")
+            else said("no readable contents")
         )
         held = said("locked") if self.locked and self.objects is None else held
         yield said("{backup}: {what:,}", backup=self.backup, what=(node, copy, held))
@@ -189,14 +189,14 @@ def lines(found: Verification) -> Iterator[str]:
         yield from (f"  {each.name}: {lack.kind}: {localized(lack.what)}" for each in idle for lack in each.lacks)
     if not found.offline:
         left = said("packets that left the lab: {passed}", passed=found.passed)
-        yield said("{left}; tried: {tried:,}", left=left, tried=found.tried) if found.tried else left
+        yield said("{left}; attempted destinations: {tried:,}", left=left, tried=found.tried) if found.tried else left
     yield from (said("· {note}", note=note) for note in found.notes)
     yield from (said("· {note}", note=line) for line in not_checked_lines(found.not_checked))
     yield from (f"{'?' if each in found.unknown_causes else '✗'} {localized(each)}" for each in found.problems)
     yield from (f"  {localized(line)}" for line in advice_lines(found.advice))
     if found.good:
         yield (
-            said("✓ the files are good; without --offline they are restored too")
+            said("✓ the files are good; omit --offline to test a restore")
             if found.offline
-            else said("✓ it restores")
+            else said("✓ the restore succeeded")
         )

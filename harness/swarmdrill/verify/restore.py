@@ -75,13 +75,18 @@ class RestoredBackup:
         services = [each for each in self._plan.objects if each.kind is ObjectKind.SERVICE]
         images = give_images(cluster, services, self._images)
         if names := sorted(images.stand_ins):
-            self.notes.append(said("not here, so a stand-in has the name: {names:,} (--images DIR)", names=names))
+            self.notes.append(
+                said(
+                    "a stand-in replaces these unavailable images: {names:,} (supply them with --images DIR)",
+                    names=names,
+                )
+            )
         with trace.phase("put the backup on {machines:,}", machines=managers):
             cluster.on_each(lambda machine: machine.run("systemctl stop docker.socket"), managers)
             cluster.stop_docker(managers)
             cluster.on_each(self._put, managers)
         isolate(cluster, self._members)
-        with trace.phase("start the swarm of the backup"):
+        with trace.phase("start the restored swarm"):
             cluster.start_docker(managers)
             if self._plan.locked:
                 self._unlock()
@@ -90,7 +95,7 @@ class RestoredBackup:
             if not self._recovers():
                 self.traffic = traffic(cluster)
                 return
-        with trace.phase("compare what is there with the backup"):
+        with trace.phase("compare the restored state with the backup"):
             self.compare()
             # Where something is lost or changed, a service may lack that, and nothing of these machines.
             if not self.problems:
@@ -121,7 +126,7 @@ class RestoredBackup:
         line = f"swarm init --force-new-cluster --advertise-addr {address}"
         reply = machine.engine.typed(line, why=said("too few managers to elect a leader"))
         if not reply.done:
-            self.problems.append(said("no cluster can be forced from it: {why}", why=reply.text))
+            self.problems.append(said("cannot force a new cluster from the backup: {why}", why=reply.text))
 
     def _recovers(self) -> bool:
         """Run the checks that need no running baseline. Return whether the swarm has a leader."""
@@ -153,16 +158,18 @@ class RestoredBackup:
         found, silent = listings(self._cluster)
         for machine, member in self._members.items():
             if machine.name in silent:
-                self.problems.append(said("{node} manages no swarm: {why}", node=member, why=silent[machine.name]))
+                self.problems.append(
+                    said("{node} is not an active manager: {why}", node=member, why=silent[machine.name])
+                )
             elif (now := found[machine.name].node_id) != member.node_id:
                 self.problems.append(
-                    said("{node} is node {now}, and was {was}", node=member, now=now, was=member.node_id)
+                    said("{node} has node ID {now} instead of {was}", node=member, now=now, was=member.node_id)
                 )
         seen = {member.name: found[machine.name] for machine, member in self._members.items() if machine.name in found}
         for restored, problem in compared(self._plan.objects, seen) if seen else ():
             self.objects.append(restored)
             if problem and restored.id in self._unsettled:
-                self.notes.append(said("{what}: that change was on its way when the backup was made", what=problem))
+                self.notes.append(said("{what}: that change was still being replicated at backup time", what=problem))
             elif problem:
                 self.problems.append(problem)
                 cause = Cause.OBJECTS_LOST if restored.state is RestoredAs.LOST else Cause.OBJECTS_CHANGED
@@ -197,7 +204,7 @@ class RestoredBackup:
 def _image_lacks(service: StoredObject, images: ImagesHere) -> list[Lack]:
     name = image_name(service)
     missing = service.details["image"] not in images.exact and name in (*images.stand_ins, *images.absent)
-    return [Lack(LackKind.IMAGE, said("the image {name} is not here", name=name))] if missing else []
+    return [Lack(LackKind.IMAGE, said("the image {name} is not available in the lab", name=name))] if missing else []
 
 
 def _has_tasks(service: StoredObject) -> bool:

@@ -68,13 +68,13 @@ def _rows(cluster: Cluster, manager: Machine, listed: Listed) -> Sequence[Row]:
 
 def _listed(manager: Machine, listed: Listed) -> Answer[Sequence[Row]]:
     try:
-        return Done(manager.engine.listed(listed, why=said("see what can run here")).rows())
+        return Done(manager.engine.listed(listed, why=said("check which services can run in the lab")).rows())
     except EngineRefused as problem:
         return NotYet(without_leader(manager, problem))
 
 
 def _equipment(machine: Machine, paths: Sequence[str]) -> Equipment:
-    why = said("see what can run here")
+    why = said("check which services can run in the lab")
     fields = ",".join(f"{{{{json .{name}}}}}" for name in ("OSType", "Architecture", "Plugins", "NCPU", "MemTotal"))
     answer = machine.engine.docker("info", "--format", f"[{fields}]", why=why).or_raise()
     system, architecture, plugins, cpus, memory = json.loads(answer)
@@ -124,7 +124,11 @@ class TriedServices:
         self._tasks = found.value
         self._contained = {each.task for own in cluster.on_each(containers, cluster.managers).values() for each in own}
         left = [name for each, name in self.names.items() if not self._runs(each) and not self._final(each)]
-        return NotYet(said("{names:,} do not run", names=left)) if left else Done(said("each runs, or can never start"))
+        return (
+            NotYet(said("{names:,} are not running", names=left))
+            if left
+            else Done(said("each service is running or cannot start"))
+        )
 
     def _of(self, service: str) -> list[Row]:
         """The tasks that were made since the restore for a machine here, or for none yet; the newest first."""
@@ -154,7 +158,7 @@ class TriedServices:
         if service in self.stand_ins and any(task["CurrentState"] == "Starting" for task in tasks):
             return _of_stand_in("starting")
         error = next((task["Error"] for task in tasks if task["Error"]), "")
-        return Lack(LackKind.OTHER, error or said("no task started in time, and Docker names no reason"))
+        return Lack(LackKind.OTHER, error or said("no task started in time, and Docker reports no error"))
 
 
 def _of_stand_in(words: str) -> Lack:

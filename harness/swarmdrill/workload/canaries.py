@@ -65,4 +65,4 @@ class Canaries:
                 raise ConditionNotMet(
                     said("{path} holds {found!r}, was {content!r}", path=path, found=read[path], content=content)
                 )
-        return said("{name} reads {paths} as they were", name=self.name, paths=list(read))
+        return said("{name} reads the original contents of {paths}", name=self.name, paths=list(read))

@@ -11,12 +11,12 @@ LOCAL = "local"
 def start(machine: Machine, name: str, *, network: str) -> None:
     """`docker run` of nginx on one machine, on a network. Raises EngineRefused."""
     line = f"run --detach --name {name} --network {network} nginx"
-    machine.engine.typed(line, why=said("run a container that is no service's")).or_raise()
+    machine.engine.typed(line, why=said("run a standalone container")).or_raise()
 
 
 def runs(machine: Machine, name: str) -> bool:
     """Whether the machine runs a container of that name."""
-    found = machine.engine.listed(CONTAINERS, why=said("list the containers here")).rows()
+    found = machine.engine.listed(CONTAINERS, why=said("list the node's containers")).rows()
     return any(row["Names"] == name for row in found)
 
 

@@ -24,7 +24,7 @@ class ProbeSilent(LabBroken):
     """A task has not even found itself in the time that it had. That says nothing of the network."""
 
     def __init__(self, machine: str) -> None:
-        super().__init__(said("the probe on {machine} did not end in time", machine=machine))
+        super().__init__(said("the probe on {machine} timed out", machine=machine))
         self.machine = machine
 
 
@@ -66,8 +66,8 @@ class Published:
         if failing:
             return NotYet(in_turn(failing[:3]))
         if len(results) < wanted:
-            return NotYet(said("{number} of {wanted} probes could be made", number=len(results), wanted=wanted))
-        return Done(said("{number} probes get through", number=len(results)))
+            return NotYet(said("{number} of {wanted} probes could be sent", number=len(results), wanted=wanted))
+        return Done(said("{number} probes succeed", number=len(results)))
 
     def _probe(self, machine: Machine, cluster: Cluster) -> Mapping[str, str]:
         """Error of each probe that can be made on `machine`, empty for one that got through."""
@@ -76,7 +76,7 @@ class Published:
         lines = machine.run(script, why=said("probe the ingress mesh"), check=False).stdout.splitlines()
         own = {"label": f"com.docker.swarm.service.name={self.name}"}
         try:
-            tasks = machine.engine.listed(CONTAINERS, own, why=said("find a task of {name} here", name=self)).rows()
+            tasks = machine.engine.listed(CONTAINERS, own, why=said("find a local task of {name}", name=self)).rows()
             if tasks:
                 inside = f"exec {tasks[0]['ID']} sh -c {shlex.quote(self._probe_inside())}"
                 lines += machine.engine.typed(inside, why=said("probe the overlay network")).stdout.splitlines()

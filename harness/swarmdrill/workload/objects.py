@@ -152,7 +152,7 @@ def remove_objects(engine: Engine, *, service: str, secret: str, config: str, ne
         client.config.remove(config)
         client.network.remove(network)
 
-    engine.ask(remove, why=said("remove the objects made by command"))
+    engine.ask(remove, why=said("remove the manually created objects"))
 
 
 def agreed_configs(cluster: Cluster) -> frozenset[str]:
@@ -219,7 +219,7 @@ def _wait_listed(
     def objection(machine: Machine) -> Message:
         try:
             agrees = (own in names_of(machine.engine, kind)) is there
-            return UNSAID if agrees else said("not so on {machine}", machine=machine)
+            return UNSAID if agrees else said("not yet true on {machine}", machine=machine)
         except EngineError as problem:
             return without_leader(machine, problem)
 

@@ -28,6 +28,6 @@ def prepare_successor(cluster: Cluster, machine: Machine, service: str) -> str:
 
 
 def _created(machine: Machine, service: str) -> Answer[str]:
-    found = machine.engine.listed(CONTAINERS, {"status": "created"}, why=said("list the containers here")).rows()
+    found = machine.engine.listed(CONTAINERS, {"status": "created"}, why=said("list the node's containers")).rows()
     own = [each["ID"] for each in found if each["Service"] == service]
-    return Done(own[0]) if own else NotYet(said("none is created"))
+    return Done(own[0]) if own else NotYet(said("no container has been created"))

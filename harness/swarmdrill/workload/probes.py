@@ -61,7 +61,7 @@ class Blindness:
             return said("no task of {service} runs on {machines}", service=self.idle, machines=machines)
         if self.unseen:
             return said("{machines} cannot see {unseen}", machines=machines, unseen=self.unseen)
-        return said("no task is at {stale}, where {machines} would go", stale=self.stale, machines=machines)
+        return said("DNS on {machines} returns {stale}, where no task is running", stale=self.stale, machines=machines)
 
 
 @dataclass(frozen=True)
@@ -130,7 +130,7 @@ class Probed:
             ConditionNotMet: some do not after 180 s (scaled); it says which machines miss which tasks.
             LabBroken: a machine could not be asked, or its task's image has not got what it takes.
         """
-        return self._wait(cluster, said("every machine finds each task of {name} by name", name=self), self._found)
+        return self._wait(cluster, said("every node resolves all tasks of {name} by name", name=self), self._found)
 
     def wait_named(self, cluster: Cluster, seconds: float) -> Whole:
         """As `wait_found`, for `seconds` (scaled), but addresses without a task may be in the answer too."""
@@ -138,7 +138,7 @@ class Probed:
         def of_tasks(machine: Machine, task: ServingTask, tasks: Sequence[ServingTask]) -> Collection[str]:
             return set(self._found(machine, task, tasks)) & {each.address for each in tasks}
 
-        what = said("every machine finds each task of {name} by name", name=self)
+        what = said("every node resolves all tasks of {name} by name", name=self)
         return self._wait(cluster, what, of_tasks, seconds)
 
     def wait_served(self, cluster: Cluster) -> Whole:
@@ -147,7 +147,7 @@ class Probed:
         Raises ConditionNotMet when answers are still missing at the time limit: 180 s (scaled) for the tasks. Raises
         LabBroken when a machine cannot be asked, or the task's image lacks a program for the probe.
         """
-        what = said("each task of {name} answers every machine", name=self)
+        what = said("every node can reach each task of {name}", name=self)
         whole = self._wait(cluster, what, _answering)
         if self.port is not None:
             Published(self.name, self.network, self.port).wait_served(cluster)
@@ -174,7 +174,7 @@ class Probed:
         if container not in self._tasks:
             address = f'{{{{with index .NetworkSettings.Networks "{self.network}"}}}}{{{{.IPAddress}}}}{{{{end}}}}'
             form = f"{{{{.State.Pid}}}} {address}"
-            why = said("read process and address of {name}'s task", name=self)
+            why = said("read the process ID and address of {name}'s task", name=self)
             reply = machine.engine.docker("inspect", "--format", form, container, why=why)
             process, _, found = reply.text.partition(" ")
             if not reply.done or not found:
@@ -185,7 +185,7 @@ class Probed:
     def _found(self, machine: Machine, task: ServingTask, _tasks: Sequence[ServingTask], limit: float = 0) -> set[str]:
         """The addresses that the name of all tasks stands for."""
         question = f"getent ahostsv4 tasks.{self.name}"
-        lines = _inside(machine, task, question, said("find all tasks by name"), limit, nothing=NO_SUCH_NAME)
+        lines = _inside(machine, task, question, said("resolve all tasks by name"), limit, nothing=NO_SUCH_NAME)
         return {line.split()[0] for line in lines}
 
     def _wait(self, cluster: Cluster, what: Message, probe: Probe, seconds: float = WHOLE_SECONDS) -> Whole:
@@ -194,7 +194,7 @@ class Probed:
             return cluster.wait(what, whole, seconds=seconds)
         except ConditionNotMet as problem:
             if (cause := whole.unasked) is not None:
-                raise LabBroken(said("not every machine could be asked: {problem}", problem=problem)) from cause
+                raise LabBroken(said("some nodes could not be probed: {problem}", problem=problem)) from cause
             raise
 
     def _look(self, cluster: Cluster, probe: Probe) -> Mapping[str, Blindness]:
@@ -259,7 +259,9 @@ def _answering(machine: Machine, task: ServingTask, tasks: Sequence[ServingTask]
         "command -v curl >/dev/null || exit 127; "
         f"for at in {addresses}; do {CURL} http://$at 2>/dev/null && echo $at & done; wait"
     )
-    return set(_inside(machine, task, f"sh -c {shlex.quote(script)}", said("ask each task at its address"), limit))
+    return set(
+        _inside(machine, task, f"sh -c {shlex.quote(script)}", said("send a request to each task's address"), limit)
+    )
 
 
 def _inside(
@@ -283,11 +285,11 @@ def _inside(
         return done.stdout.splitlines()
     if done.exit_status in NO_PROGRAM:
         raise HarnessError(
-            said("the task on {machine} cannot be asked: {words}", machine=machine, words=done.stderr.strip())
+            said("cannot probe from the task on {machine}: {words}", machine=machine, words=done.stderr.strip())
         )
     raise CommandFailed(
         said(
-            "the task on {machine} was not asked, exit status {status}: {words}",
+            "the probe in the task on {machine} did not run (exit status {status}): {words}",
             machine=machine,
             status=done.exit_status,
             words=done.stderr.strip(),

@@ -262,8 +262,8 @@ def none_unwanted(cluster: Cluster, through: Machine) -> Answer[Message]:
         return found
     if left := found.value.unwanted:
         names = [said("{service} on {machine}", service=one.service, machine=one.machine) for one in left]
-        return NotYet(said("containers without a task that should run: {containers:,}", containers=names))
-    return Done(said("{number} tasks, and no container runs for any other", number=len(found.value.tasks)))
+        return NotYet(said("orphaned containers: {containers:,}", containers=names))
+    return Done(said("{number} tasks and no orphaned containers", number=len(found.value.tasks)))
 
 
 def wait_none_unwanted(cluster: Cluster, through: Machine) -> Message:

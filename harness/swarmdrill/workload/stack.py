@@ -55,7 +55,7 @@ class StackView:
         if self.gone:
             return said("{manager} says the stack is gone", manager=self.manager)
         seen = said(
-            "{manager} says services {services:,} (running: {running:,})",
+            "{manager} lists services {services:,} (running: {running:,})",
             manager=self.manager,
             services=self.services,
             running=self.running,
@@ -119,7 +119,7 @@ class Stack:
     def view(self, engine: Engine) -> StackView:
         """Ask one manager what it knows of the stack; one that cannot answer gives a view with an error."""
         try:
-            return self._look(engine, said("list what is there of the stack"))
+            return self._look(engine, said("list the stack's objects"))
         except EngineError as problem:
             return StackView(engine.name, error=short(problem.stderr))
 
@@ -180,7 +180,7 @@ class Stack:
         why = said("list the containers of the stack")
         left = cluster.on_each(lambda m: m.engine.listed(CONTAINERS, self._own, why=why).rows(), cluster.machines)
         holders = [
-            said("{machine} still runs {number}", machine=name, number=len(found))
+            said("containers still running on {machine}: {number}", machine=name, number=len(found))
             for name, found in left.items()
             if found
         ]

@@ -33,9 +33,9 @@ def free(cluster: Cluster, machines: Sequence[Machine]) -> None:
 
     Raises ConditionNotMet where docker does not start.
     """
-    with trace.step("free {machines:,} of networks that are left over", machines=machines):
+    with trace.step("remove stale overlay interfaces on {machines:,}", machines=machines):
         cluster.stop_docker(machines)
-        cluster.on_each(lambda each: each.run(FORGET, why=said("remove what is left of overlay networks")), machines)
+        cluster.on_each(lambda each: each.run(FORGET, why=said("remove stale overlay interfaces")), machines)
         cluster.start_docker(machines)
 
 
@@ -72,7 +72,7 @@ def with_freed(answer: Message, freed: Sequence[Machine]) -> Message:
     if not freed:
         return answer
     return said(
-        "{answer}; on {freed} what was left of its networks had to be removed (libnetwork#1765)",
+        "{answer}; stale overlay interfaces had to be removed on {freed} (libnetwork#1765)",
         answer=answer,
         freed=[machine.name for machine in freed],
     )

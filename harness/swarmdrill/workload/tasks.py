@@ -97,10 +97,10 @@ def none_on(through: Machine, name: str, node: str) -> Answer[Message]:
         return Never(said("{through} lists no task of {name} that should run", through=through, name=name))
     there = sum(task.node == node for task in wanted)
     if not there:
-        return Done(said("of {number} tasks that should run none is there", number=len(wanted)))
+        return Done(said("none of {number} desired tasks exists", number=len(wanted)))
     if there == 1:
-        return Never(said("of {number} tasks that should run 1 is there", number=len(wanted)))
-    return Never(said("of {number} tasks that should run {there} are there", number=len(wanted), there=there))
+        return Never(said("1 of {number} desired tasks exists", number=len(wanted)))
+    return Never(said("{there} of {number} desired tasks exist", number=len(wanted), there=there))
 
 
 def stay_off(cluster: Cluster, through: Machine, name: str, node: str) -> Message:
@@ -133,13 +133,13 @@ def wait_not_running(cluster: Cluster, through: Machine, name: str, ids: Collect
 
 def fits_nowhere(through: Machine, name: str) -> Answer[Message]:
     """The service has no task that should run, or one that waits for a machine that fits, as the manager says."""
-    why = said("see whether {name} finds a machine", name=name)
+    why = said("check whether {name} can be scheduled", name=name)
     try:
         found = rows(through.engine, "service", "ps", "--no-trunc", "--filter", "desired-state=running", name, why=why)
     except EngineRefused as problem:
         return NotYet(without_leader(through, problem))
     if not found:
-        return Done(said("no task of it should run"))
+        return Done(said("the service has no desired tasks"))
     errors = [row["Error"] for row in found if NO_PLACE in row["Error"]]
     return (
         Done(quoted(errors[0])) if errors else NotYet(said("{states:,}", states=[row["CurrentState"] for row in found]))
@@ -148,7 +148,7 @@ def fits_nowhere(through: Machine, name: str) -> Answer[Message]:
 
 def seen_homeless(cluster: Cluster, through: Machine, name: str) -> tuple[bool, Message]:
     """Whether a manager says within 30 s (scaled) that no machine fits the service, and what it said last."""
-    what = said("no machine fits {service}", service=name)
+    what = said("no node is suitable for {service}", service=name)
     return reached(lambda: cluster.wait(what, partial(fits_nowhere, through, name), seconds=STAY_SECONDS))
 
 
@@ -199,7 +199,7 @@ def _command_succeeds(cluster: Cluster, service: str, command: str, not_yet: fro
     machine, container = located.value
     try:
         done = machine.engine.typed(
-            f"exec {container} {command}", why=said("run it in {service}'s container", service=service)
+            f"exec {container} {command}", why=said("run the command in {service}'s container", service=service)
         )
     except EngineSilent as problem:
         return NotYet(problem.message)

@@ -28,31 +28,33 @@ def written(machine: Machine) -> frozenset[str]:
 
 def write(machine: Machine, count: int) -> None:
     """Make so many configs, one after another. Raises EngineRefused where the manager has no leader."""
-    with trace.step("{machine} makes {count} configs", machine=machine, count=count):
+    with trace.step("{machine} creates {count} configs", machine=machine, count=count):
         for number in range(1, count + 1):
             machine.engine.typed(f"config create {PREFIX}{number} -", stdin=str(number)).or_raise()
 
 
 def write_large(machine: Machine, count: int, size: int) -> None:
     """Make so many configs of `size` bytes each. Raises EngineRefused where the manager does not take one."""
-    machine.run(f"head --bytes={size} /dev/zero | tr '\\0' x > {_LARGE}", why=said("a file of {size} bytes", size=size))
+    machine.run(
+        f"head --bytes={size} /dev/zero | tr '\\0' x > {_LARGE}", why=said("create a file of {size} bytes", size=size)
+    )
     for made in range(0, count, LARGE_BATCH):
         batch, line = min(LARGE_BATCH, count - made), f"config create large{made}-$n {_LARGE}"
-        why = said("make {count} configs of it", count=batch)
+        why = said("create {count} configs from the file", count=batch)
         machine.engine.type_often(batch, line, why=why, timeout=LARGE_SECONDS).or_raise()
-    machine.run(f"rm {_LARGE}", why=said("give the room back"))
+    machine.run(f"rm {_LARGE}", why=said("release the disk space"))
 
 
 @contextmanager
 def writing(cluster: Cluster, machine: Machine) -> Iterator[None]:
     """Inside, the machine makes configs as fast as the swarm takes them; it has made some when the block begins."""
-    with trace.step("{machine} makes one config after another", machine=machine):
+    with trace.step("{machine} creates configs continuously", machine=machine):
         machine.engine.type_until(_STOP, f"config create {PREFIX}$n -", why=said("start the load"))
         try:
             cluster.wait(said("the load has begun"), partial(_load_has_begun, machine), seconds=STARTED_SECONDS)
             yield
         finally:
-            machine.run(f"touch {_STOP}; while [ -e {_STOP} ]; do sleep 0.05; done", why=said("end the load"))
+            machine.run(f"touch {_STOP}; while [ -e {_STOP} ]; do sleep 0.05; done", why=said("stop the load"))
 
 
 def _load_has_begun(machine: Machine) -> Answer[None]:

@@ -95,7 +95,7 @@ def test_bad_input_is_one_line(product: Product, fleet: Fleet) -> None:
     refused("-oUserKnownHostsFile=/dev/null", "Host key verification failed")
     package = "cd swarmdrill-host/venv/lib/*/site-packages/swarmdrill"
     with meanwhile(fleet, FULL, f"{package}; echo > other.py", f"{package}; rm other.py"):
-        refused("", "has another swarmdrill")
+        refused("", "does not have this version of swarmdrill")
     with small_disk(fleet):
         fleet.says(FULL, FILL)
         refused("", "free some space")
@@ -141,7 +141,7 @@ def test_a_host_that_hangs_behind_its_sshd_is_given_up(product: Product, fleet: 
     wait_for_a_machine(run, fleet, FULL)
     with meanwhile(fleet, FULL, f"kill -STOP {PYTHONS} || true", f"kill -CONT {PYTHONS} || true"):
         passed_once(run, *SHORT)
-    assert f"host {FULL} is gone" in run.text()
+    assert f"host {FULL} was lost" in run.text()
     nothing_is_left(fleet, FULL)
 
 
@@ -164,8 +164,8 @@ def test_one_is_slow_one_loses_its_network_and_one_fills_its_disk(product: Produ
                 nothing_is_left(fleet, name)
         finally:
             docker("network", "connect", *plug)
-    assert f"host {PULLED_OUT} is gone" in run.text()
-    assert f"host {FULL} can drill no more" in run.text()
+    assert f"host {PULLED_OUT} was lost" in run.text()
+    assert f"host {FULL} cannot continue" in run.text()
 
 
 def test_clean_removes_its_own_and_nothing_else(product: Product, fleet: Fleet) -> None:

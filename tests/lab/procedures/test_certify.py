@@ -116,7 +116,7 @@ def test_two_shards_merge_into_two_signed_certificates(product: Product) -> None
         assert done.returncode == 0, done.stdout + done.stderr
     half = product.swarmdrill("merge", f"{place}/1", f"--reports-dir={place}/all")
     assert half.returncode == 3, half.stderr
-    assert "missing: examples-procedures-tar, of shard 2/2" in half.stderr
+    assert "missing: examples-procedures-tar, from shard 2/2" in half.stderr
     whole = product.swarmdrill("merge", f"{place}/1", f"{place}/2", f"--reports-dir={place}/all")
     assert whole.returncode == 0, whole.stdout + whole.stderr
     assert len(list(place.glob("all/results/*.json"))) == 2

@@ -167,7 +167,7 @@ def test_two_shards_merge_into_two_signed_decisions(product: Product) -> None:
     (second,) = place.glob("2/jobs/*")
     half = product.swarmdrill("merge", f"{place}/1", f"--reports-dir={place}/all")
     assert half.returncode == 3, half.stderr
-    assert f"missing: {second.name}, of shard 2/2" in half.stderr
+    assert f"missing: {second.name}, from shard 2/2" in half.stderr
     whole = product.swarmdrill("merge", f"{place}/1", f"{place}/2", f"--reports-dir={place}/all")
     assert whole.returncode == 0, whole.stdout + whole.stderr
     assert len(list(place.glob("all/results/*.json"))) == 2

@@ -142,7 +142,10 @@ def check_what_came_back(found: Mapping[str, Any], cluster_id: str) -> None:
     assert here == {name: (runs, lacks) for name, (_, runs, lacks) in SERVICES.items()}, services
     assert services["elsewhere"]["lacks"][0]["what"].endswith("in the backup: manager3")
     assert "/opt/shop/serve" in services["given"]["lacks"][0]["what"]
-    assert "not here, so a stand-in has the name: shop, shop:latest (--images DIR)" in found["notes"]
+    assert (
+        "a stand-in replaces these unavailable images: shop, shop:latest (supply them with --images DIR)"
+        in found["notes"]
+    )
     assert "web is tried without its digest, on the stand-in" in found["notes"]
     assert "given is tried without its digest: given:1 is here, but may be another build" in found["notes"]
 
@@ -174,7 +177,7 @@ def test_it_comes_back_and_reaches_nobody(swarm: Product, restored: int) -> None
     assert (done.returncode, found["verdict"], found["problems"]) == (0, "good", []), done.stderr
     assert [each["address"].partition(":")[0] for each in found["backups"]] == addresses[:restored]
     check_what_came_back(found, cluster_id)
-    assert any("a new cluster is forced" in note for note in found["notes"]) == (restored == 1)
+    assert any("forcing a new cluster" in note for note in found["notes"]) == (restored == 1)
     assert set(addresses[restored:]) <= set(found["tried"])
     assert found["passed"] == 0
 

@@ -35,7 +35,7 @@ def test_without_anything_of_posix(tmp_path: Path) -> None:
     one = WrittenBackup(days=36500).put(tmp_path / "one")
     looked = run(WINDOWS, "inspect", one)
     assert (looked.returncode, looked.stderr) == (0, "")
-    assert "nothing stands in the way of a restore" in looked.stdout
+    assert "nothing prevents a restore" in looked.stdout
     assert run(WINDOWS, "diff", one, one).returncode == 0
 
 

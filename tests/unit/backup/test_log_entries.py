@@ -81,7 +81,7 @@ def test_a_missing_segment_is_named() -> None:
 
 
 def test_a_file_that_is_no_segment_is_refused() -> None:
-    with pytest.raises(DamagedLog, match="no name of a segment"):
+    with pytest.raises(DamagedLog, match="invalid segment name"):
         read_log([Segment("0.tmp", b"")])
 
 

@@ -56,8 +56,8 @@ class TestKinds:
     @pytest.mark.parametrize(
         ("restored", "backup_now", "kind", "evidence"),
         [
-            pytest.param(OWN, OWN, CopyKind.FAITHFUL, "3 files equal the backup", id="faithful"),
-            pytest.param(OTHER, OWN, CopyKind.SWAPPED, "that of manager2's backup", id="swapped"),
+            pytest.param(OWN, OWN, CopyKind.FAITHFUL, "3 files match the backup", id="faithful"),
+            pytest.param(OTHER, OWN, CopyKind.SWAPPED, "comes from manager2's backup", id="swapped"),
             pytest.param(OTHER, OTHER, CopyKind.SWAPPED, "manager2", id="the backups were exchanged on the machines"),
             pytest.param(state("manager3", at="now"), OWN, CopyKind.SWAPPED, "manager3", id="another manager's state"),
             pytest.param(nested(OWN, NOW), OWN, CopyKind.NESTED, "swarm-bk/ inside an older", id="nested"),
@@ -69,7 +69,9 @@ class TestKinds:
             pytest.param(
                 {**OWN, "extra": file("x")}, OWN, CopyKind.STALE, "1 files are not from the backup: extra", id="more"
             ),
-            pytest.param(NOW, OWN, CopyKind.STALE, f"not from the backup, which is intact: {WAL}", id="stale"),
+            pytest.param(
+                NOW, OWN, CopyKind.STALE, f"the backup is intact, but there are extra files: {WAL}", id="stale"
+            ),
             pytest.param(changed(OWN, WAL, size=2000), OWN, CopyKind.STALE, WAL, id="file that has grown"),
             pytest.param(changed(OWN, CERTIFICATE, mode="644"), OWN, CopyKind.STALE, CERTIFICATE, id="mode"),
         ],

@@ -20,5 +20,5 @@ def test_the_last_value_counts_and_what_is_not_there_is_empty() -> None:
     "planted", [b"\x08", b"\x12\x05abc", b"\x00\x01", b"\x0b", b"\x08" + b"\xff" * 11], ids=bytes.hex
 )
 def test_what_is_no_message_is_refused(planted: bytes) -> None:
-    with pytest.raises(NoMessage, match=r"no walpb\.Record"):
+    with pytest.raises(NoMessage, match=r"not a valid walpb\.Record"):
         parse("walpb.Record", planted)

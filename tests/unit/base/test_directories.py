@@ -26,7 +26,7 @@ def test_what_was_planted_is_refused(tmp_path: Path, planted: str) -> None:
         path.chmod(0o777)
     else:
         path.symlink_to(tmp_path if "directory" in planted else tmp_path / "nowhere")
-    with pytest.raises(LabBroken, match="was made by somebody else: remove it"):
+    with pytest.raises(LabBroken, match="was created by another user: remove it"):
         own_directory(path, 0o700)
 
 
@@ -108,7 +108,7 @@ def test_a_mark_that_swarmdrill_did_not_make_is_none(tmp_path: Path, planted: st
         mark.symlink_to(tmp_path / "ours" / STATE_MARK)
     else:
         mark.write_text("notes about swarmdrill\n")
-    with pytest.raises(UsageProblem, match="has files that are not swarmdrill's"):
+    with pytest.raises(UsageProblem, match="contains files that swarmdrill did not create"):
         claim_state(mark.parent)
 
 
@@ -132,7 +132,7 @@ def test_one_that_cannot_be_looked_into_is_said_in_a_line(tmp_path: Path, monkey
         raise PermissionError(13, "Permission denied")
 
     monkeypatch.setattr(directories, "is_state", refuse)
-    with pytest.raises(UsageProblem, match=r"no state can be kept in .*Permission denied"):
+    with pytest.raises(UsageProblem, match=r"as the work directory: .*Permission denied"):
         claim_state(tmp_path / "theirs" / "state")
 
 
@@ -141,6 +141,6 @@ def test_no_state_is_kept_among_somebody_s_files(tmp_path: Path, planted: str) -
     directory = tmp_path / "mine"
     (directory / planted).parent.mkdir(parents=True)
     (directory / planted).touch()
-    with pytest.raises(UsageProblem, match=r"has files that are not swarmdrill's|no state can be kept in"):
+    with pytest.raises(UsageProblem, match=r"contains files that swarmdrill did not create|as the work directory"):
         claim_state(directory / planted if planted == "file" else directory)
     assert [path for path in directory.rglob("*") if path.is_file()] == [directory / planted]

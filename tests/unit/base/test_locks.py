@@ -76,7 +76,7 @@ def test_who_wants_to_use_what_is_removed_waits_for_that(tmp_path: Path, monkeyp
     """As a new lab does whose name a dead one had, while another process removes what that left."""
     file, removal = tmp_path / "lab.lock", ExitStack()
     removal.enter_context(locks.held(file, said("it"), Purpose.REMOVAL))
-    with pytest.raises(LabBroken, match="it is removed after"), locks.held(file, said("it")):
+    with pytest.raises(LabBroken, match="timed out waiting until it is removed"), locks.held(file, said("it")):
         pass
     monkeypatch.setattr(locks, "_wait", lambda *_: removal.close())
     with locks.held(file, said("it")):
@@ -106,7 +106,7 @@ def test_there_are_so_many_places_and_who_leaves_one_gives_it_to_the_next(tmp_pa
         return locks.one_of(tmp_path / "places", 2, said("a place"), timeout=0)
 
     with place():
-        with place(), pytest.raises(LabBroken, match="2 others came first"), place():
+        with place(), pytest.raises(LabBroken, match="2 ahead in the queue"), place():
             pytest.fail("three processes have two places")
         with place():
             pass

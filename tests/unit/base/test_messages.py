@@ -122,7 +122,7 @@ class TestMistakes:
             said("kill {machine}", machine=ONE, machines=TWO)
 
     def test_what_is_no_argument(self) -> None:
-        with pytest.raises(TypeError, match="no argument of a message"):
+        with pytest.raises(TypeError, match="unsupported message argument"):
             said("{x}", x=object())
 
     def test_the_placeholders_of_a_key(self) -> None:

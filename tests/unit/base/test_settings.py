@@ -39,21 +39,30 @@ VALUES = {
 }
 BAD = [
     ("provider", "hyperv", "choose one of docker"),
-    *(("docker_host", bad, "say auto, or an address") for bad in ("a.sock", "unix://a.sock", "tcp://", "tcp:// x")),
+    *(
+        ("docker_host", bad, "expected auto, or an address")
+        for bad in ("a.sock", "unix://a.sock", "tcp://", "tcp:// x")
+    ),
     ("claims", "nowhere.toml", "there is no such file"),
     ("claims", "docs", "there is no such file"),
     ("profile", "nowhere.toml", "there is no such file"),
-    *(("shard", bad, "say which part of how many, as 2/5") for bad in ("6/5", "0/5", "2", "2/", "a/b", "-1/5")),
-    *(("pause", bad, "say never, failed, or failed:5") for bad in ("5", "failed:", "failed:0", "failed:inf", "always")),
+    *(
+        ("shard", bad, "expected a shard number and a total, such as 2/5")
+        for bad in ("6/5", "0/5", "2", "2/", "a/b", "-1/5")
+    ),
+    *(
+        ("pause", bad, "expected never, failed, or failed:5")
+        for bad in ("5", "failed:", "failed:0", "failed:inf", "always")
+    ),
     ("keep", "forever", "choose one of never, failed, always"),
     ("managers", "0", "1, 3, 5 or 7 managers"),
     ("managers", "-3", "1, 3, 5 or 7 managers"),
     ("managers", "9", "1, 3, 5 or 7 managers"),
-    ("managers", "three", "is not a number; a swarm here has 1, 3, 5 or 7 managers"),
-    ("managers", "2.5", "is not a number; a swarm here has 1, 3, 5 or 7 managers"),
-    ("managers", "2", "tolerates no more loss than 1; use 1, 3, 5 or 7, or say --even-managers"),
-    ("managers", "6", "tolerates no more loss than 5; use 1, 3, 5 or 7, or say --even-managers"),
-    ("client", "Ansible", "say no, yes, or names of Debian packages"),
+    ("managers", "three", "is not a number; a lab has 1, 3, 5 or 7 managers"),
+    ("managers", "2.5", "is not a number; a lab has 1, 3, 5 or 7 managers"),
+    ("managers", "2", "tolerates no more failures than 1; use 1, 3, 5 or 7, or set --even-managers"),
+    ("managers", "6", "tolerates no more failures than 5; use 1, 3, 5 or 7, or set --even-managers"),
+    ("client", "Ansible", "expected no, yes, or a comma-separated list of Debian packages"),
     ("workers", "-1", "0 to 8 workers"),
     ("workers", "9", "0 to 8 workers"),
     ("workers", "many", "is not a number; 0 to 8 workers"),
@@ -207,7 +216,7 @@ class TestRefusals:
     @pytest.mark.parametrize("source", ["environment", "ini"])
     @pytest.mark.parametrize("name", YES_NO)
     def test_perhaps_is_neither_yes_nor_no(self, read: Callable[..., Settings], source: str, name: str) -> None:
-        with pytest.raises(UsageProblem, match="say yes or no") as refused:
+        with pytest.raises(UsageProblem, match="expected yes or no") as refused:
             read(**{source: {name: "perhaps"}})
         assert str(refused.value).startswith(where(BY_NAME[name], source))
 
@@ -222,5 +231,5 @@ class TestRefusals:
     def test_swarmdrill_ends_with_status_2_and_one_line(self, capsys: pytest.CaptureFixture[str], verb: str) -> None:
         assert main.main([verb, "--managers", "0"]) == 2
         printed = capsys.readouterr()
-        assert printed.err == "swarmdrill: --managers '0': a swarm here has 1, 3, 5 or 7 managers\n"
+        assert printed.err == "swarmdrill: --managers '0': a lab has 1, 3, 5 or 7 managers\n"
         assert not printed.out

@@ -71,7 +71,7 @@ def test_it_covers_the_true_share_about_as_often_as_it_says() -> None:
 
 @pytest.mark.parametrize(("successes", "trials", "confidence"), [(-1, 2, 0.9), (3, 2, 0.9), (1, 2, 0), (1, 2, 1)])
 def test_what_is_no_share_is_refused(successes: int, trials: int, confidence: float) -> None:
-    with pytest.raises(ValueError, match=r"is no share|is not between"):
+    with pytest.raises(ValueError, match=r"is not a valid proportion|is not between"):
         wilson(successes, trials, confidence)
 
 

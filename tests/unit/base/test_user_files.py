@@ -71,7 +71,7 @@ def test_encodings_and_size(saved, kind):
         ("hosts", '[hosts.a]\nssh = "a"\nadded = 2026-01-01', "added: there is no such field"),
         ("hosts", '[hosts.a]\nssh = "\'a"', "invalid ssh arguments"),
         ("hosts", "[hosts.a]\nssh = \"-i 'my key' a\"", "contains a space"),
-        ("key", "SWMKEY-1-é", "no unlock key"),
+        ("key", "SWMKEY-1-é", "invalid unlock key"),
     ],
     ids=lambda value: value[:20],
 )

@@ -67,7 +67,7 @@ def test_never_ends_at_once_with_why_and_last_words(pretended_time: PretendedTim
     with pytest.raises(ConditionNotMet) as ended:
         wait_until(said("the task runs"), condition, timeout=60, last_words=lambda: "  manager1 says rejected")
     assert str(ended.value) == (
-        "the task runs can no longer happen after 0.1 s; last seen: task failed: no such image\n"
+        "stopped waiting until the task runs after 0.1 s, because it can no longer happen: task failed: no such image\n"
         "  manager1 says rejected"
     )
     assert len(pretended_time.slept) == 2
@@ -88,13 +88,14 @@ def test_a_time_out_says_the_last_why_and_the_last_words(pretended_time: Pretend
             last_words=last_words,
         )
     assert str(ended.value) == (
-        "timed out: a leader after 3.0 s; last seen: no quorum\n  manager1 says no leader\n  manager2 says no leader"
+        "timed out waiting until a leader (3.0 s); last seen: no quorum\n  manager1 says no leader\n  manager2 says "
+        "no leader"
     )
     assert spoken == [pytest.approx(1003)]
 
 
 def test_without_last_words_the_message_is_one_line(pretended_time: PretendedTime) -> None:
-    with pytest.raises(ConditionNotMet, match=r"^timed out: x after 0\.0 s; last seen: why$"):
+    with pytest.raises(ConditionNotMet, match=r"^timed out waiting until x \(0\.0 s\); last seen: why$"):
         wait_until(said("x"), lambda: NotYet(said("why")), timeout=0)
 
 
@@ -138,7 +139,7 @@ def test_a_slow_condition_is_not_asked_again_after_the_time(pretended_time: Pret
         pretended_time.now += 30
         return NotYet(said("no answer within 30 s"))
 
-    with pytest.raises(ConditionNotMet, match=r"after 30\.0 s; last seen: no answer within 30 s"):
+    with pytest.raises(ConditionNotMet, match=r"\(30\.0 s\); last seen: no answer within 30 s"):
         wait_until(said("x"), slow, timeout=5)
     assert asked == [1000]
 
@@ -154,7 +155,7 @@ def test_an_error_of_the_condition_is_not_swallowed(pretended_time: PretendedTim
 def test_in_real_time(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(waiting, "time", time)
     started = time.monotonic()
-    with pytest.raises(ConditionNotMet, match=r"after 0\.2 s"):
+    with pytest.raises(ConditionNotMet, match=r"\(0\.2 s\)"):
         wait_until(said("x"), lambda: NotYet(said("why")), timeout=0.2)
     assert 0.2 <= time.monotonic() - started < 15
 
@@ -170,7 +171,7 @@ class TestStays:
     ) -> None:
         assert (
             stays(said("none there"), lambda: Done(said("6 elsewhere")), seconds=2)
-            == "6 elsewhere; asked 5 times in 2 s"
+            == "6 elsewhere; checked 5 times in 2 s"
         )
         assert pretended_time.slept == pytest.approx([LONGEST_INTERVAL] * 4)
         assert [event.pause for event in events if isinstance(event, Waiting)] == pretended_time.slept
@@ -178,7 +179,7 @@ class TestStays:
 
     @pytest.mark.parametrize("other", [NotYet(said("one there")), Never(said("one there"))])
     def test_the_first_other_answer_ends_it(self, pretended_time: PretendedTime, other: Answer[str]) -> None:
-        with pytest.raises(ConditionNotMet, match=r"^not any more: none there after 1\.0 s; last seen: one there$"):
+        with pytest.raises(ConditionNotMet, match=r"^no longer true after 1\.0 s: none there; last seen: one there$"):
             stays(said("none there"), answers(Done(said("x")), Done(said("x")), other, Done(said("x"))), seconds=2)
         assert len(pretended_time.slept) == 2
 
@@ -197,7 +198,7 @@ class TestStays:
             pretended_time.now += 3
             return Done(said("x"))
 
-        assert stays(said("none there"), slow, seconds=2) == "x; asked 2 times in 3 s"
+        assert stays(said("none there"), slow, seconds=2) == "x; checked 2 times in 3 s"
         assert asked == [1000, 1003]
 
     def test_an_error_of_the_condition_says_nothing_of_it(self, pretended_time: PretendedTime) -> None:
@@ -213,7 +214,7 @@ class TestReached:
         assert reached(lambda: said("seen")) == (True, "seen")
         assert reached(lambda: wait_until(said("x"), lambda: NotYet(said("why")), timeout=0)) == (
             False,
-            "timed out: x after 0.0 s; last seen: why",
+            "timed out waiting until x (0.0 s); last seen: why",
         )
 
     def test_a_broken_lab_is_no_answer(self) -> None:

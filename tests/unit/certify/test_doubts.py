@@ -146,7 +146,7 @@ def test_a_drill_that_cannot_go_on_is_the_lab_s(
     drilled = course(OneMachine(), runs=runs)
     drilled.struck = struck
     carry_out._blame(drilled, problem(said("it does not go on")))
-    assert (drilled.found, drilled.doubts) == ([], ["the drill could not go on: it does not go on"])
+    assert (drilled.found, drilled.doubts) == ([], ["the drill could not continue: it does not go on"])
 
 
 @pytest.mark.parametrize(("cut_off", "cause"), [(False, Cause.NO_LEADER), (True, Cause.NODES_LOST)])

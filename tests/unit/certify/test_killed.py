@@ -22,7 +22,7 @@ def test_one_that_was_killed_is_named(there: tuple[World, Cluster]) -> None:
     assert killed(cluster) == []
     world.die("manager2", Death.KILLED)
     assert killed(cluster) == ["manager2"]
-    with pytest.raises(LabBroken, match="the engines of manager2 were killed"):
+    with pytest.raises(LabBroken, match="Docker was killed on manager2"):
         require_none(cluster)
 
 

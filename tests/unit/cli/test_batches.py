@@ -34,12 +34,12 @@ def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys
     assert len({json.loads(path.read_bytes())["historyId"] for path in results}) == 3
 
     assert main(["merge", "1"]) == 3
-    assert "missing: wiki, of shard 2/2" in capsys.readouterr().err
+    assert "missing: wiki, from shard 2/2" in capsys.readouterr().err
     assert not batch.documents(Path("reports/jobs/wiki"))
     assert main(["merge", "1", "2", "1"]) == 2
-    assert "shop is there twice" in capsys.readouterr().err
+    assert "duplicate key shop" in capsys.readouterr().err
     assert main(["merge", "1/jobs/shop"]) == 2
-    assert "is no shard" in capsys.readouterr().err
+    assert "is not a shard" in capsys.readouterr().err
     Path("1/jobs/shop/certificate.json").write_text("{}")
     assert main(["merge", "1", "2"]) == 3
     assert "shop: its documents are missing or were changed" in capsys.readouterr().err
@@ -101,7 +101,7 @@ def test_another_stack_or_commit_is_refused_by_name(monkeypatch: pytest.MonkeyPa
     shard(2)
     Path("wiki/compose.yaml").write_text("services: {other: {image: nginx}}\n")
     assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
-    assert "their wiki is" in capsys.readouterr().err
+    assert "their wiki differs" in capsys.readouterr().err
     monkeypatch.setattr(facts, "source", lambda _: {"commit": "decade", "clean": True})
     assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
     assert "decade and c0ffee" in capsys.readouterr().err
@@ -122,7 +122,7 @@ def test_a_stack_that_is_gone_is_red_in_each_shard_and_in_the_merge(verdicts: Ve
     verdicts["shop"] = DrillVerdict.DOES_NOT
     assert (shard(1, asked), main(["merge", "1", "2"])) == (1, 1)
     assert (shard(1), main(["merge", "1", "2"])) == (1, 2)
-    assert "their profile is none and blog, gone" in capsys.readouterr().err
+    assert "their profile differs: none versus blog, gone" in capsys.readouterr().err
 
 
 def test_a_profile_counts_where_a_pattern_finds_one_stack(monkeypatch: pytest.MonkeyPatch, capsys: Printed) -> None:
@@ -154,7 +154,7 @@ def test_a_job_misses_a_disaster_of_its_own_drill_s_single_run(monkeypatch: pyte
 def test_a_shard_that_was_refused_in_a_used_directory_hides_no_failure(verdicts: Verdicts, capsys: Printed) -> None:
     verdicts["blog"] = DrillVerdict.DOES_NOT
     assert (shard(1), shard(1, "--disaster=none"), shard(2), main(["merge", "1", "2"])) == (0, 2, 1, 1)
-    assert "missing: shop, of shard 1/2" in capsys.readouterr().err
+    assert "missing: shop, from shard 1/2" in capsys.readouterr().err
 
 
 def test_a_matrix_has_each_pair_and_seed_once_and_a_no_go_is_red(
@@ -185,7 +185,7 @@ def test_a_matrix_has_each_pair_and_seed_once_and_a_no_go_is_red(
     [
         (("certify", *DRILLS, "--shard=6/5"), "as 2/5"),
         (("certify", *DRILLS, "--shard=1/4"), "more shards than jobs"),
-        (("certify", *DRILLS, DRILLS[0]), "two jobs have the name blog"),
+        (("certify", *DRILLS, DRILLS[0]), "duplicate job name blog"),
         (("certify", *DRILLS, "absent.yaml"), "absent.yaml"),
         (("certify", *DRILLS, "--profile=pytest.toml"), "pytest.toml: jobs"),
         (("upgrade", "--pair=26.1.5"), "expected two versions"),

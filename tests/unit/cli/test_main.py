@@ -107,7 +107,7 @@ def test_what_is_asked_badly_is_refused_before_anything_is_done(
     assert main([verb, *OPERANDS.get(verb, []), "--managers", "0"]) == ExitStatus.BAD_REQUEST
     # What needs no lab has none of its options.
     unknown = f"unrecognized arguments: --managers 0; see `swarmdrill {verb} --help`"
-    reason = "--managers '0': a swarm here has 1, 3, 5 or 7 managers" if VERBS[verb].lab else unknown
+    reason = "--managers '0': a lab has 1, 3, 5 or 7 managers" if VERBS[verb].lab else unknown
     assert capsys.readouterr().err == f"swarmdrill: {reason}\n"
     if not VERBS[verb].passes_on:
         assert main([verb, *OPERANDS.get(verb, []), "--no-such-option"]) == ExitStatus.BAD_REQUEST
@@ -140,7 +140,7 @@ def ask(*words: str, cwd: Path, program: str = "") -> str:
 def test_what_is_no_verb_is_named_beside_those_that_are(capsys: pytest.CaptureFixture[str], words: list[str]) -> None:
     assert main(words) == ExitStatus.BAD_REQUEST
     said = capsys.readouterr().err
-    assert said.startswith("swarmdrill: there is no command 'frob'; there are setup, doctor, drill, ")
+    assert said.startswith("swarmdrill: unknown command 'frob'; choose from setup, doctor, drill, ")
     assert "release" not in said, "what Vagrant calls is not listed"
 
 
@@ -210,7 +210,7 @@ def test_somebody_s_directory_is_no_state_directory(
     (tmp_path / "mine").mkdir()
     (tmp_path / "mine" / "thesis.txt").touch()
     assert main([verb, f"--state-dir={tmp_path / 'mine'}"]) == ExitStatus.BAD_REQUEST
-    assert "has files that are not swarmdrill's" in capsys.readouterr().err
+    assert "contains files that swarmdrill did not create" in capsys.readouterr().err
     assert [path.name for path in (tmp_path / "mine").iterdir()] == ["thesis.txt"]
 
 

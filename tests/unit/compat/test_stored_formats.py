@@ -11,6 +11,7 @@ from pydantic_core import to_jsonable_python
 
 from swarmdrill.backup.inspector.policy import read_policy
 from swarmdrill.base.documents.yaml_file import read_yaml
+from swarmdrill.base.wording import current_wording
 from swarmdrill.certify.certificate import document, signature
 from swarmdrill.certify.request.drill_file import read_drill
 from swarmdrill.certify.upgrades import outcome
@@ -112,7 +113,10 @@ def test_history_with_the_released_cache(tmp_path, monkeypatch):
     assert main(command) == 0
     (tmp_path / "state/history.sqlite").write_bytes(gzip.decompress((RELEASED / "history.sqlite.gz").read_bytes()))
     assert main(command) == 0
-    assert_preserved(stored("history.json"), stored(tmp_path / "out/history.json"))
+    released = stored("history.json")
+    # A claim's title comes from the registry, not from the stored runs.
+    released["rows"] = [{**row, "title": current_wording(row["title"])} for row in released["rows"]]
+    assert_preserved(released, stored(tmp_path / "out/history.json"))
 
 
 def test_expected_drills():

@@ -117,9 +117,9 @@ def test_without_a_name_every_scenario_is_listed(capsys: pytest.CaptureFixture[s
     [
         (["--replay=nothing"], "recording nothing not found"),
         (["nothing"], "there is no scenario nothing"),
-        (["full-flow", "--auto=1e300"], "say 0 to 3600 seconds"),
+        (["full-flow", "--auto=1e300"], "expected 0 to 3600 seconds"),
         (["--from=99", f"--replay={NAMES[0]}"], "that run has"),
-        (["full-flow", "--serve=70000"], "say a port from"),
+        (["full-flow", "--serve=70000"], "expected a port from"),
         (["nothing", f"--replay={NAMES[0]}"], "specify one of its scenarios: damaged-restore"),
         (["--replay=list", "--lang=fr"], "--lang fr: choose en, ja"),
     ],
@@ -133,7 +133,7 @@ def test_a_file_that_is_no_run_is_named(tmp_path: Path, capsys: pytest.CaptureFi
     for content in (b"", b"no gzip"):
         (file := tmp_path / f"it{recorded.ENDING}").write_bytes(content)
         assert main.main(["demo", "--replay", str(file)]) == ExitStatus.BAD_REQUEST
-        assert f"{file} is no recorded run" in capsys.readouterr().err
+        assert f"{file} is not a valid recording" in capsys.readouterr().err
 
 
 def test_a_newer_format_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:

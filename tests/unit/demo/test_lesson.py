@@ -65,7 +65,7 @@ def test_each_recorded_run_is_a_lesson(tmp_path: Path, name: str, language: str)
 
 def test_it_replaces_no_page_of_the_user_s(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "mine.html").write_text("<title>mine</title>")
-    for name, problem in (("mine.html", "was not written by swarmdrill"), ("lesson", "ends with .html")):
+    for name, problem in (("mine.html", "was not written by swarmdrill"), ("lesson", "must end with .html")):
         words = ["demo", "--replay", NAMES[0], "--lang=en", "--lesson", str(tmp_path / name)]
         assert main.main(words) == ExitStatus.BAD_REQUEST
         assert problem in capsys.readouterr().err
@@ -74,7 +74,7 @@ def test_it_replaces_no_page_of_the_user_s(tmp_path: Path, capsys: pytest.Captur
 
 def test_it_needs_a_run(capsys: pytest.CaptureFixture[str]) -> None:
     assert main.main(["demo", "--lesson=it.html", "--lang=en"]) == ExitStatus.BAD_REQUEST
-    assert "say --replay=RUN too" in capsys.readouterr().err
+    assert "requires --replay=RUN" in capsys.readouterr().err
 
 
 def test_every_word_of_the_page_is_translated() -> None:

@@ -105,10 +105,10 @@ def test_a_claim_is_not_told_by_its_precondition() -> None:
 @pytest.mark.parametrize(
     ("key", "why"),
     [
-        ("make objects that have something to lose", "This creates the objects"),
-        ("reboot {stuck:,}", "A restart shows"),
-        ("make a new one, and deploy from the compose file", "This is what an operator"),
-        ("beside the document: remove the volume", "Volume data"),
+        ("create objects with many settings", "This creates the objects"),
+        ("reboot {stuck:,}", "A restart reloads"),
+        ("create a new swarm and deploy the Compose file", "This is what an operator"),
+        ("extra step: remove the volume", "Volume data"),
     ],
 )
 def test_a_word_does_not_bring_the_reason_of_another_step(key: str, why: str) -> None:

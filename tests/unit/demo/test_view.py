@@ -46,5 +46,5 @@ def test_a_question_is_answered_explained_and_asked_again(language: str) -> None
 def test_a_small_terminal_is_refused(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(screens, "is_terminal", lambda: True)
     monkeypatch.setenv("COLUMNS", "60")
-    with pytest.raises(UsageProblem, match="needs 80x24"):
+    with pytest.raises(UsageProblem, match="needs at least 80x24"):
         screens.require_screen()

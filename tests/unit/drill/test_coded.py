@@ -36,7 +36,7 @@ def test_it_is_made(tmp_path: Path, procedure: str, called: str, needs: tuple[st
         ("ours.py:Ours", "class Ours", "SyntaxError"),
         ("ours.py:Ours", "raise SystemExit(0)", "SystemExit"),
         ("ours.py:Ours", "class Ours:\n    backup = print", "needs the methods"),
-        ("nobodys", OURS, "there is no nobodys"),
+        ("nobodys", OURS, "nobodys not found"),
     ],
 )
 def test_what_is_none_is_refused_with_its_line(tmp_path: Path, procedure: str, code: str, why: str) -> None:

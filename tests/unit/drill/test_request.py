@@ -61,7 +61,7 @@ class TestDrill:
             ("on: managers", "on: nobody", ":7:9: backup.0.on: choose managers, workers"),
             ("timeout: 2m", "timeout: soon", ":8:14: backup.0.timeout: a time is written as 90s"),
             ("timeout: 2m", "timeout: 0s", ":8:14: backup.0.timeout: a time is more than nothing"),
-            ("timeout:", "timeuot:", ":8:14: there is no field timeuot; timeout is meant perhaps"),
+            ("timeout:", "timeuot:", ":8:14: unknown field timeuot; did you mean timeout?"),
             ("version: 1", "version: 2", ":1:10: version: Input should be 1"),
             ("stack: compose.yaml", "stack: other.yaml", ":2:8: there is no"),
             ("stack: compose.yaml\n", "", ":1:1: there is no stack to bring back"),
@@ -70,7 +70,7 @@ class TestDrill:
             ('{http: "http://{node}:8080/"', "{exec: date", "exec needs the service in whose container it runs"),
             ('"http://{node}:8080/"', "ftp://x", "http is an address such as"),
             ("[/srv/backup]", "[backup]", ":9:8: keep.0: String should match pattern"),
-            ("backup:\n", "backup:\nbackup:\n", ":6:1: backup is there twice"),
+            ("backup:\n", "backup:\nbackup:\n", ":6:1: duplicate key backup"),
             ("lab: {managers: 3", "lab: {managers: three", ":3:17: lab.managers: Input should be a valid integer"),
         ],
     )

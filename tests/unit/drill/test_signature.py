@@ -77,7 +77,7 @@ def test_another_key_did_not_sign_it(tmp_path: Path, envelope: bytes) -> None:
 
 
 def test_a_key_is_not_replaced(key: Path) -> None:
-    with pytest.raises(UsageProblem, match="is there already"):
+    with pytest.raises(UsageProblem, match="already exists"):
         signature.make_key(key)
 
 

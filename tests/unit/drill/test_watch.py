@@ -54,7 +54,7 @@ def test_recovery_ends_when_answers_are_good_for_good() -> None:
 def test_targets_are_missed_by_what_was_measured() -> None:
     costs = Costs(more_than=180, management=Outage(30, 20, True), services=Outage(5, 5, True))
     found = [str(each.text) for each in missed(costs, Targets(rto=60, management_outage=10, service_outage=10))]
-    assert found == ["rto is more than 180.0 s, 60 s are wanted", "management_outage is 20.0 s, 10 s are wanted"]
+    assert found == ["rto is more than 180.0 s; the target is 60 s", "management_outage is 20.0 s; the target is 10 s"]
 
 
 @pytest.mark.parametrize(
@@ -72,14 +72,14 @@ def test_the_lab_lies_where_the_backup_has_no_address() -> None:
 
 
 def test_what_is_expected_of_a_backup_has_a_form() -> None:
-    with pytest.raises(UsageProblem, match="say stack=web"):
+    with pytest.raises(UsageProblem, match="such as stack=web"):
         expected(["web"], ())
     assert expected(["secret=tls"], ()) == {"secret=tls": False}
 
 
 def test_where_no_change_came_back_any_rpo_is_missed() -> None:
     (reason,) = missed(Costs(changes=8, changes_lost=8), Targets(rpo=86400))
-    assert "no change came back" in str(reason.text)
+    assert "no change was restored" in str(reason.text)
     assert not list(missed(Costs(), Targets(rpo=1)))
 
 

@@ -53,7 +53,7 @@ def test_swarmdrills_own_are_found_and_bear_their_names() -> None:
 def test_only_a_hypervisor_can_cut_the_power(provider: str, can: bool) -> None:
     reason = PowerCut().available(cluster_of(provider))
     assert (reason is None) == can
-    assert can or "has no power to cut; use --provider=libvirt" in str(reason)
+    assert can or "cannot simulate a power cut; use --provider=libvirt" in str(reason)
 
 
 def test_together_they_happen_in_turn_to_every_victim() -> None:
@@ -69,14 +69,14 @@ def test_together_they_happen_in_turn_to_every_victim() -> None:
 
 
 def test_together_they_can_only_where_each_can() -> None:
-    assert "no power to cut" in str(Together((DiskFull(), PowerCut())).available(cluster_of("docker")))
+    assert "cannot simulate a power cut" in str(Together((DiskFull(), PowerCut())).available(cluster_of("docker")))
 
 
 @pytest.mark.parametrize(
     ("name", "said"),
     [
-        ("flood", "swarmdrill.faults: there is no flood; there are disk-full, engines-killed, "),
-        ("theirs", "theirs is no fault: it needs name, available(cluster) and inject(cluster, victims)"),
+        ("flood", "swarmdrill.faults: flood not found; available: disk-full, engines-killed, "),
+        ("theirs", "theirs is not a fault: it needs name, available(cluster) and inject(cluster, victims)"),
     ],
 )
 def test_what_is_none_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, name: str, said: str) -> None:

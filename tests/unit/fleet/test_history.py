@@ -262,5 +262,5 @@ def test_older_runs_are_read_when_they_are_shown_and_count_once(tmp_path: Path, 
 
 def test_a_file_that_is_no_run_is_refused_by_name(tmp_path: Path, known: Index) -> None:
     (tmp_path / "cut.json").write_text('{"schema": 1, "run": {')
-    with pytest.raises(UsageProblem, match=r"cut\.json is no stored run"):
+    with pytest.raises(UsageProblem, match=r"cut\.json is not a valid stored run"):
         known.update([tmp_path])

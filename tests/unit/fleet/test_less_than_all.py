@@ -35,7 +35,7 @@ def test_shards_drill_all_of_it_and_each_once(tmp_path: Path) -> None:
 def test_more_shards_than_scenarios_are_refused(tmp_path: Path, how: tuple[str, ...]) -> None:
     session = drill(tmp_path, "--shard=2/5", *GOOD, *how)
     assert session.status == pytest.ExitCode.USAGE_ERROR
-    assert "--shard 2/5: of 4 scenarios there are at most 4 parts" in session.text
+    assert "--shard 2/5: 4 scenarios can be split into at most 4 shards" in session.text
     assert "Traceback" not in session.text
 
 
@@ -60,14 +60,14 @@ def test_a_profile_selects_and_counts(tmp_path: Path) -> None:
 def test_fewer_than_the_profile_asks_for_are_no_good_run(tmp_path: Path) -> None:
     session = drill(tmp_path, profile(tmp_path, "some = 2\nleft-out = 1"), "-n2")
     assert session.status == pytest.ExitCode.NO_TESTS_COLLECTED
-    assert "profile weekly: left-out ran 0 times, 1 are expected" in session.text
+    assert "profile weekly: left-out ran 0 times; expected 1" in session.text
 
 
 @pytest.mark.parametrize("how", [(), ("-n2",)], ids=["serial", "workers"])
 @pytest.mark.parametrize(
     ("text", "told"),
     [
-        ("absent = 1", "there is no scenario absent among what was collected"),
+        ("absent = 1", "scenario absent was not collected"),
         ("some = 0", "weekly.toml: scenarios.some: "),
         ("some", "weekly.toml: "),
     ],
@@ -86,6 +86,6 @@ def test_a_run_that_ends_early_is_red_without_a_profile_and_so_is_its_merge(tmp_
     )
     session = drill(tmp_path, *GOOD, "-p", "early")
     assert session.status == pytest.ExitCode.NO_TESTS_COLLECTED, session.text
-    assert "selected but not drilled: 3, first some[" in session.text
+    assert "3 selected scenarios did not run, starting with some[" in session.text
     merged = merge([session.reports])
     assert (merged.status, len(merged.missing)) == (ExitStatus.LAB_BROKE, 3)

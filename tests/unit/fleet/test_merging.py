@@ -47,15 +47,15 @@ def test_all_shards_together_are_one_good_run(tmp_path: Path) -> None:
 def test_a_shard_that_is_not_there_is_missed_by_the_names_of_its_scenarios(tmp_path: Path) -> None:
     merged = merge(all_shards(tmp_path)[:2])
     assert [str(each) for each in merged.missing] == [
-        "missing: d, of shard 3/3, on 26.1.5",
-        "missing: e, of shard 3/3, on 26.1.5",
+        "missing: d, from shard 3/3, on 26.1.5",
+        "missing: e, from shard 3/3, on 26.1.5",
     ]
     assert merged.status == ExitStatus.LAB_BROKE
 
 
 def test_a_scenario_that_a_shard_did_not_come_to_is_missed(tmp_path: Path) -> None:
     merged = merge([shard(tmp_path, 1, "a"), shard(tmp_path, 2), shard(tmp_path, 3)])
-    assert [str(each) for each in merged.missing] == ["missing: b, of shard 1/3, on 26.1.5"]
+    assert [str(each) for each in merged.missing] == ["missing: b, from shard 1/3, on 26.1.5"]
 
 
 @pytest.mark.parametrize(
@@ -76,18 +76,18 @@ def test_where_all_were_skipped_nothing_is_good(tmp_path: Path) -> None:
 def test_the_same_shard_twice_is_refused_by_name(tmp_path: Path) -> None:
     first, *others = all_shards(tmp_path)
     again = first.rename(tmp_path / "again")
-    with pytest.raises(UsageProblem, match=r"a is there twice, in \S*again and \S*shard-1"):
+    with pytest.raises(UsageProblem, match=r"a appears twice, in \S*again and \S*shard-1"):
         merge([again, shard(tmp_path, 1), *others])
 
 
 @pytest.mark.parametrize(
     ("other", "told"),
     [
-        ({"commit": "decade"}, "their version is c0ffee and decade"),
-        ({"clean": False}, "their version is c0ffee and c0ffee and changes"),
-        ({"profile": ProfileRecord("other", {"a": 5})}, r"their profile is none and other \({'a': 5}\)"),
-        ({"planned": (("a",), ("b", "c"), ("d", "e"))}, "their partition is "),
-        ({"shard": None}, "their partition is "),
+        ({"commit": "decade"}, "their version differs: c0ffee versus decade"),
+        ({"clean": False}, "their version differs: c0ffee versus c0ffee and changes"),
+        ({"profile": ProfileRecord("other", {"a": 5})}, r"their profile differs: none versus other \({'a': 5}\)"),
+        ({"planned": (("a",), ("b", "c"), ("d", "e"))}, "their partition differs: "),
+        ({"shard": None}, "their partition differs: "),
     ],
     ids=["commit", "changes", "profile", "partition", "no shard"],
 )
@@ -99,7 +99,7 @@ def test_what_is_of_another_run_is_refused(tmp_path: Path, other: dict[str, Any]
 def test_packages_of_two_versions_are_no_run(tmp_path: Path) -> None:
     """Where swarmdrill is installed, no commit is known."""
     parts = [shard(tmp_path, number, commit="", clean=None, swarmdrill=f"0.{number}") for number in (1, 2)]
-    with pytest.raises(UsageProblem, match=r"their version is 0\.1 and 0\.2"):
+    with pytest.raises(UsageProblem, match=r"their version differs: 0\.1 versus 0\.2"):
         merge(parts)
 
 
@@ -121,7 +121,7 @@ def test_what_an_older_run_left_is_not_taken_for_a_run_that_was_ended(tmp_path: 
     (part / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-10 09:13:00.\n")
     assert merge([part]).status == ExitStatus.GOOD
     (part / "transcript-gw0.txt").write_text("Times are UTC. Began 2025-11-11 09:13:00.\n")
-    with pytest.raises(UsageProblem, match="a later run began there"):
+    with pytest.raises(UsageProblem, match="a later run was interrupted"):
         merge([part])
 
 
@@ -130,20 +130,20 @@ def test_each_engine_is_a_run_of_its_own(tmp_path: Path) -> None:
     newer = [shard(tmp_path / "newer", number, engine="28.5.2") for number in (1, 2)]
     merged = merge([*all_shards(tmp_path), *newer])
     assert [str(each) for each in merged.missing] == [
-        "missing: d, of shard 3/3, on 28.5.2",
-        "missing: e, of shard 3/3, on 28.5.2",
+        "missing: d, from shard 3/3, on 28.5.2",
+        "missing: e, from shard 3/3, on 28.5.2",
     ]
 
 
 def test_a_profile_counts_over_all_shards(tmp_path: Path) -> None:
     asked = ProfileRecord("nightly", {"a": 1, "c": 2})
     merged = merge([shard(tmp_path, number, profile=asked) for number in (1, 2, 3)])
-    assert [str(each) for each in merged.lacking] == ["profile nightly: c ran 1 times, 2 are expected"]
+    assert [str(each) for each in merged.lacking] == ["profile nightly: c ran 1 times; expected 2"]
     assert merged.status == ExitStatus.BAD_REQUEST
 
 
 def test_a_directory_without_a_run_is_refused(tmp_path: Path) -> None:
-    with pytest.raises(UsageProblem, match="no run is stored there"):
+    with pytest.raises(UsageProblem, match="no stored run found"):
         merge([tmp_path])
 
 
@@ -170,7 +170,7 @@ def test_a_shard_that_died_early_hides_nothing(
     assert main(["merge", "shard-2", "shard-1", ANY_AGE]) == ended
     printed = capsys.readouterr()
     assert f"1 {status}" in printed.out
-    assert "missing: full-flow, of shard 2/2" in printed.err
+    assert "missing: full-flow, from shard 2/2" in printed.err
     assert "missing: full-flow" in Path("reports/junit/no-verdict.xml").read_text()
     assert main(["merge", "shard-2", "shard-1", "--reports-dir=shard-2"]) == 2
 
@@ -178,7 +178,7 @@ def test_a_shard_that_died_early_hides_nothing(
 def test_a_dead_shard_is_red_where_no_other_knows_its_scenarios(tmp_path: Path) -> None:
     merged = merge([*all_shards(tmp_path), tmp_path / "other-engine"])
     assert merged.status == ExitStatus.LAB_BROKE
-    assert "other-engine: no run is stored there" in merged.missing[0]
+    assert "other-engine: no stored run found" in merged.missing[0]
 
 
 @pytest.mark.usefixtures("command_line")
@@ -240,7 +240,7 @@ def test_no_file_of_the_user_s_goes(tmp_path: Path, name: str) -> None:
     out = tmp_path / "all"
     (out / name).parent.mkdir(parents=True)
     (out / name).write_text("<diploma/>")
-    with pytest.raises(UsageProblem, match="would be replaced"):
+    with pytest.raises(UsageProblem, match="would be overwritten"):
         merged_files.write(merge([shard(tmp_path, 1, planned=(("a",),))]), out)
     assert (out / name).read_text() == "<diploma/>"
 

@@ -48,7 +48,7 @@ def test_a_part_keeps_how_it_ended(ended: int, merged: int) -> None:
     drill("b")
     assert main(["merge", "a", "b"]) == merged
     file, tag = (JUNIT, "failure") if merged == 1 else ("junit/no-verdict.xml", "error")
-    assert f'<{tag} message="a: the last command there ended with {ended}' in Path("reports", file).read_text()
+    assert f'<{tag} message="a: the last command exited with status {ended}' in Path("reports", file).read_text()
     drill("a")
     assert main(["merge", "a", "b"]) == 0
 
@@ -142,7 +142,7 @@ def test_the_terminal_githubs_page_and_export_tell_of_that_failure(
     assert "a failed there" in capsys.readouterr().err
     assert "a failed there" in Path("page.md").read_text().partition("1 passed")[0]
     assert (main(["export", "--reports-dir=a"]), "a failed there" in capsys.readouterr().out) == (2, True)
-    assert (main(["export"]), "ended with 1" in capsys.readouterr().out) == (0, True)
+    assert (main(["export"]), "exited with status 1" in capsys.readouterr().out) == (0, True)
 
 
 @pytest.mark.parametrize("file", [JUNIT, f"results/{run_id(1)}.json"])
@@ -163,4 +163,4 @@ def test_plain_pytest_keeps_its_end_and_notes_its_beginning(tmp_path: Path, caps
     assert (session.status, main(["merge", str(session.reports)])) == (1, 3)
     session_of(tmp_path, "--shard=1/1", "--managers=x")
     assert main(["merge", str(session.reports)]) == 2
-    assert "a later run began there" in capsys.readouterr().err
+    assert "a later run was interrupted" in capsys.readouterr().err

@@ -72,7 +72,7 @@ class TestLock:
             with pytest.raises(UsageProblem) as refused, lab.lock():
                 pytest.fail("two processes hold one lab")
             assert str(refused.value) == (
-                f"lab 'run-1' is in use by process {holder.pid}: wait for it, or end that process"
+                f"lab 'run-1' is in use by process {holder.pid}: wait for that process or stop it"
             )
             holder.send_signal(signal.SIGKILL)
             holder.wait()

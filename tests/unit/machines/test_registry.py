@@ -76,7 +76,7 @@ def test_nobody_takes_the_name_of_another(tmp_path: Path, monkeypatch: pytest.Mo
         registry.named("docker", host())
     # Whether swarmdrill itself is installed, and found first, is a matter of the environment.
     own = "swarmdrill.machines.containers.provider:Containers"
-    assert str(refused.value).removeprefix("swarmdrill.providers: docker is both ") in (
+    assert str(refused.value).removeprefix("swarmdrill.providers: docker is defined by both ") in (
         f"{own} and theirs:Paper: uninstall one of the two packages",
         f"theirs:Paper and {own}: uninstall one of the two packages",
     )
@@ -85,7 +85,9 @@ def test_nobody_takes_the_name_of_another(tmp_path: Path, monkeypatch: pytest.Mo
 def test_two_packages_with_one_name_are_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     add(tmp_path, monkeypatch, "paper = theirs:Paper")
     add(tmp_path, monkeypatch, "paper = others:Paper", "others")
-    with pytest.raises(UsageProblem, match=r"paper is both (theirs|others):Paper and (theirs|others):Paper: uninstall"):
+    with pytest.raises(
+        UsageProblem, match=r"paper is defined by both (theirs|others):Paper and (theirs|others):Paper: uninstall"
+    ):
         registry.named("paper", host())
 
 

@@ -35,7 +35,7 @@ def test_a_key_that_is_told_after_all_is_told(later: str | tuple[int, str], monk
     answers = iter([KEY, LEADERLESS, LEADERLESS])
     engine.knows("swarm unlock-key", lambda _: next(answers, later))
     manager = machine("manager1", engine)
-    ends = nullcontext() if later == LEADERLESS else pytest.raises(ConditionNotMet, match="does not tell the key")
+    ends = nullcontext() if later == LEADERLESS else pytest.raises(ConditionNotMet, match="does not return the key")
     with ends:
         assert "does not have a leader" in autolock.wait_untold(cluster(manager, clock=Clock()), manager)
 

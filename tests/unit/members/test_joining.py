@@ -58,7 +58,7 @@ def test_a_leader_that_stays_and_reaches_the_newcomer_works_with_it(old: list[tu
 def test_a_leader_that_stays_without_the_newcomer_does_not(others: list[tuple[str, str]]) -> None:
     found, seen = works(listing(LEADS, *others))
     assert not found
-    assert "timed out: manager3 is a reachable manager" in seen
+    assert "timed out waiting until manager3 is a reachable manager" in seen
 
 
 def test_a_manager_that_does_not_answer_says_nothing_of_its_swarm() -> None:

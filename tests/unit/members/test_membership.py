@@ -39,7 +39,7 @@ def test_every_member_is_inspected(cluster: Cluster, engine: PretendedEngine) ->
     ]
     engine.knows("node inspect id2 id1 id3", json.dumps(told))
     said = "manager1 ready reachable, manager2 ready reachable, worker1 ready"
-    assert membership.wait_inspected(cluster, cluster.managers[0], "all are well", WELL) == said
+    assert membership.wait_inspected(cluster, cluster.managers[0], "all nodes are healthy", WELL) == said
 
 
 @pytest.mark.parametrize(
@@ -50,17 +50,20 @@ def test_one_that_differs_in_either_word_is_seen(
 ) -> None:
     others = [member("worker1", "ready"), member("manager1", "ready", "reachable")]
     engine.knows("node inspect", json.dumps([*others, member("manager2", *told)]))
-    with pytest.raises(ConditionNotMet, match=r"all are well, inspected .*" + f"manager2 {' '.join(told)}".strip()):
-        membership.wait_inspected(cluster, cluster.managers[0], "all are well", WELL)
+    with pytest.raises(
+        ConditionNotMet,
+        match=r"all nodes are healthy, according to node inspect .*" + f"manager2 {' '.join(told)}".strip(),
+    ):
+        membership.wait_inspected(cluster, cluster.managers[0], "all nodes are healthy", WELL)
 
 
 def test_a_manager_that_has_no_leader_is_asked_again(cluster: Cluster, engine: PretendedEngine) -> None:
     engine.fails("The swarm does not have a leader")
-    with pytest.raises(ConditionNotMet, match="timed out: all are well"):
-        membership.wait_inspected(cluster, cluster.managers[0], "all are well", WELL)
+    with pytest.raises(ConditionNotMet, match="timed out waiting until all nodes are healthy"):
+        membership.wait_inspected(cluster, cluster.managers[0], "all nodes are healthy", WELL)
 
 
 def test_one_that_refuses_says_nothing(cluster: Cluster, engine: PretendedEngine) -> None:
     engine.fails("This node is not a swarm manager")
     with pytest.raises(EngineRefused):
-        membership.wait_inspected(cluster, cluster.managers[0], "all are well", WELL)
+        membership.wait_inspected(cluster, cluster.managers[0], "all nodes are healthy", WELL)

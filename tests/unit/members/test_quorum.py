@@ -38,21 +38,19 @@ class TestStaysLeaderless:
         seen = watch(manager("manager1", TOO_LATE, NO_LEADER, log=log), manager("manager2", NO_LEADER))
         assert "manager2, docker node ls: refused: The swarm does not have a leader" in seen
         assert "times in 40 s" in seen
-        assert seen.endswith("manager1, manager2 stood for election 3 times since and won 0")
+        assert seen.endswith("manager1, manager2 started 3 elections and won 0")
 
     def test_a_leader_that_is_too_slow_to_answer_is_the_lab_s(self) -> None:
         """Without one, managers stand for election within the time."""
-        with pytest.raises(
-            LabBroken, match="nobody knows whether there is a leader: manager1 stood for election 0 times"
-        ):
+        with pytest.raises(LabBroken, match="cannot determine whether there is a leader: manager1 started 0 elections"):
             watch(manager("manager1", TOO_LATE))
 
     def test_one_answer_that_came_too_late_is_no_lost_quorum(self) -> None:
-        with pytest.raises(ConditionNotMet, match=r"not any more: .* have no leader .*manager1, .*: done"):
+        with pytest.raises(ConditionNotMet, match=r"no longer true after .*: .* have no leader; .*manager1, .*: done"):
             watch(manager("manager1", TOO_LATE, MANAGES))
 
     def test_a_manager_that_manages_from_the_beginning_has_a_leader(self) -> None:
-        with pytest.raises(ConditionNotMet, match="timed out: manager1 notices that the quorum is lost"):
+        with pytest.raises(ConditionNotMet, match="timed out waiting until manager1 notices that the quorum is lost"):
             watch(manager("manager1", MANAGES))
 
     def test_one_of_several_that_manages_is_enough(self) -> None:
@@ -60,7 +58,7 @@ class TestStaysLeaderless:
             watch(manager("manager1", NO_LEADER), manager("manager2", NO_LEADER, NO_LEADER, MANAGES))
 
     def test_an_election_that_was_won_says_no(self) -> None:
-        with pytest.raises(ConditionNotMet, match="stood for election 1 times since and won 1"):
+        with pytest.raises(ConditionNotMet, match="started 1 elections and won 1"):
             watch(manager("manager1", NO_LEADER, log="is starting a new election\nbecame leader at term 3\n"))
 
     def test_an_engine_that_is_silent_later_says_nothing_of_leaders(self) -> None:

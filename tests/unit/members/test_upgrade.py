@@ -60,9 +60,7 @@ class TestUpgraded:
 
     def test_it_says_what_it_came_to(self) -> None:
         assert Upgraded("manager1", 7.32, None, "").describe() == "manager1 is back after 7.3 s, no election"
-        assert (
-            Upgraded("manager1", 21, 14, "").describe() == "manager1 is back after 21.0 s, another leader after 14.0 s"
-        )
+        assert Upgraded("manager1", 21, 14, "").describe() == "manager1 is back after 21.0 s, new leader after 14.0 s"
         assert (
             Upgraded("manager1", 90, None, "silent").describe().endswith("not back after 90.0 s, no election: silent")
         )
@@ -146,7 +144,7 @@ class TestChange:
             raise UsageProblem(said("mmdebstrap is missing: run `make setup`"))
 
         monkeypatch.setattr(Containers, "prepare", prepare)
-        with pytest.raises(LabBroken, match=r"no machine with Docker 28\.5\.2: mmdebstrap is missing"):
+        with pytest.raises(LabBroken, match=r"cannot create a node with Docker 28\.5\.2: mmdebstrap is missing"):
             upgrade.change_engine(cast(Cluster, stage), [cast(Machine, Replaced("manager2"))], "28.5.2")
         assert stage.happened == []
         assert stage.lab.other_engines == ()

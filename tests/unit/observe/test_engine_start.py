@@ -46,7 +46,7 @@ def test_one_that_runs_without_its_swarm_has_no_panic() -> None:
     assert "manager1 says error: cannot read the list of tasks" in found.describe()
 
 
-@pytest.mark.parametrize(("alive", "why"), [(False, "does not run"), (True, "leader none")])
+@pytest.mark.parametrize(("alive", "why"), [(False, "is not running"), (True, "leader none")])
 def test_one_that_has_come_to_no_end_is_waited_for(alive: bool, why: str) -> None:
     with pytest.raises(ConditionNotMet, match=why):
         start(alive=alive, leads=False)

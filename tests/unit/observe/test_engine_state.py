@@ -58,7 +58,7 @@ class TestFailure:
         assert "cannot read the WAL" in self.wait(position=0)
 
     def test_is_no_line_of_before(self) -> None:
-        with pytest.raises(ConditionNotMet, match="manager1 fails on its WAL"):
+        with pytest.raises(ConditionNotMet, match="manager1 fails with a WAL error"):
             self.wait(position=len(self.LINE))
 
 

@@ -63,7 +63,7 @@ def changing(cluster: Cluster, monkeypatch: pytest.MonkeyPatch, *, fails: bool) 
 
     def change(_: Any) -> None:
         if fails:
-            raise ConditionNotMet(said("another manager leads"))
+            raise ConditionNotMet(said("a new leader is elected"))
 
     monkeypatch.setattr(Cluster, "change_leader", change)
     monkeypatch.setattr(Cluster, "start_docker", lambda _: done.append("start"))

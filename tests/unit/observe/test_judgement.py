@@ -124,7 +124,10 @@ class TestALabThatDoesNotVouch:
     @pytest.mark.parametrize("holds", [True, False])
     def test_nothing_is_said_of_the_claim(self, outcomes: list[Outcome], lab: Lab, *, holds: bool) -> None:
         lab.doubts = FULL
-        with pytest.raises(LabBroken, match="cannot be judged: manager2 has 0 MB left"), judged(Judgement(doubts=lab)):
+        with (
+            pytest.raises(LabBroken, match="is unhealthy, so there is no verdict: manager2 has 0 MB left"),
+            judged(Judgement(doubts=lab)),
+        ):
             expect((HOLDS,), EXPECTED, holds=holds, observed=SEEN)
         assert outcomes == [Outcome.UNKNOWN]
 

@@ -84,5 +84,5 @@ class TestUndecided:
         )
 
     def test_a_log_that_tells_of_no_start_is_the_labs(self) -> None:
-        with pytest.raises(LabBroken, match="manager2's engine log says nothing of a start"):
+        with pytest.raises(LabBroken, match="manager2's engine log does not show Raft starting"):
             leadership.undecided(of_logs({"manager1": started((3, 4)).since()["manager1"], "manager2": ""}))

@@ -70,7 +70,7 @@ def test_managers_with_the_same_log_are_alike(cluster: Cluster) -> None:
     found = logs_held.settled(cluster)
     assert (found.alike, found.fate, found.leader) == (True, Fate.ALIKE, "manager1")
     assert [log.last_index for log in found.logs.values()] == [21, 21, 21]
-    assert "manager2's log: 21 entries to term 2" in found.describe()
+    assert "manager2's log: 21 entries up to term 2" in found.describe()
 
 
 def test_a_manager_that_gets_nothing_more_is_frozen(cluster: Cluster, logs: Logs) -> None:

@@ -96,7 +96,7 @@ class TestReading:
 
     def test_it_does_not_go_on_for_ever(self, state: ClusterState, pretended_engine: PretendedEngine) -> None:
         pretended_engine.fails(self.gone)
-        with pytest.raises(ConditionNotMet, match="it cannot be read as a whole: network k0 not found"):
+        with pytest.raises(ConditionNotMet, match="the state cannot be read in full: network k0 not found"):
             state_of(pretended_engine)
         with pytest.raises(ConditionNotMet, match="network k0 not found"):
             state_again(pretended_engine, state)
@@ -146,7 +146,7 @@ class TestWaitNamed:
         assert found == "network/mesh Internal: was true, is false"
 
     def test_one_that_is_not(self, state: ClusterState, pretended_engine: PretendedEngine) -> None:
-        with pytest.raises(ConditionNotMet, match="not named: network/mesh Internal"):
+        with pytest.raises(ConditionNotMet, match="not detected: network/mesh Internal"):
             wait_named(pretended_engine, state, ["network/mesh Internal"])
 
 

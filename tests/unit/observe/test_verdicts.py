@@ -86,7 +86,7 @@ class TestAnAnswerOfAMoment:
             raise problem
 
     def test_once_somebody_leads_nothing_is_known(self, events: list[Event]) -> None:
-        with pytest.raises(LabBroken, match="asked once, while nobody led; manager2 leads by now"):
+        with pytest.raises(LabBroken, match="checked only once, while there was no leader; manager2 is now the leader"):
             self.ends(said("manager2"), self.refusal)
         assert [outcome for *_, outcome in verdicts(events)] == [Outcome.UNKNOWN]
 
@@ -174,7 +174,7 @@ class TestRefused:
         assert [event.status for event in events if isinstance(event, StepFinished)] == [StepStatus.REFUSED]
 
     def test_a_block_that_ends_well_was_not_refused(self) -> None:
-        with pytest.raises(ConditionNotMet, match="no LabBroken"), refused(LabBroken):
+        with pytest.raises(ConditionNotMet, match="expected LabBroken"), refused(LabBroken):
             pass
 
     def test_another_error_goes_on_as_it_is(self, events: list[Event]) -> None:

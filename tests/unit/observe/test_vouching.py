@@ -57,7 +57,7 @@ def test_an_engine_that_was_started_again_behind_the_scenarios_back_is_a_doubt(t
         assert doubts(cluster) == ""
     world.daemons["manager2"].kill(world.now)
     world.daemons["manager2"].start(world.now)
-    assert str(doubts(cluster)).startswith("manager2's engine ended and was started again")
+    assert str(doubts(cluster)).startswith("manager2's engine exited and was restarted")
 
 
 def test_a_clock_that_is_wrong_is_a_doubt(there: tuple[World, Cluster]) -> None:
@@ -159,7 +159,7 @@ class TestAnEngineThatEnded:
     )
     def test_what_the_host_did_to_it_is_none(self, words: str) -> None:
         log = f"{FIRST_WORDS}\n{words}\n"
-        assert self.asked("loaded failed", log) == f"manager1's engine could not go on: {words}"
+        assert self.asked("loaded failed", log) == f"manager1's engine could not continue: {words}"
 
     @pytest.mark.parametrize("words", LAST_WORDS)
     def test_those_of_an_earlier_life_are_none(self, words: str) -> None:

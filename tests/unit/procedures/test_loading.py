@@ -39,8 +39,8 @@ def test_another_packages_is_found(theirs: None) -> None:
 @pytest.mark.parametrize(
     ("name", "said"),
     [
-        ("nigthly", "swarmdrill.procedures: there is no nigthly; there are document, from-one, gone, half, hot, "),
-        ("half", "half is no procedure: it needs backup(cluster) and restore(cluster, backup, only=None)"),
+        ("nigthly", "swarmdrill.procedures: nigthly not found; available: document, from-one, gone, half, hot, "),
+        ("half", "half is not a procedure: it needs backup(cluster) and restore(cluster, backup, only=None)"),
         ("gone", "gone cannot be loaded from theirs:Gone: module 'theirs' has no attribute 'Gone'"),
         ("no-module", "no-module cannot be loaded from nowhere:X: No module named 'nowhere'"),
     ],
@@ -54,5 +54,5 @@ def test_what_is_none_is_refused_in_one_line(theirs: None, name: str, said: str)
 
 def test_two_packages_with_one_name_are_both_named(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, points="document = theirs:Mine")
-    with pytest.raises(UsageProblem, match=r"document is both .*: uninstall one of the two packages"):
+    with pytest.raises(UsageProblem, match=r"document is defined by both .*: uninstall one of the two packages"):
         loading.names()

@@ -77,7 +77,7 @@ def test_what_is_in_a_backup_and_in_the_swarm_is_held(verdicts: list[VerdictGive
     """The networks that each engine has of its own do not count."""
     own = ("network", {"Id": "w2", "Name": "bridge", "Scope": "local"})
     expect_held(manager(NODE, service(), own), [found_in(a_backup())])
-    assert told(verdicts) == [("held", "nothing did"), ("held", "2 objects")]
+    assert told(verdicts) == [("held", "no problems found"), ("held", "2 objects")]
 
 
 def test_what_is_lost_refutes_the_claim_that_the_scenario_names(verdicts: list[VerdictGiven]) -> None:
@@ -90,10 +90,10 @@ def test_what_is_lost_refutes_the_claim_that_the_scenario_names(verdicts: list[V
 @pytest.mark.parametrize(
     ("objects", "words"),
     [
-        ([NODE], "service/web is not there"),
-        ([NODE, service(), SECRET], "secret/tls is in no backup"),
-        ([NODE, service(), NETWORK], "network/mesh is in no backup"),
-        ([NODE, service(replicas=2)], "service/web has replicas 2, and 0 in its backup"),
+        ([NODE], "service/web is missing"),
+        ([NODE, service(), SECRET], "secret/tls is not in any backup"),
+        ([NODE, service(), NETWORK], "network/mesh is not in any backup"),
+        ([NODE, service(replicas=2)], "service/web has replicas 2, but 0 in its backup"),
         ([NODE, service("other")], "service/other has name other, and web in its backup"),
     ],
 )
@@ -107,19 +107,19 @@ def test_what_is_not_as_in_the_backup_is_named_and_the_scenario_goes_on(
 def test_the_log_of_one_of_them_is_enough(verdicts: list[VerdictGiven]) -> None:
     """Backups of different moments: whoever leads has the state of one."""
     expect_held(manager(NODE), [found_in(a_backup()), found_in(WrittenBackup(days=FOR_GOOD))])
-    assert told(verdicts) == [("held", "nothing did"), ("held", "1 objects")]
+    assert told(verdicts) == [("held", "no problems found"), ("held", "1 objects")]
 
 
 def test_a_backup_that_came_back_was_no_bad_one(verdicts: list[VerdictGiven]) -> None:
     """Else the inspector would cry wolf, and nobody would hear of it."""
     expect_held(manager(NODE), [found_in(WrittenBackup(days=-30))])
-    assert told(verdicts)[0] == ("refuted", "manager1: its certificate has expired on 2026-11-01")
+    assert told(verdicts)[0] == ("refuted", "manager1: its certificate expired on 2026-11-01")
 
 
 def test_of_what_is_locked_or_hot_no_more_is_expected(verdicts: list[VerdictGiven]) -> None:
     for found in (found_in(a_backup(locked=True)), replace(found_in(WrittenBackup(days=-30)), hot=True)):
         expect_held(pretended.machine("manager1"), [found])
-    assert told(verdicts) == [("held", "nothing did")] * 2
+    assert told(verdicts) == [("held", "no problems found")] * 2
 
 
 def test_a_backup_has_the_files_of_each_copy_and_what_is_read_in_it() -> None:

@@ -129,7 +129,7 @@ def test_one_of_another_package_is_drilled_and_named(site: Path, workers: tuple[
     assert found.status == 0, found.text
     assert workers or "drilled: Nightly" in found.text
     assert told(found) == {"any": ("passed", "nightly"), "steps": ("skipped", "nightly"), "none": ("passed", "")}
-    reason = "goes through the document's steps, which the procedure nightly has not"
+    reason = "needs the steps of the cold backup, which the procedure nightly lacks"
     assert found.scenarios()["steps", None]["reason"].endswith(reason)
     assert "procedure=nightly" in environment(found).replace(" ", "")
     named = [each["value"] for result in found.allure() for each in result["parameters"] if each["name"] == "procedure"]
@@ -152,7 +152,7 @@ def test_a_fixture_of_ones_own_comes_first_and_is_called_by_its_place(site: Path
     ("name", "said"),
     [
         ("nigthly", f"--procedure 'nigthly': choose one of {', '.join(settings.PROCEDURES)}, half, kept, nightly"),
-        ("half", "half is no procedure: it needs backup(cluster) and restore(cluster, backup, only=None)"),
+        ("half", "half is not a procedure: it needs backup(cluster) and restore(cluster, backup, only=None)"),
     ],
 )
 def test_one_that_is_none_is_a_usage_error(site: Path, name: str, said: str, workers: tuple[str, ...]) -> None:
@@ -170,4 +170,4 @@ def test_a_fault_is_got_by_its_name(site: Path) -> None:
     assert how["breaks[meteor]"][0] == "skipped"
     assert how["breaks[meteor]"][1].endswith("fault meteor: these machines have a roof")
     assert how["breaks[metoer]"][0] == "broken"
-    assert "there is no metoer; there are clock-stopped, disk-full, engines-killed" in how["breaks[metoer]"][1]
+    assert "metoer not found; available: clock-stopped, disk-full, engines-killed" in how["breaks[metoer]"][1]

@@ -25,7 +25,9 @@ def test_the_files_of_the_catalogue_have_their_ids() -> None:
 
 def test_another_file_may_not_have_them(tmp_path: Path) -> None:
     own = SCENARIOS / "restore" / "test_full_flow.py"
-    with pytest.raises(UsageProblem, match=rf"mine\.py:4: scenario 'full-flow' is also swarmdrill's, in {own}"):
+    with pytest.raises(
+        UsageProblem, match=rf"mine\.py:4: scenario id 'full-flow' is taken by a built-in scenario in {own}"
+    ):
         catalogue.require_another("full-flow", "mine.py:4", tmp_path / "mine.py")
     catalogue.require_another("a-flow-of-mine", "mine.py:4", tmp_path / "mine.py")
     (tmp_path / "mine.py").write_text('@scenario(\n    id="full-flow",\n    title="Mine")\ndef test_mine(): ...\n')

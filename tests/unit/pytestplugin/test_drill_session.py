@@ -229,7 +229,7 @@ def test_a_session_that_is_killed_leaves_a_checkpoint_that_is_no_whole_run(tmp_p
     assert session.status == -signal.SIGKILL, session.text
     (checkpoint,) = (session.reports / "results" / records.UNFINISHED).iterdir()
     assert [each.name for each in records.read(checkpoint).scenarios] == ["first", "second"]
-    with pytest.raises(UsageProblem, match="no run is stored there"):
+    with pytest.raises(UsageProblem, match="killed before it stored"):
         merging.merge([session.reports])
 
 

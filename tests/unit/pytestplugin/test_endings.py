@@ -23,7 +23,7 @@ def test_what_a_library_ends_says_nothing_of_it(tmp_path: Path, monkeypatch: pyt
     library.write_text("import pytest\ndef end():\n    pytest.fail('Timeout >1.0s')\n")
     monkeypatch.setattr(errors, "_LIBRARIES", (tmp_path,))
     end = runpy.run_path(str(library))["end"]
-    with pytest.raises(HarnessError, match=r"not the scenario's: Timeout >1\.0s .*timeouts\.py"), _missed():
+    with pytest.raises(HarnessError, match=r"outside the scenario: Timeout >1\.0s .*timeouts\.py"), _missed():
         end()
 
 

@@ -34,7 +34,7 @@ class TestBrokenLab:
         stage.wrong["reset"] = problem
         with pytest.raises(LabBroken) as broken:
             kept.take_back(failed=False, last=False, since=LogMark({}))
-        assert str(broken.value) == f"the lab could not be brought back and was replaced: {problem}"
+        assert str(broken.value) == f"the lab could not be reset and was replaced: {problem}"
         assert broken.value.__cause__ is problem
         assert stage.happened == [
             "boot run-42-c0ffee",

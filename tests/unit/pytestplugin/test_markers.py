@@ -30,32 +30,32 @@ def pytest_of_its_own(directory: Path, *arguments: str) -> subprocess.CompletedP
     ("decorator", "problem"),
     [
         ('@scenario(id="a", title="A", claims=("D1", "D99"))', "claim D99 is not in results/claims.toml"),
-        ('@scenario(id="a", title="A", needs=("wings",))', "need 'wings': choose of 'snapshots'"),
-        ('@scenario(id="A b", title="A")', "id 'A b': small letters and digits in words with hyphens between them"),
+        ('@scenario(id="a", title="A", needs=("wings",))', "unknown need 'wings': choose from 'snapshots'"),
+        ('@scenario(id="A b", title="A")', "id 'A b': use lowercase letters, digits and hyphens"),
         ('@scenario(id="a", title=" ")', "scenario 'a' has no title"),
         ('@scenario(id="a", title="A", severity="fatal")', "severity 'fatal': choose one of blocker"),
-        ('@scenario(id="a", title="A", shape=Shape(managers=9))', "9 managers: a swarm here has 1 to 7"),
-        ('@scenario(id="a", title="A", shape=Shape(managers=4))', "4 managers tolerate no more loss than 3"),
-        ('@scenario(id="a", title="A", shape=Shape(managers="3"))', "managers='3': a number, without quotes"),
+        ('@scenario(id="a", title="A", shape=Shape(managers=9))', "9 managers: a lab has 1 to 7"),
+        ('@scenario(id="a", title="A", shape=Shape(managers=4))', "4 managers tolerate no more failures than 3"),
+        ('@scenario(id="a", title="A", shape=Shape(managers="3"))', "managers='3': expected a number, without quotes"),
         ('@scenario(id="a", title="A", shape=Shape(engine="99.9"))', "Docker Engine '99.9' is in no catalogue"),
-        ('@scenario(id=1, title="A")', "id=1: its type has to be str"),
-        ('@scenario(id="a", title="A", claims=None)', "claims=None: its type has to be Iterable"),
-        ('@scenario(id="a", title="A", shape={"managers": 5})', "shape={'managers': 5}: its type has to be Shape"),
-        ('@scenario(id="a", title="A", shape=Shape(engine=28.5))', "engine=28.5: its type has to be str"),
+        ('@scenario(id=1, title="A")', "id=1: expected type str"),
+        ('@scenario(id="a", title="A", claims=None)', "claims=None: expected type Iterable"),
+        ('@scenario(id="a", title="A", shape={"managers": 5})', "shape={'managers': 5}: expected type Shape"),
+        ('@scenario(id="a", title="A", shape=Shape(engine=28.5))', "engine=28.5: expected type str"),
         ('@scenario(id="a", title="A", shape=Shape(engine_after="9.9"))', "Docker Engine '9.9' is in no catalogue"),
-        ('@scenario(id="a", title="A", shape=Shape(managers=True))', "managers=True: its type has to be int"),
+        ('@scenario(id="a", title="A", shape=Shape(managers=True))', "managers=True: expected type int"),
         (
             '@scenario(id="a", title="A", shape=Shape(even_managers="no"))',
-            "even_managers='no': its type has to be bool",
+            "even_managers='no': expected type bool",
         ),
-        ('@scenario(id="a", title="A", shape=Shape(even_managers=0))', "even_managers=0: its type has to be bool"),
-        ('@pytest.mark.parametrize("x", [case(1, shape=5)])', "shape=5: its type has to be Shape"),
+        ('@scenario(id="a", title="A", shape=Shape(even_managers=0))', "even_managers=0: expected type bool"),
+        ('@pytest.mark.parametrize("x", [case(1, shape=5)])', "shape=5: expected type Shape"),
         ('@scenario(id="a", title="A", revision=0)', "revision=0: expected an integer, 1 or higher"),
         ('@scenario(id="a", title="A", revision="2")', "revision='2': expected an integer, 1 or higher"),
-        ('@scenario(id="a", title="A", restarts="no")', "restarts='no': how often, 0 or more"),
-        ('@scenario(id="a", title="A", shape=Shape(workers=9))', "9 workers: a swarm here has 0 to 8"),
+        ('@scenario(id="a", title="A", restarts="no")', "restarts='no': expected an integer, 0 or higher"),
+        ('@scenario(id="a", title="A", shape=Shape(workers=9))', "9 workers: a lab has 0 to 8"),
         ('@pytest.mark.parametrize("x", [case(1, claims=("D99",))])', "claim D99 is not in results/claims.toml"),
-        ('@pytest.mark.parametrize("x", [case(1, shape=Shape(managers=0))])', "0 managers: a swarm here has 1 to 7"),
+        ('@pytest.mark.parametrize("x", [case(1, shape=Shape(managers=0))])', "0 managers: a lab has 1 to 7"),
     ],
 )
 def test_what_is_wrong_is_refused_at_import_with_its_place(decorator: str, problem: str) -> None:
@@ -79,16 +79,16 @@ def test_pytest_shows_a_refusal_in_one_line(tmp_path: Path) -> None:
     [
         (
             '@scenario(id="a", title="A")\ndef test_a(): pass\n\n@scenario(id="a", title="B")\ndef test_b(): pass\n',
-            "test_it.py:7: scenario 'a' is also test_it.py::test_a: give it another id",
+            "test_it.py:7: scenario id 'a' is already used by test_it.py::test_a: choose another",
         ),
         (
             '@scenario(id="a", title="A", claims=("D1",))\n'
             '@pytest.mark.parametrize("x", [\n    case(1, claims=("D1", "D2")),\n])\ndef test_a(x): pass\n',
-            "test_it.py:6: claim D2 is not among those of scenario 'a'",
+            "test_it.py:6: claim D2 is not declared by scenario 'a'",
         ),
         (
             '@pytest.mark.swarmdrill_scenario("D1", title="As of old")\ndef test_a(): pass\n',
-            "test_it.py::test_a: use @scenario of swarmdrill.pytestplugin.markers",
+            "test_it.py::test_a: use @scenario from swarmdrill.pytestplugin.markers",
         ),
     ],
 )
@@ -121,7 +121,7 @@ def test_what_is_right_is_kept_as_it_was_said() -> None:
 
 
 def test_a_class_is_no_scenario() -> None:
-    with pytest.raises(pytest.Collector.CollectError, match="@scenario 'a' is for a function"):
+    with pytest.raises(pytest.Collector.CollectError, match="@scenario 'a' must decorate a function"):
 
         @scenario(id="a", title="A")
         class _Any: ...
@@ -161,4 +161,4 @@ def test_an_id_that_nobody_has_is_refused(tmp_path: Path) -> None:
     (tmp_path / "test_it.py").write_text("def test_d(): pass\n")
     done = pytest_of_its_own(tmp_path, "--scenario=absent")
     assert done.returncode == pytest.ExitCode.USAGE_ERROR
-    assert "ERROR: --scenario 'absent': there is none of that id among what was collected" in done.stderr
+    assert "ERROR: --scenario 'absent': no collected scenario has that id" in done.stderr

@@ -77,9 +77,9 @@ class TestSkipped:
 
     def test_the_lab_that_is_reused_keeps_its_engines(self) -> None:
         (reason,) = skipped(Scenario(needs=(ENGINE_CHANGE,)), replace(SETTINGS, reuse=True))
-        assert reason == "changes the machines' engines, and the lab that is reused stays"
+        assert reason == "changes the Docker version, so it cannot run in a reused lab"
 
     def test_the_lab_that_is_reused_has_its_engine(self) -> None:
         (reason,) = skipped(Scenario(shape=Shape(engine="20.10.5")), replace(SETTINGS, reuse=True))
-        assert reason == "needs 3 managers and 0 workers with engine 20.10.5, which the lab that is reused has not"
+        assert reason == "needs 3 managers and 0 workers with engine 20.10.5, which the reused lab lacks"
         assert skipped(Scenario(), replace(SETTINGS, reuse=True)) == []

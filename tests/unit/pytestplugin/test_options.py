@@ -22,11 +22,11 @@ def pytest_addoption(parser):
         (["--managers=2"], {}, "--managers '2': an even number"),
         (["--swarmdrill-managers=2"], {}, "--swarmdrill-managers '2': an even number"),
         (["--swarmdrill-managers", "2"], {}, "--swarmdrill-managers '2': an even number"),
-        (["--swarmdrill-scenario=absent"], {}, "--swarmdrill-scenario 'absent': there is none"),
-        (["--swarmdrill-scenario=absent", "-n1"], {}, "--swarmdrill-scenario 'absent': there is none"),
-        (["--scenario=absent"], {}, "--scenario 'absent': there is none"),
-        (["--swarmdrill-reuse", "-n1"], {}, "--swarmdrill-reuse has one lab"),
-        (["-n1"], {"SWARMDRILL_REUSE": "yes"}, "SWARMDRILL_REUSE has one lab"),
+        (["--swarmdrill-scenario=absent"], {}, "--swarmdrill-scenario 'absent': no collected scenario"),
+        (["--swarmdrill-scenario=absent", "-n1"], {}, "--swarmdrill-scenario 'absent': no collected scenario"),
+        (["--scenario=absent"], {}, "--scenario 'absent': no collected scenario"),
+        (["--swarmdrill-reuse", "-n1"], {}, "--swarmdrill-reuse uses a single lab"),
+        (["-n1"], {"SWARMDRILL_REUSE": "yes"}, "SWARMDRILL_REUSE uses a single lab"),
         (["-o", "swarmdrill_managers=2"], {}, "swarmdrill_managers '2': an even number"),
         (["--swarmdrill-reports-dir=/dev/null/a"], {}, "--swarmdrill-reports-dir /dev/null/a: Not a directory"),
     ],
@@ -41,5 +41,5 @@ def test_it_is_named_as_it_was_given(
 
 def test_a_remedy_is_no_option_of_somebody_else(tmp_path: Path) -> None:
     (tmp_path / "foreign.py").write_text(FOREIGN)
-    assert "or say --even-managers\n" in drill(tmp_path, "--managers=2").text
+    assert "or set --even-managers\n" in drill(tmp_path, "--managers=2").text
     assert "or say --swarmdrill-even-managers\n" in drill(tmp_path, "-p", "foreign", "--managers=2").text

@@ -116,7 +116,7 @@ def test_claims_of_its_own_are_checked_beside_swarmdrills(tmp_path: Path, claims
     [
         ("text", "test", "claim 'OURS-1' in {file}: text: Field required"),
         ("title = ", "title ", "{file}: invalid TOML: Expected '=' after a key in a key/value pair (at line 3,"),
-        ("OURS-1", "D5", "claim D5 in {file}: swarmdrill has that already; choose another name"),
+        ("OURS-1", "D5", "claim D5 in {file}: that name is built in; choose another"),
     ],
 )
 def test_a_bad_file_of_claims_is_a_usage_error(

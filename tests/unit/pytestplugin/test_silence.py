@@ -158,14 +158,14 @@ def test_who_only_asks_gets_no_lab(tmp_path: Path, question: str) -> None:
 def test_an_option_that_is_no_good_is_refused_in_any_session(project: Path) -> None:
     done = session(project, *PLUGIN, "--managers=2")
     assert done.returncode == pytest.ExitCode.USAGE_ERROR
-    assert done.stderr.startswith("ERROR: --managers '2': an even number tolerates no more loss than 1")
+    assert done.stderr.startswith("ERROR: --managers '2': an even number tolerates no more failures than 1")
 
 
 def test_a_bad_variable_is_refused_where_there_is_a_scenario(tmp_path: Path) -> None:
     for arguments in ((), ("-n1",)):
         found = drill(tmp_path, *arguments, SWARMDRILL_MANAGERS="2")
         assert found.status == pytest.ExitCode.USAGE_ERROR, found.text
-        assert "ERROR: SWARMDRILL_MANAGERS '2': an even number tolerates no more loss than 1" in found.text
+        assert "ERROR: SWARMDRILL_MANAGERS '2': an even number tolerates no more failures than 1" in found.text
 
 
 SHORT = {option.flag: option for option in OPTIONS} | {"--scenario": None}
@@ -236,7 +236,7 @@ def test_a_cluster_without_a_scenario_is_refused_in_workers_in_one_line(tmp_path
     (tmp_path / "test_bare.py").write_text("def test_bare(cluster):\n    pass\n")
     (tmp_path / "spy.py").touch()
     text = session(tmp_path, *PLUGIN, "-n1").stdout
-    assert re.search("^E .*: in a parallel session only a @scenario gets a cluster", text, re.MULTILINE), text
+    assert re.search("^E .*: in a parallel session, only a @scenario can use a cluster", text, re.MULTILINE), text
 
 
 def test_loading_the_plugin_costs_next_to_nothing() -> None:

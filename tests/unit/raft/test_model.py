@@ -121,9 +121,9 @@ class TestMembership:
 class TestWhy:
     def test_names_logs_terms_and_who_disagrees(self) -> None:
         why = predict(managers(OLD, OLD, NEWEST)).why
-        assert "manager3: newest, 46 entries to term 3, 46 committed" in why
-        assert "manager1 and manager2 can be elected. It leads at term 3, and nobody has a higher one." in why
-        assert "Entries of that term are in the log of manager3 too" in why
+        assert "manager3: newest, 46 entries up to term 3, 46 committed" in why
+        assert "manager1 and manager2 can be elected. It leads in term 3, and no manager has a higher term." in why
+        assert "The log of manager3 has different entries in that term" in why
 
     def test_says_who_cannot_be_elected(self) -> None:
         assert "manager1 cannot be elected" in predict(managers(OLD, NEWEST, NEWEST)).why
@@ -137,7 +137,7 @@ class TestWhileTheOthersRun:
         assert prediction.usual == {StartOutcome("newest", Fate.PANIC)}
         assert prediction.allows(StartOutcome("newest", Fate.ALIKE))
         assert "tocommit(46) is out of range [lastIndex(24)]" in prediction.why
-        assert "a change of leader" in prediction.why
+        assert "until the leader changes" in prediction.why
 
     def test_a_follower_that_lost_nothing_does_not(self) -> None:
         prediction = predict_running(self.RESTORED_FOLLOWER, "manager3", ["manager1"], {"manager1": 24})

@@ -184,7 +184,7 @@ def test_the_running_phase_says_what_it_waits_for_and_the_line_goes_away(termina
         with trace.step("start docker"):
             assert terminal.screen == ["  restore every manager … start docker"]
             trace.waiting(said("a leader"), said("manager1 says no leader"), 7.2)
-            assert terminal.screen == ["  restore every manager … waiting for a leader: manager1 says no leader, 7 s"]
+            assert terminal.screen == ["  restore every manager … waiting until a leader: manager1 says no leader, 7 s"]
         assert terminal.screen == ["  restore every manager …"]
         with trace.phase("look"):
             assert terminal.screen == ["    look …"]
@@ -219,7 +219,7 @@ def test_a_pipe_gets_whole_lines_and_a_waiting_line_at_most_every_ten_seconds(pl
     for tenth in range(350):
         trace.TRACE.emit(waiting(tenth / 10, at=1_700_000_000 + tenth / 10))
     lines = plain.getvalue().splitlines()
-    assert lines == [f"  … waiting for a leader: manager1 says no leader, {n} s" for n in (10, 20, 30)]
+    assert lines == [f"  … waiting until a leader: manager1 says no leader, {n} s" for n in (10, 20, 30)]
     assert "\r" not in plain.getvalue()
     assert "\x1b" not in plain.getvalue()
 

@@ -34,7 +34,7 @@ def a_scenario(status: str = "passed") -> None:
         trace.command_finished("manager1", "ls", exit_status=0, stdout="all", stderr="", duration=1.5, why=said("look"))
         with trace.step("look again"):
             pass
-    trace.verdict(("D1",), expected=said("it is back"), observed=said("it is"), outcome=Outcome.HELD)
+    trace.verdict(("D1",), expected=said("it is back"), observed=said("unchanged"), outcome=Outcome.HELD)
     trace.scenario_finished("full-flow", 2, said("Full flow"), status=status)
 
 

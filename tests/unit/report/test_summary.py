@@ -114,7 +114,7 @@ def test_trials_that_did_not_all_pass_are_counted() -> None:
 
 def test_a_claim_of_which_every_trial_broke() -> None:
     broken = record("a", "A", "broken", 1.0, ("D1", Outcome.HELD, "x"), trial=1)
-    assert "D1 unknown: the lab broke in every trial that spoke of it" in as_text([broken], None)
+    assert "D1 unknown: the lab broke in every trial that checked it" in as_text([broken], None)
 
 
 def test_one_refuting_verdict_decides_a_trial() -> None:
@@ -127,7 +127,7 @@ def test_one_refuting_verdict_decides_a_trial() -> None:
 
 def test_one_trial_is_still_a_trial() -> None:
     text = as_text(trials(1, 0), None)
-    assert "✓ Restore two of three  1 trial, 61.2 s each\n" in text
+    assert "✓ Restore two of three  1 trial, 61.2 s\n" in text
     assert "newest state 1 of 1 (100 %, 21-100 %)\n" in text
 
 
@@ -220,5 +220,5 @@ def test_the_recovery_times_of_trials_are_a_median_and_a_range() -> None:
         record("test_x", "Served", "passed", 90.0, trial=number, **recovery(seconds))
         for number, seconds in enumerate((61.2, 40.0, 50.0), 1)
     ]
-    assert "      recovery after the restore: median 50.0 s, 40.0 to 61.2 s in 3\n" in as_text(timed, None)
+    assert "      recovery after the restore: median 50.0 s, 40.0 to 61.2 s (n=3)\n" in as_text(timed, None)
     assert "recovery after the restore: median 50.0 s" in as_markdown(timed, None)

@@ -141,7 +141,7 @@ def test_every_event_can_be_said_again_from_key_and_arguments(transcript: Transc
         ("restore manager1 and manager2", "restore {machines}"),
         ("join as worker", "join as {role}"),
         ("m runs c", "{machine} runs {command}"),
-        ("waiting for manager1 leads: no leader, 2 s", "waiting for {what}: {why}, {elapsed:.0f} s"),
+        ("waiting until manager1 leads: no leader, 2 s", "waiting until {what}: {why}, {elapsed:.0f} s"),
         ("expected: x; observed: 2 of 3", "expected: {expected}; observed: {observed}"),
         ("restore manager1 and manager2: D6 refuted", "{title}: {error}"),
     ]

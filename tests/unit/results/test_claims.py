@@ -130,7 +130,7 @@ class TestExpectation:
         assert claims.claim("swarmkit#2959").expected_outcome("20.10.24") is Outcome.REFUTED
 
     def test_an_id_that_is_not_there_is_refused_by_name(self) -> None:
-        with pytest.raises(UsageProblem, match=r"claim 'D99' is in no registry .* there are D1, D2"):
+        with pytest.raises(UsageProblem, match=r"claim 'D99' is not registered .* known claims: D1, D2"):
             claims.claim("D99")
 
 
@@ -161,9 +161,12 @@ class TestRefusal:
                 {"expected_on": {"28.5.2": "no"}, "because": "x."},
                 "expected_on.28.5.2: Input should be 'held', 'refuted' or 'varied', not 'no'",
             ),
-            ({"expected": "refuted"}, "expected to be refuted; `because` of what?"),
-            ({"expected": "refuted", "out_of_reach": "takes weeks"}, "expected to be refuted; `because` of what?"),
-            ({"expected_on": {"28.5.2": "varied"}}, "expected to be varied; `because` of what?"),
+            ({"expected": "refuted"}, "expected to be refuted, so `because` is required"),
+            (
+                {"expected": "refuted", "out_of_reach": "takes weeks"},
+                "expected to be refuted, so `because` is required",
+            ),
+            ({"expected_on": {"28.5.2": "varied"}}, "expected to be varied, so `because` is required"),
             ({"becuase": "x."}, "becuase: there is no such field"),
         ],
     )
@@ -220,8 +223,8 @@ class TestOwn:
     @pytest.mark.parametrize(
         ("old", "new", "said"),
         [
-            ("[claim.OURS-1]", "[claim.D1]", "claim D1 in {file}: swarmdrill has that already; choose another name"),
-            ("source.runbook", "source.here", "source here in {file}: swarmdrill has that already"),
+            ("[claim.OURS-1]", "[claim.D1]", "claim D1 in {file}: that name is built in; choose another"),
+            ("source.runbook", "source.here", "source here in {file}: that name is built in"),
             (
                 "[claim.OURS-1]",
                 "[claim.OURS-1",

@@ -13,5 +13,5 @@ def test_what_is_expected_to_vary_has_shown_both_faces() -> None:
 def test_the_only_face_is_told_with_its_count() -> None:
     refuted = record(says("D1", REFUTED))
     (row,) = build([a_claim(expected=VARIED)], [], outdated=[a_run(refuted, refuted)]).rows
-    assert "All stored trials, outdated ones too: refuted, 2 of 2" in words.written(row)
-    assert "That it varies is an assumption" in words.written(row)
+    assert "All stored trials, including outdated ones: refuted, 2 of 2" in words.written(row)
+    assert "The variation is assumed" in words.written(row)

@@ -131,7 +131,7 @@ class TestNotChecked:
     def test_a_scenario_that_comes_to_it_on_another_engine_only(self) -> None:
         runs = [a_run(record(says("D1", HELD)), engine="20.10.24"), a_run(record(), record(), id=run_id(2))]
         _, cell = build([a_claim()], runs).rows[0].cells
-        assert cell.reason == "did not arise: its scenarios passed 2 times without coming to it"
+        assert cell.reason == "did not arise: its scenarios passed 2 times without reaching it"
 
     def test_a_scenario_that_never_came_to_a_verdict_is_known_by_its_marker(self) -> None:
         skipped = record(claims=("D1",), status="skipped", reason="no snapshots here")

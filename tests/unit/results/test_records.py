@@ -238,7 +238,7 @@ def test_what_is_wrong_is_said_in_one_line_with_file_and_field(
     path.write_text(json.dumps(document), encoding="utf-8")
     with pytest.raises(UsageProblem) as refused:
         read(path)
-    assert str(refused.value).startswith(f"{path} is no stored run: {said}")
+    assert str(refused.value).startswith(f"{path} is not a valid stored run: {said}")
     assert "\n" not in str(refused.value)
 
 

@@ -135,7 +135,7 @@ def test_whole_by_name_after_the_restore_but_without_an_answer_refutes_the_resto
 
 
 def test_a_worker_that_no_longer_answers_is_a_broken_lab(world: World) -> None:
-    with pytest.raises(LabBroken, match="not every machine could be asked"):
+    with pytest.raises(LabBroken, match="some nodes could not be probed"):
         world.drill(lambda: world.swarm.dies("worker2"))
     assert world.verdicts == {}
 
@@ -199,13 +199,16 @@ def test_workers_that_are_restarted_too_and_find_all_at_once_are_the_way_out(wor
 def test_a_recovery_that_never_ends_fails_with_what_engines_say_and_says_nothing_of_the_way_out(world: World) -> None:
     """As in docs/results/20261217T203510Z-docker-26.1.5-f3b262.json, where the scenario came to no verdict."""
     world.swarm.can_be_freed = False
-    with pytest.raises(ClaimRefuted, match="every machine finds each task"):
+    with pytest.raises(ClaimRefuted, match="every node resolves and reaches each task"):
         world.restart_all(lambda: world.swarm.rejects_tasks("manager1", "worker1"))
     assert world.verdicts == {"R11": Outcome.UNKNOWN, "libnetwork#1765": Outcome.HELD, "": Outcome.REFUTED}
     *_, observed = [str(event.observed) for event in world.heard if isinstance(event, VerdictGiven)]
-    assert "not served; tasks run: more than 240 s (timed out: " in observed
+    assert "not served; tasks run: more than 240 s (timed out waiting until " in observed
     assert "no task of web runs on manager1 and worker1" in observed
-    assert f"; manager1 and worker1: {NO_NETWORK}; on manager1 and worker1 what was left " in observed
+    assert (
+        f"; manager1 and worker1: {NO_NETWORK}; stale overlay interfaces had to be removed on manager1 and worker1 "
+        in observed
+    )
 
 
 @pytest.mark.parametrize("dead", [["worker2"], ["manager2", "manager3"], ["manager1", "manager2", "manager3"]])

@@ -51,7 +51,7 @@ class Restores:
 
     def restore(self, *_: object, **__: object) -> None:
         if not self._leads:
-            raise ConditionNotMet(said("every manager names the same leader"))
+            raise ConditionNotMet(said("every manager reports the same leader"))
 
 
 Play = Callable[..., Mapping[str, list[Outcome]]]
@@ -138,7 +138,7 @@ def test_a_broken_lab_is_no_trial(play: Play, trials: list[str], monkeypatch: py
 
 
 def test_a_leader_that_shows_what_is_not_in_its_log_contradicts_the_reading(play: Play) -> None:
-    with pytest.raises(ClaimRefuted, match="manager3, who leads then"):
+    with pytest.raises(ClaimRefuted, match="the next leader, manager3"):
         play(DIVERGED, Holds.OLD, NextLeader("manager3", as_message(Holds.OLD)))
 
 

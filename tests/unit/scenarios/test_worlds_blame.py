@@ -77,7 +77,7 @@ def test_one_bad_hot_copy_fails_the_scenario_and_refutes_no_warning(run: Run, af
             world.lies.add(Lie.COPIES_LACK_OBJECTS)
 
     drilled = run("hot", after(HotBackup, "backup", spoil_the_third))
-    assert "every hot copy comes back" in drilled.record.reason
+    assert "every hot copy restores" in drilled.record.reason
     assert (drilled.says("D4"), drilled.says("A11")) == (Outcome.UNKNOWN, Outcome.UNKNOWN)
 
 
@@ -109,10 +109,10 @@ def test_users_lost_in_the_backup_say_nothing_of_the_restore(drill: str, claim: 
 @pytest.mark.parametrize(
     ("drill", "at", "refuted"),
     [
-        ("new tokens", "with the backup come", ""),
+        ("new tokens", "the backup's join tokens", ""),
         ("new root since", "it leaves and joins", ""),
-        ("new addresses", "no manager finds", ""),
-        ("minority", "when they are back", "A16"),
+        ("new addresses", "the managers cannot reach", ""),
+        ("minority", "once the managers return", "A16"),
     ],
 )
 def test_a_swarm_that_serves_nobody_is_not_back(drill: str, at: str, refuted: str, run: Run) -> None:
@@ -126,9 +126,9 @@ def test_a_swarm_that_serves_nobody_is_not_back(drill: str, at: str, refuted: st
     [
         ("restore one", "restoring every manager", "D6"),
         ("nested copy", "with the directory deleted first", "D5"),
-        ("new tokens", "with the backup come", "E5"),
+        ("new tokens", "the backup's join tokens", "E5"),
         ("demoted", "{member} is a manager again", "R5"),
-        ("beyond compose", "the service made by command", "D2"),
+        ("beyond compose", "the manually created service", "D2"),
     ],
 )
 def test_unserved_users_fail_the_scenario_and_refute_no_claim_about_something_else(
@@ -187,7 +187,9 @@ def test_another_order_of_restarts_must_serve_users(drill: str, run: Run, after:
 
 
 def test_an_empty_list_of_tasks_must_do_no_harm(run: Run) -> None:
-    record = run("empty tasks", Turn("with an empty list", both(containers_end, told(Lie.TASKS_NEVER_START)))).record
+    record = run(
+        "empty tasks", Turn("with an empty database", both(containers_end, told(Lie.TASKS_NEVER_START)))
+    ).record
     assert (record.status, record.verdicts[-1].outcome) == ("failed", Outcome.REFUTED)
 
 

@@ -19,9 +19,7 @@ from swarmdrill.base.events import Outcome
 Place = tuple[tuple[str, int], int]
 NEGATED = {**DRILLS, **UNPAIRED}
 # Three hot copies that agree cannot refute a warning, so this one holds or is unknown. Another verdict can refute A11.
-ONLY_SUPPORTS = (
-    "test_hot_copy: A11: who is elected decides which changes are there: more than the one that was under way"
-)
+ONLY_SUPPORTS = "test_hot_copy: A11: the election decides whether several changes survive, not just the one in flight"
 
 
 def scenarios() -> list[str]:

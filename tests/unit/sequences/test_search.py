@@ -43,7 +43,7 @@ def newest_wins(logs: Mapping[str, Log]) -> Prediction:
 def never_apart(logs: Mapping[str, Log]) -> Prediction:
     """The model, but blind to managers that hold different states while they follow the same leader."""
     outcomes = frozenset(StartOutcome(outcome.history, Fate.ALIKE) for outcome in predict(logs).possible)
-    return Prediction(outcomes, outcomes, "all hold what the leader holds")
+    return Prediction(outcomes, outcomes, "all hold what leader's state")
 
 
 @pytest.fixture(autouse=True)
@@ -140,7 +140,7 @@ class TestBrokenLab:
         found = search(make, NAMES, examples=100, model=newest_wins)
         assert len(wanted) == whole.played + 2
         assert "shows " in found.contradiction
-        assert found.contradiction.endswith("The lab broke while a shorter one was looked for: the machine has gone")
+        assert found.contradiction.endswith("The lab broke while shrinking the sequence: the machine has gone")
 
     def test_a_copy_that_is_no_copy_is_no_contradiction(self) -> None:
         class Unfaithful(SimulatedSubject):

@@ -121,7 +121,7 @@ def test_the_engine_of_another_checkout_is_not_ours(dockerd: Daemon, ready: Path
     assert other.pid() is None
     assert not other.stop(timeout=1)
     dockerd.record.write_text(record)
-    assert dockerd.pid() is not None, "it still runs"
+    assert dockerd.pid() is not None, "containers still running on it:"
 
 
 @pytest.mark.parametrize("record", ["", "12\n", "x y\n", "0 \n"])

@@ -257,7 +257,7 @@ def test_the_provider_chosen_is_the_one_that_is_set_up(monkeypatch: pytest.Monke
         monkeypatch.setenv("SWARMDRILL_PROVIDER", provider)
         assert command.main([]) == 0
     libvirt = ("libvirt", "make drill PROVIDER=libvirt")
-    assert asked == [("Docker Engine", "make drill"), ("Docker Engine", "make drill"), libvirt]
+    assert asked == [("Docker Engine", "make quickstart"), ("Docker Engine", "make quickstart"), libvirt]
 
 
 @pytest.mark.parametrize("arguments", [[], ["--check"]])
@@ -278,7 +278,7 @@ def test_somebody_s_directory_is_no_state_directory(
     (tmp_path / "thesis.txt").touch()
     monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path))
     assert command.main([]) == ExitStatus.BAD_REQUEST
-    assert "has files that are not swarmdrill's" in capsys.readouterr().err
+    assert "contains files that swarmdrill did not create" in capsys.readouterr().err
 
 
 def test_a_file_in_the_place_of_the_clients_link_stays(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -28,7 +28,7 @@ def test_an_engine_that_never_joins_is_named(pretended_time: PretendedTime, monk
         raise Refused(LATE)
 
     monkeypatch.setitem(client._ANSWERS, "swarm join", never)
-    with pytest.raises(ConditionNotMet, match="manager2 has joined"):
+    with pytest.raises(ConditionNotMet, match="manager2 finishes joining"):
         lab(pretended_time)
 
 

@@ -46,7 +46,7 @@ def test_an_engine_that_stops_in_its_units_time_has_stopped(seconds: float) -> N
 
 
 def test_an_engine_that_does_not_stop_is_an_answer_and_no_silence() -> None:
-    with pytest.raises(CommandFailed, match=r"manager1: the engine is not stopped \(exit status 1 (.|\n)*395"):
+    with pytest.raises(CommandFailed, match=r"manager1: Docker did not stop \(exit status 1 (.|\n)*395"):
         machine(600).stop_docker()
 
 

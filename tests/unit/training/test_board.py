@@ -69,7 +69,7 @@ def test_who_is_stopped_falls_behind_and_is_told_of(room: Room) -> None:
     room.look()
     assert room.part(away.name) is SwarmRole.STOPPED
     behind = room.row(away.name, "swarm/")
-    assert "less" in behind.text
+    assert "behind" in behind.text
     assert not behind.newest
     assert behind.share is not None
     assert 0 < behind.share < 1
@@ -83,7 +83,7 @@ def test_a_backup_is_seen_and_an_older_state_that_takes_the_place_of_the_own_one
     machine = room.cluster.managers[0]
     room.cluster.stop_docker()
     machine.run(f"cp -r {SWARM_DIR} {SWARM_DIR}-bk")
-    assert any("swarm-bk/ is there" in line for line in room.look())
+    assert any("swarm-bk/ appeared" in line for line in room.look())
     room.cluster.start_docker()
     room.cluster.wait_ready()
     room.write([f"late-{number}" for number in range(9)])
@@ -93,17 +93,17 @@ def test_a_backup_is_seen_and_an_older_state_that_takes_the_place_of_the_own_one
     machine.run(f"rm -r {SWARM_DIR}")
     assert f"{machine.name}: swarm/ is gone" in room.look()
     machine.run(f"cp -r {SWARM_DIR}-bk {SWARM_DIR}")
-    assert any(line.startswith(f"{machine.name}: swarm/ is there") for line in room.look())
+    assert any(line.startswith(f"{machine.name}: swarm/ appeared") for line in room.look())
 
 
 def test_what_a_start_leads_to_is_said_only_where_nobody_runs(room: Room) -> None:
     assert list(room.board.explained()) == [
-        "3 of 3 managers take part, and 2 have to agree before anything changes.",
+        "3 of 3 managers are active; the quorum is 2.",
     ]
     room.cluster.stop_docker()
     room.look()
     first, *rest = room.board.explained()
-    assert first == "0 of 3 managers take part, and 2 have to agree before anything changes."
+    assert first == "0 of 3 managers are active; the quorum is 2."
     assert rest[0] == "If docker is started on all of them now:"
     assert "all managers hold the same log" in rest[1]
 
@@ -121,14 +121,14 @@ def test_a_machine_that_does_not_answer_is_no_error(room: Room) -> None:
     room.look()
     assert room.part("manager2") is SwarmRole.UNREACHABLE
     assert [row.text for row in room.board.told(room.board.sights["manager2"])] == ["cannot be reached"]
-    assert next(room.board.explained()).startswith("2 of 3 managers take part"), "it is a manager all the same"
+    assert next(room.board.explained()).startswith("2 of 3 managers are active"), "it is a manager all the same"
 
 
 def test_elections_are_told_as_they_happen_and_not_those_of_before(room: Room) -> None:
     before = room.cluster.leader().name
     room.cluster.change_leader()
     news = room.look()
-    winners = {line.partition(":")[0] for line in news if "leads in term" in line}
+    winners = {line.partition(":")[0] for line in news if "wins the election in term" in line}
     assert winners
     assert before not in winners
     assert any(line.startswith(f"{winner}: stands for election") for line in news for winner in winners)

@@ -54,19 +54,19 @@ def test_one_of_a_trainer_is_read_from_its_folder(tmp_path: Path) -> None:
     ("was", "now", "said"),
     [
         ("brief: {en: Bring it back., ja: 復帰させてください。}\n", "", r":1:1: brief is missing"),
-        ("version: 1", "version: 1\nminuts: 5", r":2:9: there is no field minuts; minutes is meant perhaps"),
+        ("version: 1", "version: 1\nminuts: 5", r":2:9: unknown field minuts; did you mean minutes?"),
         (
             "on: manager3}]\nhints",
             "on: nobody}]\nhints",
-            r":4:42: there is no nobody in its lab; there are managers, all",
+            r":4:42: the challenge's lab has no nobody; available: managers, all",
         ),
-        ("start docker, on: manager3", "start docker, on: workers", ":7:43: there is no workers"),
-        ("version: 1", "version: 1\nlab: {managers: 4}", ":2:17: 4 managers outlive"),
-        ("version: 1", "version: 1\nlab: {upgrade: 1.2.3}", ":2:16: no engine is called 1.2.3"),
+        ("start docker, on: manager3", "start docker, on: workers", ":7:43: the challenge's lab has no workers"),
+        ("version: 1", "version: 1\nlab: {managers: 4}", ":2:17: 4 managers tolerate"),
+        ("version: 1", "version: 1\nlab: {upgrade: 1.2.3}", ":2:16: unknown Docker version 1.2.3"),
         ("version: 1", "version: 2", r":1:10: version: Input should be 1"),
         (", {en: c, ja: う}", "", r":5:8: hints: List should have at least 3 items"),
         ("break:", "steps:", r":4:\d+: steps\.0\.title is missing"),
-        ("break: [{run: systemctl stop docker, on: manager3}]\n", "", "it has either something that breaks the swarm"),
+        ("break: [{run: systemctl stop docker, on: manager3}]\n", "", "a challenge needs exactly one of"),
     ],
 )
 def test_a_mistake_is_named_with_its_line(tmp_path: Path, was: str, now: str, said: str) -> None:
@@ -76,7 +76,7 @@ def test_a_mistake_is_named_with_its_line(tmp_path: Path, was: str, now: str, sa
 
 
 def test_one_that_is_not_there_is_answered_with_those_that_are() -> None:
-    with pytest.raises(UsageProblem, match="there is no challenge nothing; there are damaged-log, "):
+    with pytest.raises(UsageProblem, match="unknown challenge nothing; available: damaged-log, "):
         read("nothing")
 
 
@@ -88,7 +88,7 @@ def test_a_folder_without_the_file_is_named(tmp_path: Path) -> None:
 def test_a_script_that_fails_is_named_with_its_line(tmp_path: Path) -> None:
     failing = cluster(machine("manager3", run=lambda _: Completed(127, "", "first\nnot found\n", 0)))
     with pytest.raises(
-        CommandFailed, match=r"yaml:7: the script ended with status 127 on manager3: first / not found$"
+        CommandFailed, match=r"yaml:7: the script exited with status 127 on manager3: first / not found$"
     ):
         stage.do(failing, read(written(tmp_path, WHOLE)).solve)
 

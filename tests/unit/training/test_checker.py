@@ -85,7 +85,7 @@ def test_a_manager_that_waits_for_a_leader_heals_and_then_is_wrong(swarm: OneMan
 def test_an_engine_that_answers_nothing_is_never_a_wrong_solution(swarm: OneManager) -> None:
     swarm.engine.fails(LATE[1])
     assert swarm.look().outlook(0) is Outlook.HEALING
-    with pytest.raises(LabBroken, match="runs on manager1 and does not answer"):
+    with pytest.raises(LabBroken, match="is running on manager1 but does not answer"):
         swarm.look().outlook(HEALING_SECONDS)
 
 

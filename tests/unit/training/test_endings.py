@@ -61,7 +61,7 @@ def test_a_step_is_not_waited_for_for_ever(halfway: Halfway) -> None:
 def test_a_stopped_engine_is_the_trainees(halfway: Halfway, capsys: pytest.CaptureFixture[str]) -> None:
     halfway.facts = replace(halfway.facts, seconds=-1)
     assert halfway.run("check") is ExitStatus.FAILED
-    assert "cannot be checked on manager1: docker does not run" in capsys.readouterr().out
+    assert "cannot be checked on manager1: Docker is not running" in capsys.readouterr().out
 
 
 def test_a_step_stays_done(halfway: Halfway) -> None:
@@ -71,12 +71,12 @@ def test_a_step_stays_done(halfway: Halfway) -> None:
 def test_the_solution_goes_on_and_is_noted_first(halfway: Halfway, capsys: pytest.CaptureFixture[str]) -> None:
     halfway.run("solve")
     assert halfway.happened == ["shown", *(each.run for each in read("document").solve[13:])]
-    assert "one more `swarmdrill challenge check`" in capsys.readouterr().out
+    assert "`swarmdrill challenge check` once more" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
     ("outlook", "status", "words"),
-    [(Outlook.SOLVED, 0, "mended after"), (Outlook.WRONG, 1, "not mended"), (Outlook.HEALING, 4, "undecided")],
+    [(Outlook.SOLVED, 0, "repaired after"), (Outlook.WRONG, 1, "not repaired"), (Outlook.HEALING, 4, "undecided")],
 )
 def test_a_game_day_ends_as_its_last_look(
     halfway: Halfway,
@@ -100,11 +100,11 @@ def test_a_game_day_ends_as_its_last_look(
 @pytest.mark.parametrize(
     ("day", "words"),
     [
-        (GameDay(1, broke=2, trouble=said("gone")), "says nothing of the team"),
-        (GameDay(1, broke=2, mended=3, unread=["manager2"]), "typed on manager2 is not known"),
+        (GameDay(1, broke=2, trouble=said("gone")), "the team's response cannot be judged"),
+        (GameDay(1, broke=2, mended=3, unread=["manager2"]), "history of manager2 is unavailable"),
     ],
 )
 def test_the_team_is_not_blamed_for_the_lab(day: GameDay, words: str, capsys: pytest.CaptureFixture[str]) -> None:
     _debrief(day, "", "", "en")
     told = capsys.readouterr().out
-    assert (words in told, "nobody looked" in told) == (True, False)
+    assert (words in told, "nobody investigated" in told) == (True, False)

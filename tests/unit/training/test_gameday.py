@@ -76,7 +76,7 @@ def test_who_looked_before_it_broke_has_not_noticed(day: GameDay) -> None:
                 "28 of 64 requests failed",
                 "42 s were not measured on manager2",
                 "users were not served for 28 s",
-                "nobody knows since when all users were served",
+                "it is unknown when service was fully restored",
             ],
         ),
     ],
@@ -91,7 +91,7 @@ def test_users_are_served_again_when_the_last_machine_is_seen_to(
 
 def test_a_fault_may_cost_users_nothing(day: GameDay) -> None:
     day.users = UsersLoad({"manager1": asked(())})
-    assert list(map(str, day.of_users())) == ["0 of 53 requests failed", "no request failed after it broke"]
+    assert list(map(str, day.of_users())) == ["0 of 53 requests failed", "no request failed after the fault"]
 
 
 def test_failures_that_come_and_go_are_one_episode() -> None:
@@ -130,7 +130,7 @@ def test_a_day_comes_back_from_its_events_without_secrets(tmp_path: Path) -> Non
         Happened.TYPED.emit("docker ps", machine="manager2", at=125)
         Happened.REQUESTS.emit("99.0 bad\n101.0 good\n121.0 bad\n", machine="manager1")
         Happened.TROUBLE.emit(said("{machine} is gone", machine="manager3"))
-        with pytest.raises(UsageProblem, match="played to its end"):
+        with pytest.raises(UsageProblem, match="no completed game day"):
             stored(tmp_path)
         Happened.ENDED.emit("missing-manager", at=150)
     day = stored(tmp_path)

@@ -12,8 +12,8 @@ from swarmdrill.training.kept import Begun, begun, is_begun
 from swarmdrill.training.outlook import HEALING_SECONDS, Outlook, Result, StillWrong
 
 LONG = HEALING_SECONDS + 1
-PASSING = StillWrong("manager1", said("its leader does not hear it"), said("it gets no task"), can_pass=True)
-CERTAIN = StillWrong("manager1", said("docker does not run"), said("it has no vote"))
+PASSING = StillWrong("manager1", said("the leader gets no heartbeat from it"), said("it gets no task"), can_pass=True)
+CERTAIN = StillWrong("manager1", said("Docker is not running"), said("it has no vote"))
 
 
 @pytest.mark.parametrize(
@@ -36,7 +36,7 @@ def test_only_what_can_pass_is_waited_for_and_not_for_ever(
 
 def test_what_was_begun_is_known_by_the_next_command(tmp_path: Path) -> None:
     lab = Lab(tmp_path)
-    with pytest.raises(UsageProblem, match="no challenge was begun here"):
+    with pytest.raises(UsageProblem, match="no challenge has been started"):
         begun(lab)
     state = ClusterState((SwarmObject("service", "web", "abc", {"Spec": {"Name": "web"}}),))
     one = Begun.now("missing-manager", 100.0, state).with_one_more_hint().with_step(3).looked_at(120.0, ("it heals",))

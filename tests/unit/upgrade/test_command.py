@@ -30,7 +30,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from=26.1.5 --to=28.5.2 --order=backwards", "--order backwards: choose followers-first"),
         ("--from=26.1.5 --to=28.5.2 --stack=a.yaml --drill=b.yaml", "use --drill or --stack, not both"),
         ("--from=26.1.5 --to=28.5.2 --stack=none.yaml", "none.yaml"),
-        ("--from=26.1.5 --to=28.5.2 --max-outage=soon", "--max-outage 'soon': a time is written as 5s or 1m"),
+        ("--from=26.1.5 --to=28.5.2 --max-outage=soon", "--max-outage 'soon': expected a duration such as 5s or 1m"),
         ("--from=26.1.5 --to=28.5.2 --max-outage=", "--max-outage ''"),
         ("--from=26.1.5 --to=28.5.2 --engine=20.10.24", "specify --from=VERSION and --to=VERSION"),
         ("--from=26.1.5 --to={here}/docker.tgz", "is neither a directory nor a whole tar archive"),

@@ -67,10 +67,15 @@ def test_the_same_is_the_same() -> None:
 @pytest.mark.parametrize(
     ("listed", "row", "state", "problem"),
     [
-        ("secret", {"ID": "x2", "Name": "tls"}, "lost", "secret tls did not come back with its id x1 on beta"),
-        ("node", {"ID": "n2", "Name": "beta"}, "lost", "node alpha did not come back with its id n1 on beta"),
-        ("secret", {"ID": "x1", "Name": "tls", "Version": "3"}, "changed", "changed: version is 3, and was 4"),
-        ("service", WEB | {"Image": "old"}, "changed", "service web came back changed: image is old, and was shop"),
+        ("secret", {"ID": "x2", "Name": "tls"}, "lost", "secret tls was not restored with its ID x1 on beta"),
+        ("node", {"ID": "n2", "Name": "beta"}, "lost", "node alpha was not restored with its ID n1 on beta"),
+        ("secret", {"ID": "x1", "Name": "tls", "Version": "3"}, "changed", "with changes: version is 3, and was 4"),
+        (
+            "service",
+            WEB | {"Image": "old"},
+            "changed",
+            "service web was restored with changes: image is old, and was shop",
+        ),
         ("service", WEB | {"Replicas": "1"}, "changed", "changed: replicas is 1, and was 2"),
     ],
 )
@@ -98,8 +103,8 @@ def test_what_a_log_changes_after_its_last_commit_is_unsettled(behind: int, ids:
 
 def test_another_swarm_or_node_is_found() -> None:
     assert compared(lambda engine: is_node(engine, "n9", "c9")).problems == [
-        "beta is node n9, and was n2",
-        "cluster default did not come back with its id c1 on beta",
+        "beta has node ID n9 instead of n2",
+        "cluster default was not restored with its ID c1 on beta",
     ]
 
 
@@ -107,7 +112,7 @@ def test_a_manager_that_refuses_is_a_problem() -> None:
     (line,) = compared(
         lambda each: each.fails("Error response from daemon: This node is not a swarm manager.")
     ).problems
-    assert line.startswith("beta manages no swarm: ")
+    assert line.startswith("beta is not an active manager: ")
 
 
 def test_a_manager_that_is_late_is_the_lab_s_fault() -> None:

@@ -83,10 +83,10 @@ def test_each_need_has_its_kind(kind: str, fits: dict[str, Any], does_not: dict[
         (["node.role==worker"], "constraint-here", "in the backup: w1"),
         (["node.ip!=10.0.0.0/24"], "constraint-here", "in the backup: w1"),
         (["engine.labels.zone==b", "node.platform.os==windows"], "constraint-here", "in the backup: w1"),
-        (["engine.labels.zone==a"], "constraint-here", "the managers' own engines may"),
-        (["engine.labels.zone==a", "node.role==worker"], "constraint-in-backup", "no node of the backup"),
-        (["node.labels.disk==ssd", "node.role==manager"], "constraint-in-backup", "no node of the backup"),
-        (["node.colour!=red"], "constraint-in-backup", "no node of the backup"),
+        (["engine.labels.zone==a"], "constraint-here", "the original managers might"),
+        (["engine.labels.zone==a", "node.role==worker"], "constraint-in-backup", "no node in the backup"),
+        (["node.labels.disk==ssd", "node.role==manager"], "constraint-in-backup", "no node in the backup"),
+        (["node.colour!=red"], "constraint-in-backup", "no node in the backup"),
     ],
 )
 def test_it_is_said_who_meets_constraints(constraints: list[str], kind: str, words: str) -> None:

@@ -24,7 +24,7 @@ def engine(pretended_engine: PretendedEngine) -> PretendedEngine:
 
 def test_they_are_as_they_were(engine: PretendedEngine) -> None:
     told = Canaries().wait_intact(cluster(machine("manager1", engine)))
-    assert told == "canary reads /run/secrets/canary and /canary as they were"
+    assert told == "canary reads the original contents of /run/secrets/canary and /canary"
 
 
 @pytest.mark.parametrize("path", [SECRET_FILE, CONFIG_FILE])

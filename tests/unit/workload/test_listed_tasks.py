@@ -39,11 +39,11 @@ class TestStayOff:
     def test_says_how_many_should_run_and_how_long_it_watched(self) -> None:
         through = listing("t1 running running node1", "t2 shutdown shutdown node2")
         said = tasks.stay_off(cluster(), through, "web", "node2")
-        assert said.startswith("of 1 tasks that should run none is there; asked 2 times")
+        assert said.startswith("none of 1 desired tasks exists; checked 2 times")
 
     @pytest.mark.parametrize("task", ["t2 running running node2", "t2 assigned running node2", "t2 new ready node2"])
     def test_a_task_that_comes_ends_it(self, task: str) -> None:
-        with pytest.raises(ConditionNotMet, match="of 2 tasks that should run 1 is there"):
+        with pytest.raises(ConditionNotMet, match="1 of 2 desired tasks exists"):
             tasks.stay_off(cluster(), listing("t1 running running node1", task), "web", "node2")
 
     def test_no_task_at_all_is_not_as_expected(self) -> None:

@@ -37,7 +37,7 @@ def test_a_service_that_is_cut_in_two_says_who_does_not_see_whom(swarm: ServedSw
     assert str(raised.value).endswith(
         "manager1 and manager2 cannot see worker1; worker1 cannot see manager1 and manager2"
     )
-    assert "after 180" in str(raised.value)
+    assert "(180" in str(raised.value)
 
 
 def test_one_that_heals_says_who_saw_whom_at_first_and_since_when_each_sees_all(
@@ -54,7 +54,7 @@ def test_one_that_heals_says_who_saw_whom_at_first_and_since_when_each_sees_all(
 
 def test_an_address_without_a_task_is_found_out(swarm: ServedSwarm, web: Probed) -> None:
     swarm.inside["worker1"] = Completed(0, "".join(f"10.0.1.{n} STREAM\n" for n in (9, 11, 12, 13)), "", 0.0)
-    with pytest.raises(ConditionNotMet, match=r"no task is at 10\.0\.1\.9, where worker1 would go"):
+    with pytest.raises(ConditionNotMet, match=r"DNS on worker1 returns 10\.0\.1\.9, where no task is running"):
         web.wait_found(swarm.cluster)
     assert web.wait_named(swarm.cluster, 30).at_first == ""
 
@@ -62,7 +62,7 @@ def test_an_address_without_a_task_is_found_out(swarm: ServedSwarm, web: Probed)
 def test_who_finds_all_by_name_may_still_get_no_answer(swarm: ServedSwarm, web: Probed) -> None:
     swarm.reaches = same_role
     web.wait_found(swarm.cluster)
-    with pytest.raises(ConditionNotMet, match="each task of web answers every machine"):
+    with pytest.raises(ConditionNotMet, match="every node can reach each task of web"):
         web.wait_served(swarm.cluster)
 
 
@@ -76,7 +76,7 @@ def test_a_machine_without_a_task_is_named_by_its_own_engine(swarm: ServedSwarm,
 def test_a_machine_that_cannot_be_asked_is_the_labs_fault(swarm: ServedSwarm, web: Probed, names: list[str]) -> None:
     for name in names:
         swarm.engines[name].fails(SILENT)
-    with pytest.raises(LabBroken, match="not every machine could be asked"):
+    with pytest.raises(LabBroken, match="some nodes could not be probed"):
         web.wait_found(swarm.cluster)
 
 
@@ -88,7 +88,7 @@ def test_a_machine_that_is_silent_for_a_moment_is_asked_again(swarm: ServedSwarm
 def test_an_image_without_the_program_says_nothing_of_the_network(swarm: ServedSwarm, web: Probed) -> None:
     gone = "nsenter: failed to execute getent: No such file or directory"
     swarm.inside["manager1"] = Completed(127, "", gone, 0.0)
-    with pytest.raises(HarnessError, match="the task on manager1 cannot be asked: nsenter"):
+    with pytest.raises(HarnessError, match="cannot probe from the task on manager1: nsenter"):
         web.wait_found(swarm.cluster)
 
 
@@ -100,9 +100,9 @@ def test_a_task_that_cannot_be_entered_says_nothing_of_the_network(
     swarm: ServedSwarm, web: Probed, status: int, words: str
 ) -> None:
     swarm.inside["manager1"] = Completed(status, "", words, 0.0)
-    with pytest.raises(LabBroken, match="not every machine could be asked") as raised:
+    with pytest.raises(LabBroken, match="some nodes could not be probed") as raised:
         web.wait_found(swarm.cluster)
-    assert f"the task on manager1 was not asked, exit status {status}: {words}" in str(raised.value)
+    assert f"the probe in the task on manager1 did not run (exit status {status}): {words}" in str(raised.value)
 
 
 def test_a_shell_that_cannot_start_programs_says_nothing_of_the_network(swarm: ServedSwarm, web: Probed) -> None:

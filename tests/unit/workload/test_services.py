@@ -37,10 +37,10 @@ class TestUnwanted:
 
     def test_the_wait_ends_at_once_where_there_is_none(self) -> None:
         seen = services.wait_none_unwanted(cluster(MANAGER), THROUGH)
-        assert seen == "2 tasks, and no container runs for any other"
+        assert seen == "2 tasks and no orphaned containers"
 
     def test_the_wait_that_fails_says_what_runs_where(self) -> None:
-        with pytest.raises(ConditionNotMet, match="containers without a task that should run: late on worker1"):
+        with pytest.raises(ConditionNotMet, match="orphaned containers: late on worker1"):
             services.wait_none_unwanted(cluster(MANAGER, WORKER), THROUGH)
 
 
@@ -52,7 +52,7 @@ class TestPlaced:
         assert seen == "1 on manager1, 1 on worker1"
 
     def test_a_wait_that_fails_says_where_some_run(self) -> None:
-        with pytest.raises(ConditionNotMet, match=r"containers of web: three after .*: 1 on manager1, 1 on worker1"):
+        with pytest.raises(ConditionNotMet, match=r"containers of web: three .*: 1 on manager1, 1 on worker1"):
             services.wait_placed(
                 cluster(MANAGER, WORKER), THROUGH, "web", said("three"), lambda found: sum(found.values()) == 3
             )

@@ -52,7 +52,7 @@ class TestRuns:
     def test_not_where_the_manager_only_lists_it_as_running(self, manager: PretendedEngine, left: str) -> None:
         """Right after a restore that list is the backup's."""
         manager.knows("ps", left)
-        with pytest.raises(ConditionNotMet, match=r"containers of stack test run after .*test_db runs on none"):
+        with pytest.raises(ConditionNotMet, match=r"containers of stack test run .*test_db runs on none"):
             STACK.wait_running(cluster(machine("manager1", manager)))
 
 

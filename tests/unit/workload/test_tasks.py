@@ -59,7 +59,7 @@ def test_a_container_of_before_the_restore_is_not_the_tasks(engine: PretendedEng
 
 def test_a_container_that_stays_away_is_named_in_the_end(engine: PretendedEngine) -> None:
     with pytest.raises(
-        ConditionNotMet, match=r"timed out: cat works in web.*manager2: exit status 1: .*No such container"
+        ConditionNotMet, match=r"timed out waiting until cat works in web.*manager2: exit status 1: .*No such container"
     ):
         in_container(cluster(engine, (1, GONE)), "web", "cat /page")
 
@@ -71,7 +71,9 @@ def test_any_other_error_ends_the_wait(engine: PretendedEngine) -> None:
 
 def test_an_engine_that_is_silent_is_asked_again(engine: PretendedEngine) -> None:
     """It may come back, or a manager gives its task to another one; it ends as a condition that is not met."""
-    with pytest.raises(ConditionNotMet, match=r"timed out: cat works in web.*Cannot connect to the Docker daemon"):
+    with pytest.raises(
+        ConditionNotMet, match=r"timed out waiting until cat works in web.*Cannot connect to the Docker daemon"
+    ):
         in_container(cluster(engine, (1, "Cannot connect to the Docker daemon")), "web", "cat /page")
 
 

@@ -213,7 +213,7 @@ def _path(name: str) -> str:
     """A path in the archive. Raises ValueError where it leads out of it."""
     path = PurePosixPath(_BEFORE_PATH.sub("", name))
     if ".." in path.parts:
-        raise ValueError(f"{name} leads out of it")
+        raise ValueError(f"{name} points outside the archive")
     return str(path)
 
 
@@ -257,7 +257,7 @@ def _tar_members(archive: BufferedReader) -> Iterator[PackedFile]:
         while chunk := stream.read(_MOST_AT_ONCE):
             behind += len(chunk)
             if behind > _MOST_BEHIND:
-                raise ValueError("something else follows it")
+                raise ValueError("it is followed by unexpected data")
 
 
 class _Measured:
@@ -269,7 +269,7 @@ class _Measured:
     def read(self, size: int = -1) -> bytes:
         """As a file's."""
         if not 0 <= size <= _MOST_AT_ONCE:
-            raise ValueError("it has a name that is longer than any")
+            raise ValueError("a file name is too long")
         return self._stream.read(size)
 
     def seekable(self) -> bool:

@@ -21,7 +21,7 @@ def check(beginning: bytes, size: int) -> None:
     """Raise ValueError where a file of `size` bytes that begins like this is no whole database."""
     found = [each for at in (0, *_PAGES) if (each := _meta(beginning, at + _HEADER))]
     if not found:
-        raise ValueError("it is no database")
+        raise ValueError("it is not a database")
     _, used = max(found)
     if size < used:
         raise ValueError(f"it has {size} bytes, of {used}")

@@ -58,23 +58,23 @@ def of_files(files: StateFiles, known: Identity | None, now: datetime, unlock_ke
     if files.inner:
         yield Finding(
             Weight.TROUBLE,
-            said("another state directory lies in it: {inner:,}", inner=files.inner),
-            said("engines read the outer one only; a backup was copied into a directory that existed"),
+            said("it contains a nested state directory: {inner:,}", inner=files.inner),
+            said("Docker reads only the outer one; a backup was copied into an existing directory"),
         )
     if is_hot(files):
         yield Finding(
             Weight.TROUBLE,
-            said("it was copied while the engine ran, or after a crash"),
-            said("its parts can be of different moments; a copy is sure when the engine is stopped"),
+            said("it was copied while Docker was running, or after a crash"),
+            said("its files may be inconsistent; stop Docker before copying"),
         )
 
 
 def _missing(files: StateFiles) -> Iterator[Finding]:
     for path, means in (
-        (identity.CERTIFICATE, said("an engine that starts with it empties the directory, and is in no swarm")),
-        (identity.PRIVATE_KEY, said("nothing opens the log without it, and the node cannot prove who it is")),
-        (identity.AUTHORITY, said("an engine that starts with it makes a new authority, and a swarm of its own")),
-        (identity.SETTINGS, said("an engine that starts with it takes no part in a swarm")),
+        (identity.CERTIFICATE, said("Docker would erase the directory and start outside any swarm")),
+        (identity.PRIVATE_KEY, said("without it the log cannot be decrypted and the node cannot authenticate")),
+        (identity.AUTHORITY, said("Docker would create a new CA and a separate swarm")),
+        (identity.SETTINGS, said("Docker would start outside any swarm")),
     ):
         if path not in files.contents:
             yield Finding(Weight.FATAL, said("{path} is missing", path=path), means)
@@ -85,10 +85,10 @@ def _unreadable(files: StateFiles) -> Iterator[Finding]:
         bolt.check(beginning, files.size(TASKS))
 
     for path, means, read in (
-        (identity.CERTIFICATE, said("the node cannot prove who it is"), identity.read_identity),
-        (identity.SETTINGS, said("an engine that starts with it takes no part in a swarm"), identity.read_settings),
-        (identity.MANAGERS, said("an engine that starts with it takes no part in a swarm"), identity.read_managers),
-        (TASKS, said("an engine that starts with it ends; without the file it makes a new one"), is_database),
+        (identity.CERTIFICATE, said("the node cannot authenticate"), identity.read_identity),
+        (identity.SETTINGS, said("Docker would start outside any swarm"), identity.read_settings),
+        (identity.MANAGERS, said("Docker would start outside any swarm"), identity.read_managers),
+        (TASKS, said("Docker would exit at startup; delete the file and Docker recreates it"), is_database),
     ):
         if path in files.contents and (problem := _problem_of(read, files.contents[path])):
             yield Finding(Weight.FATAL, said("{path} is damaged: {problem}", path=path, problem=problem), means)
@@ -115,7 +115,7 @@ def _of_authority(contents: Mapping[str, bytes], now: datetime) -> Iterator[Find
         yield Finding(
             Weight.FATAL,
             said("{path} is damaged, or out of date", path=identity.AUTHORITY),
-            said("no engine starts with it, or no new node can join"),
+            said("Docker would not start, or new nodes could not join"),
         )
 
 
@@ -126,27 +126,27 @@ def _of_certificate(
     if known.valid_until < now:
         yield Finding(
             Weight.FATAL,
-            said("its certificate has expired on {day}", day=f"{known.valid_until:%Y-%m-%d}"),
-            said("the swarm does not start before the machine's clock is set back to when it was valid"),
+            said("its certificate expired on {day}", day=f"{known.valid_until:%Y-%m-%d}"),
+            said("the swarm will not start until the certificate is renewed or the clock is set back"),
         )
     if known.valid_from > now:
         yield Finding(
             Weight.FATAL,
             said("its certificate is not valid before {day}", day=f"{known.valid_from:%Y-%m-%d}"),
-            said("the swarm does not start until then, or a clock is wrong"),
+            said("the swarm will not start before then; check the clocks"),
         )
     if known.role == "worker":
         yield Finding(
             Weight.FATAL,
-            said("it is a worker's"),
-            said("a worker holds nothing of the swarm's state"),
+            said("it is a backup of a worker"),
+            said("workers do not store the swarm's state"),
         )
     checks: list[tuple[str, Callable[[bytes, bytes], bool], Message]] = [
         (identity.AUTHORITY, identity.is_issued_by, said("the swarm's other nodes do not trust it"))
     ]
     if unlock_key is not None:
         belongs = partial(identity.belongs, unlock_key=unlock_key)
-        checks.append((identity.PRIVATE_KEY, belongs, said("the node cannot prove who it is")))
+        checks.append((identity.PRIVATE_KEY, belongs, said("the node cannot authenticate")))
     for path, fits, means in checks:
         if path not in contents:
             continue
@@ -164,28 +164,28 @@ def of_end(files: StateFiles, log: HeldLog) -> Iterator[Finding]:
     if not has_all_records(files.segments[-1].content):
         yield Finding(
             Weight.FATAL,
-            said("{file} was cut off, and its log with it", file=files.segments[-1].name),
-            said("what followed is lost, and not every engine starts with the rest"),
+            said("{file} is truncated, so the log is incomplete", file=files.segments[-1].name),
+            said("later entries are lost, and some Docker versions refuse to start"),
         )
     elif log.lost:
         # The last writes of a crash can look like that, and a copy of a file that grows meanwhile.
         yield Finding(
             Weight.TROUBLE if is_hot(files) else Weight.FATAL,
-            said("its log is damaged at its end, and goes on at {place}", place=log.lost),
-            said("engines drop what follows, and say nothing: the last changes are lost"),
+            said("its log has a false end marker and continues at {place}", place=log.lost),
+            said("Docker silently drops the later entries, so the latest changes are lost"),
         )
     elif log.torn and is_hot(files):
         yield Finding(
             Weight.NOTE,
-            said("the last write to its log did not come to its end: {place}", place=log.torn),
-            said("engines leave that one out"),
+            said("the last write to its log is incomplete: {place}", place=log.torn),
+            said("Docker ignores that entry"),
         )
     elif log.torn:
         # An engine that stops in good order ends every write.
         yield Finding(
             Weight.FATAL,
-            said("its log ends within a write, though the engine was stopped: {place}", place=log.torn),
-            said("the copy was interrupted; what followed is lost, and engines say nothing"),
+            said("its log ends in the middle of a record, although Docker was stopped: {place}", place=log.torn),
+            said("the copy was interrupted; later entries are lost, and Docker gives no warning"),
         )
 
 
@@ -195,6 +195,11 @@ def of_address(address: str, listed: str) -> Iterator[Finding]:
     if all(hosts) and hosts[0] != hosts[1]:
         yield Finding(
             Weight.TROUBLE,
-            said("{path} has it at {one}, the swarm at {other}", path=identity.SETTINGS, one=hosts[0], other=hosts[1]),
+            said(
+                "its address is {one} in {path} but {other} in the swarm",
+                path=identity.SETTINGS,
+                one=hosts[0],
+                other=hosts[1],
+            ),
             said("its address has changed, or the file is another manager's"),
         )

@@ -106,7 +106,7 @@ def read_settings(content: bytes) -> Mapping[str, object]:
     """The engine's own settings (moby daemon/cluster/cluster.go, nodeStartConfig). Raises one of UNREADABLE."""
     found = json.loads(content)
     if not isinstance(found, dict) or not found:
-        raise ValueError("it says nothing of a swarm")
+        raise ValueError("it does not identify a swarm")
     return found
 
 
@@ -116,7 +116,7 @@ def read_managers(content: bytes) -> Sequence[object]:
     if found is None:
         return ()
     if not isinstance(found, list) or not all(isinstance(each, dict) and "addr" in each for each in found):
-        raise ValueError("it is no list of managers")
+        raise ValueError("it is not a list of managers")
     return found
 
 

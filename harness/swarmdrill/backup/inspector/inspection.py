@@ -146,7 +146,7 @@ class _Look:
         except NoUnlockKey as problem:
             self.keys = Keyring(is_locked=True)
             self._find(
-                Weight.FATAL, quoted(str(problem)), said("after a restore nobody could unlock its manager with it")
+                Weight.FATAL, quoted(str(problem)), said("this key could not unlock the manager after a restore")
             )
         try:
             self.identity: Identity | None = identity.read_identity(files.contents.get(identity.CERTIFICATE, b""))
@@ -180,25 +180,25 @@ class _Look:
             self._find(
                 Weight.FATAL,
                 said("its log is damaged: {problem}", problem=problem),
-                said("engines refuse such a log, or drop what follows"),
+                said("Docker rejects such a log or drops the later entries"),
             )
             return None
         if older := self._files.damage_before_snapshot:
             self._find(
                 Weight.TROUBLE,
                 said("an old part of its log is damaged: {problem}", problem=older),
-                said("engines begin with the snapshot, and do not read it"),
+                said("Docker starts from the snapshot and does not read that part"),
             )
         self.found += findings.of_end(self._files, log)
         if self.identity and log.node_id != self.identity.node_id:
             self._find(
                 Weight.FATAL,
                 said(
-                    "its certificate is of node {one}, its log of node {other}",
+                    "its certificate belongs to node {one}, but its log to node {other}",
                     one=self.identity.node_id,
                     other=log.node_id,
                 ),
-                said("no manager starts with the log of another one"),
+                said("a manager cannot start with another manager's log"),
             )
         return log
 
@@ -208,7 +208,7 @@ class _Look:
             self._find(
                 Weight.TROUBLE,
                 said("damaged snapshots: {names:,}", names=self._damaged),
-                said("engines take the newest one that is whole, and need the log from there on"),
+                said("Docker uses the newest intact snapshot and needs the log from that point on"),
             )
         if not self._begins_well(log):
             return None
@@ -216,8 +216,8 @@ class _Look:
             if not any(finding.weight is Weight.FATAL for finding in self.found):
                 self._find(
                     Weight.NOTE,
-                    said("it is locked, so what it holds is not known without the unlock key"),
-                    said("after a restore each manager asks for the unlock key of the backup's time"),
+                    said("it is locked, so its contents cannot be read without the unlock key"),
+                    said("after a restore, each manager needs the unlock key that was valid at backup time"),
                 )
             return None
         try:
@@ -226,15 +226,15 @@ class _Look:
             self._find(
                 Weight.FATAL,
                 said("its log cannot be opened: {problem}", problem=quoted(str(problem))),
-                said("a manager starts only with the key that its own log was sealed with"),
+                said("a manager needs the key that its own log was encrypted with"),
             )
             return None
         own = next((member for member in state.members if member.node_id == log.node_id), None)
         if own is None:
             self._find(
                 Weight.FATAL,
-                said("in its own log the manager is none any more"),
-                said("it was demoted or removed before the backup, so its engine gives its state up"),
+                said("its own log says that it is no longer a manager"),
+                said("it was demoted or removed before the backup, so Docker discards its state"),
             )
         else:
             self.found += findings.of_address(identity.advertised(self.settings), own.address)
@@ -248,24 +248,24 @@ class _Look:
             self._find(
                 Weight.FATAL,
                 said("the entries {first} to {last} are missing", first=newest + 1, last=first - 1),
-                said("neither a whole snapshot nor the log has them, so the state cannot be made again"),
+                said("they are in neither an intact snapshot nor the log, so the state cannot be rebuilt"),
             )
         elif newest and newest not in {each.index for each in log.snapshots}:
             self._find(
                 Weight.FATAL,
-                said("its log knows nothing of its snapshot, which goes up to entry {index}", index=newest),
-                said("the two are of different moments, and no engine starts with them"),
+                said("its log has no record of its snapshot at entry {index}", index=newest),
+                said("the log and the snapshot are inconsistent, so Docker will not start"),
             )
         elif not newest <= log.state.commit <= max(log.last_index, newest):
             self._find(
                 Weight.FATAL,
                 said(
-                    "its log says that entry {commit} is committed, and goes from {first} to {last}",
+                    "its log marks entry {commit} as committed but contains entries {first} to {last}",
                     commit=log.state.commit,
                     first=newest,
                     last=log.last_index,
                 ),
-                said("an engine that starts with it ends with a panic"),
+                said("Docker would panic at startup"),
             )
         else:
             return True

@@ -64,7 +64,7 @@ class Keyring:
                     return Fernet(urlsafe_b64encode(key)).decrypt(sealed)
             except (CryptoError, InvalidToken, ValueError):
                 continue
-        raise Sealed("no key of this backup opens it")
+        raise Sealed("no key in this backup decrypts it")
 
 
 # A log is opened with one key, entry by entry.
@@ -87,7 +87,7 @@ def unlocking(text: str) -> bytes:
                 return key
     except ValueError:
         pass
-    raise NoUnlockKey("this is no unlock key: one begins with SWMKEY-1- and has 43 signs more")
+    raise NoUnlockKey("invalid unlock key: expected SWMKEY-1- followed by 43 characters")
 
 
 def read_keys(private_key: bytes, unlock_keys: Sequence[bytes] = ()) -> Keyring:
@@ -108,7 +108,7 @@ def read_keys(private_key: bytes, unlock_keys: Sequence[bytes] = ()) -> Keyring:
                 return Keyring(_opened(records, Keyring((key,))), is_locked=True, unlock_key=key)
     except ValueError:  # it is damaged, and what it should have opened stays closed
         return Keyring()
-    raise NoUnlockKey("the unlock key is not that of this backup's time")
+    raise NoUnlockKey("the unlock key does not match this backup")
 
 
 def _opened(records: Sequence[bytes], ring: Keyring) -> tuple[bytes, ...]:

@@ -67,7 +67,7 @@ def read_policy(file: Path) -> Policy:
         wrong = [
             said("{place}: {why}", place=".".join(map(str, each["loc"])), why=each["msg"]) for each in problem.errors()
         ]
-        raise UsageProblem(said("{file} is no policy: {wrong:;}", file=file, wrong=wrong)) from problem
+        raise UsageProblem(said("{file}: invalid policy: {wrong:;}", file=file, wrong=wrong)) from problem
 
 
 def breaches(
@@ -78,36 +78,36 @@ def breaches(
         yield from (said("{backup}: {breach}", backup=each.name, breach=breach) for breach in _own(policy, each, now))
     if policy.complete:
         if not (all_ and all_.managers):
-            yield said("nobody knows whether there is a backup of every manager: none can be opened")
+            yield said("cannot check that every manager has a backup: none can be opened")
         elif all_.without_backup:
             yield said("there is no good backup of {managers}", managers=all_.without_backup)
     if policy.consistent and len(inspections) > 1:
         if not (all_ and all_.is_good):
-            yield said("the backups are not of one moment of one swarm")
+            yield said("the backups are inconsistent or come from different swarms")
         elif not all_.compared:
-            yield said("nobody knows whether the backups hold the same: they are locked")
+            yield said("cannot check that the backups are consistent: they are locked")
 
 
 def _own(policy: Policy, backup: Inspection, now: datetime) -> Iterator[Message]:
     if policy.cold and backup.hot:
-        yield said("it was not copied from a stopped engine")
+        yield said("it was not copied while Docker was stopped")
     if policy.max_age_hours is not None and now - backup.written > timedelta(hours=policy.max_age_hours):
         hours = (now - backup.written) / timedelta(hours=1)
-        yield said("it is {hours:.1f} hours old, not {most:g} at most", hours=hours, most=policy.max_age_hours)
+        yield said("it is {hours:.1f} hours old; the limit is {most:g}", hours=hours, most=policy.max_age_hours)
     if policy.max_age_hours is not None and backup.written - now > _SKEW:
-        yield said("its newest file is of {time}, which is still to come", time=f"{backup.written:%Y-%m-%d %H:%M}")
+        yield said("its newest file is dated {time}, which is in the future", time=f"{backup.written:%Y-%m-%d %H:%M}")
     if policy.min_certificate_days is not None:
         left = (backup.identity.valid_until - now) / timedelta(days=1) if backup.identity else 0.0
         if left < policy.min_certificate_days:
             least = policy.min_certificate_days
-            yield said("its certificate is valid for {days:.1f} days, not {least:g} at least", days=left, least=least)
+            yield said("its certificate is valid for {days:.1f} days; the minimum is {least:g}", days=left, least=least)
     yield from _lacking(policy.contains, backup)
 
 
 def _lacking(wanted: Contents, backup: Inspection) -> Iterator[Message]:
     if backup.state is None:
         if wanted != Contents():
-            yield said("nobody knows what it holds, so not whether that is in it which has to be")
+            yield said("cannot check for the required objects: its contents are unreadable")
         return
     objects = backup.state.objects
     there = {

@@ -17,7 +17,7 @@ def schemas() -> Mapping[Path, dict[str, Any]]:
         for file, adapter, title, command in (
             (stored.SCHEMA_FILE, stored.STORED, "Backups of Docker Swarm managers, looked into", "inspect --json"),
             (stored.HISTORY_FILE, stored.HISTORIES, "What the logs of managers hold", "inspect --history --json"),
-            (stored.DIFFERENCE_FILE, stored.DIFFERENCE, "What two backups do not have alike", "diff --json"),
+            (stored.DIFFERENCE_FILE, stored.DIFFERENCE, "Differences between two backups", "diff --json"),
         )
     }
 

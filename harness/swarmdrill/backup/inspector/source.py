@@ -112,7 +112,7 @@ def _series(path: str) -> str:
 def _no_state(backup: Path | str) -> UsageProblem:
     return UsageProblem(
         said(
-            "{backup} has no state directory of a swarm: neither raft/ nor certificates/ nor docker-state.json",
+            "{backup} contains no swarm state: raft/, certificates/ and docker-state.json are all missing",
             backup=backup,
         )
     )
@@ -144,7 +144,9 @@ def _read(backup: Path, room: Room | None, above: tuple[Path, ...]) -> Iterator[
         with source.open("rb") as stream:
             yield from _read_archive(source, stream, saved, room or Room())
     except TooMuch as problem:
-        why = said("{backup} holds {problem}: look into the backup of one manager", backup=backup, problem=str(problem))
+        why = said(
+            "{backup} contains {problem}: inspect one manager's backup at a time", backup=backup, problem=str(problem)
+        )
         yield Unreadable(str(backup), UsageProblem(why), saved)
     except OSError as problem:
         yield Unreadable(str(backup), unreadable(problem, backup), saved)
@@ -281,5 +283,5 @@ def _damaged(name: str, problem: Exception) -> UsageProblem:
         pipe = f"cat {shlex.quote(part[1])}* | swarmdrill inspect -"
         return UsageProblem(said("{file} is incomplete. If it was split, join the parts: {pipe}", file=name, pipe=pipe))
     return UsageProblem(
-        said("{backup} is neither a directory nor a whole archive: {problem}", backup=name, problem=problem)
+        said("{backup} is neither a directory nor a complete archive: {problem}", backup=name, problem=problem)
     )

@@ -91,7 +91,7 @@ class StateDirectories:
         read = self._part(other)
         of = self._roots.get(read["root"].rstrip("/")) if read else None
         if read is None or of is None or read["path"] not in of.contents:
-            self.pass_by(path, said("a link to what is not there"))
+            self.pass_by(path, said("a broken link"))
             return
         state = self._state(part, written)
         state.contents[part["path"]] = of.contents[read["path"]]
@@ -170,7 +170,7 @@ class StateDirectories:
             if _tell_a_state([*state.contents, *self._links.get(root, ())])
         }
         if wrong := [each for root in roots for each in self._links.get(root, {}).values()]:
-            raise UsageProblem(said("{backup} cannot be looked into: {wrong:,}", backup=self._backup, wrong=wrong))
+            raise UsageProblem(said("{backup} cannot be inspected: {wrong:,}", backup=self._backup, wrong=wrong))
         outer = [root for root in roots if not any(_is_within(root, other) for other in roots)]
         for root in outer:
             roots[root].name = f"{self._backup}/{root}" if len(outer) > 1 else self._backup

@@ -117,14 +117,14 @@ def read_statuses(file: Path) -> tuple[Status, ...]:
     stored = parse_json(read_text(file), file)
     try:
         if not isinstance(stored, dict) or stored.get("schema") != SCHEMA:
-            raise ValueError(f"it has not the schema {SCHEMA}")
+            raise ValueError(f"it does not use schema {SCHEMA}")
         if "statuses" not in stored:
             raise ValueError("it has no statuses; --json prints something else")
         return _STATUSES.validate_python(stored["statuses"])
     except ValueError as error:
         why = problem(error) if isinstance(error, ValidationError) else str(error)
         raise UsageProblem(
-            said("{file} is nothing that `swarmdrill inspect --status` printed: {why}", file=file, why=why)
+            said("{file} is not output of `swarmdrill inspect --status`: {why}", file=file, why=why)
         ) from error
 
 
@@ -143,9 +143,9 @@ def changed_since(earlier: Sequence[Status], backups: Sequence[Inspection]) -> I
                 "the backup of node {node} has changed: {changes:,}", node=then.node_id, changes=_changes(then, found)
             )
         else:
-            yield said("the backup of node {node} is not among them", node=then.node_id)
+            yield said("the backup of node {node} is missing", node=then.node_id)
     if now:
-        yield said("there was no backup of {nodes} then", nodes=sorted(each.node_id for each in now))
+        yield said("the saved status has no backup of {nodes}", nodes=sorted(each.node_id for each in now))
 
 
 def _changes(then: Status, now: Status) -> list[Message]:
@@ -161,4 +161,4 @@ def _changes(then: Status, now: Status) -> list[Message]:
         for what, before, after in both
         if before != after
     ]
-    return changes or [said("its log goes as far as it did, and its files are others")]
+    return changes or [said("its log has the same length, but its files differ")]

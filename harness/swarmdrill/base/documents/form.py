@@ -66,5 +66,5 @@ def _unknown(where: Where, models: Sequence[type[BaseModel]]) -> Message:
     known = [field.alias or name for model in models for name, field in model.model_fields.items()]
     near = get_close_matches(str(where[-1]), known, 1)
     if near:
-        return said("there is no field {name}; {near} is meant perhaps", name=str(where[-1]), near=near[0])
-    return said("there is no field {name}", name=str(where[-1]))
+        return said("unknown field {name}; did you mean {near}?", name=str(where[-1]), near=near[0])
+    return said("unknown field {name}", name=str(where[-1]))

@@ -164,7 +164,7 @@ def _load(path: Path, loader: _Loader) -> YamlFile:
         if len(where) > MAX_DEPTH:
             raise too_deep(path)
         if twice:
-            raise YamlFile(path, None, {(): _place(node)}).problem((), said("{key} is there twice", key=str(where[-1])))
+            raise YamlFile(path, None, {(): _place(node)}).problem((), said("duplicate key {key}", key=str(where[-1])))
     data = loader.construct_document(root)
     # Construction has resolved the merge keys, so inherited values are now found at their own paths.
     nodes = {where: node for where, node, _ in _walk(root)}

@@ -185,7 +185,7 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
     def yes_no(name: str) -> bool:
         text = values[name].lower()
         if text not in {"yes", "no", "true", "false", "1", "0", "on", "off"}:
-            raise refuse(name, said("say yes or no"))
+            raise refuse(name, said("expected yes or no"))
         return text in {"yes", "true", "1", "on"}
 
     def file(name: str) -> Path | None:
@@ -201,14 +201,16 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
             if values[option.name] not in added:
                 raise refuse(option.name, said("choose one of {choices:,}", choices=(*option.choices, *added)))
     if values["docker_host"] != "auto" and not _ADDRESS.fullmatch(values["docker_host"]):
-        raise refuse("docker_host", said("say auto, or an address as unix:///run/docker.sock or tcp://HOST:PORT"))
-    managers = number("managers", int, 1, 7, said("a swarm here has 1, 3, 5 or 7 managers"))
+        raise refuse(
+            "docker_host", said("expected auto, or an address such as unix:///run/docker.sock or tcp://HOST:PORT")
+        )
+    managers = number("managers", int, 1, 7, said("a lab has 1, 3, 5 or 7 managers"))
     even = yes_no("even_managers")
     if managers % 2 == 0 and not even:
         raise refuse(
             "managers",
             said(
-                "an even number tolerates no more loss than {fewer}; use 1, 3, 5 or 7, or say {even}",
+                "an even number tolerates no more failures than {fewer}; use 1, 3, 5 or 7, or set {even}",
                 fewer=managers - 1,
                 even=origin["even_managers"],
             ),
@@ -216,18 +218,18 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
     workers = number("workers", int, 0, 8, said("0 to 8 workers"))
     client = _packages(values["client"])
     if client and not all(map(_PACKAGE.fullmatch, client)):
-        raise refuse("client", said("say no, yes, or names of Debian packages with commas between them"))
+        raise refuse("client", said("expected no, yes, or a comma-separated list of Debian packages"))
     repeat = number("repeat", int, 1, 1000, said("1 to 1000 times"))
     examples = number("examples", int, 1, 1000, said("1 to 1000 sequences"))
     scale = number("timeout_scale", float, 0.1, 100, said("between 0.1 and 100"))
     try:
         shard = _shard(values["shard"])
     except ValueError:
-        raise refuse("shard", said("say which part of how many, as 2/5")) from None
+        raise refuse("shard", said("expected a shard number and a total, such as 2/5")) from None
     try:
         pause = _pause(values["pause"])
     except ValueError:
-        raise refuse("pause", said("say never, failed, or failed:5 for five minutes")) from None
+        raise refuse("pause", said("expected never, failed, or failed:5 for five minutes")) from None
     return Settings(
         provider=values["provider"],
         docker_host=values["docker_host"],
@@ -278,9 +280,10 @@ def forget_settings() -> None:
 
 
 def how_to(verb: str, provider: str = "") -> str:
-    """How the user says `setup` or `drill`, for machines of `provider`: to make in a checkout, else to swarmdrill."""
+    """Return the command for `setup`, `drill` or `quickstart`: a make target in a checkout, else swarmdrill."""
     default = next(option.default for option in OPTIONS if option.name == "provider")
     other = provider if provider != default else ""
     if places.CHECKOUT is not None and places.project() == places.CHECKOUT:
         return f"make {verb} PROVIDER={other}" if other else f"make {verb}"
-    return f"swarmdrill {verb} --provider={other}" if other else f"swarmdrill {verb}"
+    command = "swarmdrill drill --quick" if verb == "quickstart" else f"swarmdrill {verb}"
+    return f"{command} --provider={other}" if other else command

@@ -55,7 +55,9 @@ def _state(backup: Path, keys: Sequence[bytes]) -> StoredState:
     files = read_backup(backup)
     if len(files) > 1:
         names = [each.name for each in files]
-        raise UsageProblem(said("{backup} has several: name one of {names:,}", backup=backup, names=names))
+        raise UsageProblem(
+            said("{backup} contains several backups: specify one of {names:,}", backup=backup, names=names)
+        )
     found = inspect(files[0], datetime.now(UTC), unlock_keys=keys)
     if found.state is None:
         problems = [finding.what for finding in found.findings]

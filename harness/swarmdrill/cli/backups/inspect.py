@@ -38,7 +38,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_latest_option(parser)
     unlock.add_arguments(parser)
     parser.add_argument(
-        "--at", metavar="ENTRY", type=int, help=said("show the state at this entry of the log, not at the last")
+        "--at", metavar="ENTRY", type=int, help=said("show the state at this log entry instead of the last")
     )
     parser.add_argument(
         "--policy", metavar="FILE", type=places.at_home, help=said("TOML file with requirements for the backups")
@@ -52,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--json", action="store_true", help=said("print all details as JSON"))
     shown = parser.add_mutually_exclusive_group()
     shown.add_argument("--status", action="store_true", help=said("print fingerprints for a later --compare"))
-    shown.add_argument("--history", action="store_true", help=said("list every change that their logs still hold"))
+    shown.add_argument("--history", action="store_true", help=said("list every change that is still in the logs"))
 
 
 def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
@@ -100,7 +100,9 @@ def _at(
             what = said("its state at entry {entry} is not known: {why}", entry=entry, why=quoted(str(problem)))
             problems.append(said("{backup}: {what}", backup=backup.name, what=what))
             is_later = backup.log is not None and entry > backup.log.last_index
-            why = said("the backup is older than that") if is_later else said("snapshots replace what is old")
+            why = (
+                said("the backup is older than that") if is_later else said("that entry was compacted into a snapshot")
+            )
             note = Finding(Weight.NOTE, what, why)
             found.append(replace(backup, state=None, findings=(*backup.findings, note)))
     if len(problems) == len(backups):

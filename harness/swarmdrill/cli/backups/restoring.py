@@ -29,7 +29,7 @@ def restore(
     require_whole(settings)
     images = tuple(sorted(Path(arguments.images).glob("*.t*"))) if arguments.images else ()
     if arguments.images and not images:
-        raise UsageProblem(said("--images {directory}: there is no archive in it", directory=arguments.images))
+        raise UsageProblem(said("--images {directory}: no image archives found", directory=arguments.images))
     require_loadable(images)
     try:
         shape = _shape(settings, chosen, offline.engine)
@@ -76,7 +76,7 @@ def _with_restored(offline: Verification, done: RestoredBackup) -> Verification:
     )
     for machine, addresses in done.traffic.passed.items():
         why = said(
-            "the lab broke: packets left it, from {machine} to {addresses:,}", machine=machine, addresses=addresses
+            "the lab broke: packets escaped from {machine} to {addresses:,}", machine=machine, addresses=addresses
         )
         found = _unknown(found, why)
     return found
@@ -105,9 +105,11 @@ def _subnet(settings: Settings, chosen: RestorePlan) -> str:
     addresses = [member.address for member in chosen.members] + list(chosen.others)
     if settings.subnet != "auto":
         if crowded(settings.subnet, addresses):
-            raise UsageProblem(said("a manager of the backup is in {subnet}: name another", subnet=settings.subnet))
+            raise UsageProblem(
+                said("a backed-up manager has an address in {subnet}: choose another subnet", subnet=settings.subnet)
+            )
         return settings.subnet
     free = [str(each) for each in subnets.free(registry.asked_for(settings).host)]
     if not (left := [each for each in free if not crowded(each, addresses)]):
-        raise UsageProblem(said("this host routes every network that a lab could have: name a free /24 with --subnet"))
+        raise UsageProblem(said("this host has routes for all candidate lab subnets: specify a free /24 with --subnet"))
     return secrets.choice(left)

@@ -25,7 +25,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="FILE",
         type=places.at_home,
         help=said(
-            "a file with the unlock key of a locked swarm, or several (default {variable} in the environment)",
+            "file with one or more unlock keys (default: the environment variable {variable})",
             variable=VARIABLE,
         ),
     )
@@ -64,5 +64,5 @@ def read(arguments: argparse.Namespace) -> str:
             return getpass.getpass("unlock key: ", sys.stderr)
         return os.environ.get(VARIABLE, "")
     except (OSError, EOFError, UnicodeDecodeError) as problem:
-        reason = str(problem) or said("nobody typed one")
+        reason = str(problem) or said("no key was entered")
         raise UsageProblem(said("the unlock key cannot be read: {problem}", problem=reason)) from problem

@@ -44,7 +44,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     add_latest_option(parser)
     unlock.add_arguments(parser)
-    parser.add_argument("--offline", action="store_true", help=said("only look at the files, and boot nothing"))
+    parser.add_argument("--offline", action="store_true", help=said("check the files only, without starting a lab"))
     parser.add_argument("--images", metavar="DIR", type=places.at_home, help=said("archives of the services' images"))
     parser.add_argument("--max-age", metavar="TIME", help=said("fail if a backup is older than this: 26h, 7d"))
     parser.add_argument(
@@ -57,7 +57,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--policy", metavar="FILE", type=places.at_home, help=said("TOML file with requirements for the backups")
     )
-    parser.add_argument("--json", action="store_true", help=said("print what was found as JSON, and nothing else"))
+    parser.add_argument("--json", action="store_true", help=said("print only the result, as JSON"))
     parser.add_argument("--metrics", metavar="FILE", type=places.at_home, help=said("write the verdict for Prometheus"))
 
 
@@ -65,7 +65,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Look at the files, restore them, and say what is missing."""
     began, now = time.monotonic(), datetime.now(UTC)
     if arguments.metrics and not arguments.metrics.parent.is_dir():
-        raise UsageProblem(said("there is no {path}", path=arguments.metrics.parent))
+        raise UsageProblem(said("{path} does not exist", path=arguments.metrics.parent))
     found = Verification(BackupVerdict.UNKNOWN, offline=True, looked=now, engine="")
     try:
         found, status = _verified(arguments, settings, now)
@@ -89,7 +89,7 @@ def _verified(arguments: argparse.Namespace, settings: Settings, now: datetime) 
     for backup in arguments.backups:
         # A path can lead on into an archive.
         if backup != STDIN and not backup.exists() and not any(map(Path.is_file, backup.parents)):
-            raise UsageProblem(said("there is no {path}", path=backup))
+            raise UsageProblem(said("{path} does not exist", path=backup))
     files, unread = read_all(arguments.backups, latest=getattr(arguments, "latest", False), keys=keys)
     if unread and all(isinstance(problem, UnsupportedFormat) for problem in unread):
         raise unread[0]
@@ -122,13 +122,13 @@ def _engine(arguments: argparse.Namespace, settings: Settings, chosen: RestorePl
     if not (arguments.engine or arguments.engine_from or arguments.base):
         return nearest(chosen.engine, settings.engine)
     if is_older(settings.engine, chosen.engine):
-        raise UsageProblem(said("{old}: name a newer one with --engine", old=_too_old(settings.engine, chosen)))
+        raise UsageProblem(said("{old}: choose a newer version with --engine", old=_too_old(settings.engine, chosen)))
     return settings.engine
 
 
 def _too_old(engine: str, chosen: RestorePlan) -> Message:
     return said(
-        "Docker {engine} is older than the backup's {own}, and may drop what it does not know",
+        "Docker {engine} is older than the backup's {own} and may drop unknown settings",
         engine=engine,
         own=chosen.engine,
     )
@@ -144,14 +144,14 @@ def _demanded(
     all_ = chosen.together
     problems = [said("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in looked if each.fatal]
     if all_ and not all_.of_one_moment and not chosen.forced:
-        problems.append(said("the backups are not of one moment: what they lead to is not certain"))
+        problems.append(said("the backups are inconsistent, so the result of a restore is unpredictable"))
     if arguments.policy:
         problems += demands.read(Path(arguments.policy), None)(looked, all_, now)
     if arguments.max_age:
         hours = read_age(arguments.max_age, "mhd", "26h or 7d") / timedelta(hours=1)
         problems += breaches(Policy.model_validate({"max-age-hours": min(hours, MOST_HOURS)}), looked, all_, now)
     wanted = expected(arguments.expect, chosen.objects)
-    problems += [said("{name} is not in it", name=name) for name, there in wanted.items() if not there]
+    problems += [said("{name} is not in the backup", name=name) for name, there in wanted.items() if not there]
     return problems
 
 
@@ -176,7 +176,9 @@ def _noted(chosen: RestorePlan, looked: Sequence[Inspection], engine: str, now: 
     """What a reader should know that fails no backup."""
     yield from (said("there is no backup of the manager at {address}", address=each) for each in chosen.others)
     if chosen.forced:
-        yield said("too few to elect a leader: a new cluster is forced from {member}", member=chosen.members[0].name)
+        yield said(
+            "too few backups to elect a leader: forcing a new cluster from {member}", member=chosen.members[0].name
+        )
     elif chosen.together and not chosen.together.of_one_moment:
         yield said("the newest is {backup}", backup=chosen.together.newest)
     if is_older(engine, chosen.engine):
@@ -185,4 +187,4 @@ def _noted(chosen: RestorePlan, looked: Sequence[Inspection], engine: str, now: 
         for found in (finding for finding in each.findings if finding.weight is Weight.TROUBLE):
             yield said("{backup}: {what}", backup=each.name, what=found.what)
         if each.identity and now < each.identity.valid_until < now + timedelta(days=14):
-            yield said("{backup}: its certificate ends soon", backup=each.name)
+            yield said("{backup}: its certificate expires soon", backup=each.name)

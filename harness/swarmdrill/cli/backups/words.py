@@ -35,11 +35,7 @@ def show(lines: Iterable[str], stream: TextIO | None = None) -> None:
 
 def of_backup(backup: Inspection, now: datetime, before: Sequence[Inspection] = ()) -> Iterator[str]:
     """All that is said of one backup; not once more what was said of those `before` it."""
-    good = (
-        said("nothing stands in the way of a restore")
-        if backup.is_good
-        else said("a restore does not bring it back as it is")
-    )
+    good = said("nothing prevents a restore") if backup.is_good else said("it cannot be restored as it is")
     who = f"{backup.node}: " if backup.node else ""
     yield f"{'✓' if backup.is_good else '✗'} {backup.name}"
     yield f"  {who}{localized(good)}"
@@ -56,7 +52,7 @@ def of_history(backup: Inspection, changes: Iterable[Change]) -> Iterator[str]:
         there = True
         yield "  " + _change(change)
     if not there:
-        yield said("  no change can be read in its log")
+        yield said("  its log has no readable changes")
         yield from _findings(backup)
     yield ""
 
@@ -74,7 +70,7 @@ def _finding(finding: Finding) -> Iterator[str]:
 
 def _about(backup: Inspection, now: datetime, before: Sequence[Inspection]) -> Iterator[tuple[str, str]]:
     written = f"{backup.written:%Y-%m-%d %H:%M} UTC"
-    yield said("written"), said("{written}, while its engine ran", written=written) if backup.hot else written
+    yield said("written"), said("{written}, while Docker was running", written=written) if backup.hot else written
     if backup.identity:
         known = backup.identity
         node = said(
@@ -90,7 +86,7 @@ def _about(backup: Inspection, now: datetime, before: Sequence[Inspection]) -> I
         )
         yield said("certificate"), valid if days >= 0 else said("expired")
     if backup.engine:
-        yield said("engine"), said("Docker {engine}, by its settings", engine=backup.engine)
+        yield said("engine"), said("Docker {engine}, inferred from its settings", engine=backup.engine)
     if backup.log:
         log = backup.log
         snapshot = said("a snapshot up to {snapshot}", snapshot=log.snapshot) if log.snapshot else said("no snapshot")
@@ -161,11 +157,13 @@ def of_all(all_: BackupSet, number: int, *, advise: bool = True) -> Iterator[str
         yield said("✗ these are backups of different swarms")
         return
     if all_.twice:
-        yield said("✗ there are several backups of {twice:,}: name one of each, or use --latest", twice=all_.twice)
+        yield said(
+            "✗ there are several backups of {twice:,}: specify one per manager, or use --latest", twice=all_.twice
+        )
         return
     if not all_.of_one_moment:
         yield said(
-            "✗ together they are not of one moment; the newest is {newest}. Restoring them all leads to",
+            "✗ the backups are inconsistent; the newest is {newest}. Restoring them all leads to",
             newest=all_.newest,
         )
         yield from (f"    {localized(outcome)}" for outcome in all_.outcomes)
@@ -174,21 +172,21 @@ def of_all(all_: BackupSet, number: int, *, advise: bool = True) -> Iterator[str
             yield from (f"    {localized(outcome)}" for outcome in outcomes)
         for name, differing in all_.differing.items():
             if differing:
-                yield said("  not in {name} as in the newest: {names}", name=name, names=_names(differing))
+                yield said("  {name} differs from the newest backup in: {names}", name=name, names=_names(differing))
     elif number > 1:
         yield (
-            said("✓ together they are of one moment")
+            said("✓ the backups are consistent")
             if all_.compared
-            else said("✓ together they are of one moment, as far as their logs go")
+            else said("✓ the backups are consistent, judging by their log positions")
         )
         if not all_.compared:
-            yield said("· whether they hold the same is known with the unlock key only")
+            yield said("· the unlock key is needed to compare their contents")
     if not all_.managers:
-        yield said("· how many managers the swarm has is known with the unlock key only")
+        yield said("· the unlock key is needed to count the swarm's managers")
     if all_.without_backup:
         if all_.managers:
             yield said(
-                "! of {managers} managers, there is no good backup of {names:,}",
+                "! the swarm has {managers} managers, but there is no good backup of {names:,}",
                 managers=all_.managers,
                 names=all_.without_backup,
             )
@@ -198,14 +196,17 @@ def of_all(all_: BackupSet, number: int, *, advise: bool = True) -> Iterator[str
         return
     if not all_.elects:
         yield said(
-            "    too few to elect a leader; one is enough to force a new cluster, which other machines then join:"
+            "    too few to elect a leader, but one backup is enough to force a new cluster and rejoin the others:"
         )
-        yield said("    restore it alone, and run `docker swarm init --force-new-cluster` there")
+        yield said(
+            "    keep a copy of the current state directory, restore this backup alone and run `docker swarm init "
+            "--force-new-cluster` (never with autolock)"
+        )
     elif all_.managers and all_.of_one_moment and number > 1:
-        yield said("    restoring every manager leads to one state, whoever leads")
+        yield said("    restoring every manager gives the same state, whichever is elected")
         if all_.pending:
             yield said(
-                "    the last {pending} entries of {newest} were on their way, and may come back or not",
+                "    the last {pending} entries of {newest} were still being replicated and may not be restored",
                 pending=all_.pending,
                 newest=all_.newest,
             )
@@ -217,7 +218,7 @@ def _change(change: Change) -> str:
     What is removed has the time of its last change before that: nobody stores when it went.
     """
     when, kind = "", ""
-    name: str = said("the whole entry: it is sealed with another key")
+    name: str = said("unreadable entry: it is encrypted with another key")
     match change.object:
         case StoredObject() as found:
             when = f"{found.updated:%Y-%m-%d %H:%M:%S}" if found.updated and change.kind != ChangeKind.REMOVED else ""

@@ -40,8 +40,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         choices=WORDS,
         metavar="WHAT",
         help=said(
-            "list all; start one; check what is still wrong; hint: the next of three; explain it; solve it for you; "
-            "reset: start it again; try: test a challenge that you wrote"
+            "list the challenges, start one, check your repair, get a hint, explain the fault, solve it "
+            "automatically, reset it, or try (test) one that you wrote"
         ),
     )
     parser.add_argument(
@@ -76,10 +76,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return ExitStatus.GOOD
     if what in ("start", "try"):
         if which is None:
-            raise UsageProblem(said("say which: `swarmdrill challenge list` names them"))
+            raise UsageProblem(said("specify a challenge; see `swarmdrill challenge list`"))
         return _start(which, teller, settings, to_try=what == "try")
     if which is not None and what != "check":
-        raise UsageProblem(said("{what} is of the challenge that was started: name none", what=what))
+        raise UsageProblem(said("{what} applies to the current challenge and takes no name", what=what))
     lab = default_lab()
     shells.sending(lab, "manager1", f"swarmdrill challenge {what}")
     begun = kept.begun(lab)
@@ -108,9 +108,9 @@ def _start(which: str, teller: Teller, settings: Settings, *, to_try: bool) -> E
     resources.require_scratch()
     lab, clock = default_lab(), Clock(settings.timeout_scale)
     if lab.kept and not kept.is_begun(lab):
-        raise UsageProblem(said("a lab is up here that is in no challenge: `swarmdrill down` takes it down"))
+        raise UsageProblem(said("a lab is already running without a challenge: remove it with `swarmdrill down`"))
     if to_try and kept.is_begun(lab):
-        raise UsageProblem(said("a challenge was begun here: `swarmdrill down` ends it"))
+        raise UsageProblem(said("a challenge is already running: end it with `swarmdrill down`"))
     registry.for_lab(lab, shape).require()
     if challenge.lab.upgrade:
         props.packages_of(challenge.lab.upgrade)
@@ -137,7 +137,7 @@ def _start(which: str, teller: Teller, settings: Settings, *, to_try: bool) -> E
     teller.say(challenge.brief)
     _steps(challenge, begun, teller)
     print()
-    teller.say(said("enter: swarmdrill ssh manager1    ask: swarmdrill challenge check    end: swarmdrill down"))
+    teller.say(said("log in: swarmdrill ssh manager1    check: swarmdrill challenge check    end: swarmdrill down"))
     return ExitStatus.GOOD
 
 
@@ -169,7 +169,7 @@ def _check(lab: Lab, begun: Begun, which: str | None, teller: Teller, settings: 
         )
         raise UsageProblem(said("there is no step {which}: {steps}", which=which, steps=steps))
     if which is not None and int(which) in begun.done:  # later steps undo what it was known by
-        teller.say(said("step {number} was seen done earlier", number=int(which)))
+        teller.say(said("step {number} already passed its check", number=int(which)))
         _steps(challenge, begun, teller)
         return ExitStatus.GOOD
     with _entered(lab, settings) as cluster:
@@ -179,7 +179,7 @@ def _check(lab: Lab, begun: Begun, which: str | None, teller: Teller, settings: 
         judged.begun.keep(lab)
         for machine in cluster.machines:
             own = [each.describe() for each in judged.findings if each.machine == machine.name]
-            teller.line(machine.name, own[0] if own else said("well"))
+            teller.line(machine.name, own[0] if own else said("healthy"))
         for each in judged.findings:
             if not each.machine:
                 teller.line("-", each.describe())
@@ -192,9 +192,11 @@ def _conclude(lab: Lab, judged: Judged, teller: Teller) -> ExitStatus:
         case Outlook.SOLVED:
             scores.note(lab, begun, "solved")
             minutes = (time.time() - begun.at) / 60
-            teller.say(said("solved, after {minutes:.0f} min and {hints} hint(s)", minutes=minutes, hints=begun.hints))
+            teller.say(said("solved in {minutes:.0f} min with {hints} hint(s)", minutes=minutes, hints=begun.hints))
         case Outlook.HEALING:
-            teller.say(said("it may heal by itself, for {seconds} s now: ask again", seconds=judged.healing))
+            teller.say(
+                said("the swarm may still recover by itself ({seconds} s so far): check again", seconds=judged.healing)
+            )
         case Outlook.WRONG:
             teller.say(said("not solved yet"))
     return STATUS[judged.outlook]
@@ -233,7 +235,7 @@ def _steps(challenge: Challenge, begun: Begun, teller: Teller) -> None:
             )
             return
     if challenge.steps:
-        teller.say(said("all steps are done: one more `swarmdrill challenge check` looks at the whole swarm"))
+        teller.say(said("all steps are done: run `swarmdrill challenge check` once more to check the whole swarm"))
 
 
 def _hint(lab: Lab, begun: Begun, teller: Teller) -> None:

@@ -46,7 +46,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--cpus", type=float, metavar="N", help=said("for up: CPU limit per node (default 1)"))
     own = said("for up: offer a challenge of your own too; may be repeated")
     add("--offer", action="append", default=[], metavar="FOLDER", help=own)
-    where = said("for serve: an address of this host (default 127.0.0.1, which no other computer reaches)")
+    where = said("for serve: address to listen on (default 127.0.0.1, local logins only)")
     add("--listen", default="127.0.0.1", metavar="ADDRESS", help=where)
     add("--port", type=int, default=2022, help=said("for serve: the port (default 2022; 0 takes a free one)"))
     add("--follow", action="store_true", help=said("for board: keep it up to date until Ctrl-C"))
@@ -57,7 +57,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Do it."""
     language = chosen(arguments.lang)
     if (arguments.which is None) == (arguments.what == "start"):
-        raise UsageProblem(said("`class start` takes the name of a challenge, and the other commands take none"))
+        raise UsageProblem(said("`class start` requires a challenge name; the other class commands take none"))
     match arguments.what:
         case "up":
             return _up(arguments, settings, language)
@@ -88,7 +88,7 @@ def _up(arguments: argparse.Namespace, settings: Settings, language: str) -> Exi
     people = roster.read() if roster.file().exists() else roster.empty()
     number, least = len(people.seats) if arguments.labs is None else arguments.labs, len(people.seats) or 1
     if not least <= number <= MOST_SEATS:
-        raise UsageProblem(said("--labs: say a number from {least} to {most}", least=least, most=MOST_SEATS))
+        raise UsageProblem(said("--labs: expected a number from {least} to {most}", least=least, most=MOST_SEATS))
     most = _limits(arguments.memory, arguments.cpus)
     own = {folder.name: str(folder) for folder in (places.at_home(each).resolve() for each in arguments.offer)}
     for folder in own.values():
@@ -118,9 +118,9 @@ def _limits(memory: int | None, cpus: float | None) -> MachineLimits:
     before, cores = limits.of_class(), os.cpu_count() or 1
     most = MachineLimits(before.memory if memory is None else memory, before.cpus if cpus is None else cpus)
     if most.memory < LEAST_MIB:
-        raise UsageProblem(said("--memory: give a machine at least {least} MiB", least=LEAST_MIB))
+        raise UsageProblem(said("--memory: each node needs at least {least} MiB", least=LEAST_MIB))
     if not 0.1 <= most.cpus <= cores:
-        raise UsageProblem(said("--cpus: say a number from 0.1 to {most}", most=cores))
+        raise UsageProblem(said("--cpus: expected a number from 0.1 to {most}", most=cores))
     return most
 
 
@@ -140,26 +140,28 @@ def _serve(listen: str, port: int, language: str) -> None:
     try:
         address = ipaddress.ip_address(listen)
     except ValueError:
-        raise UsageProblem(said("--listen {address}: say an IP address of this host", address=listen)) from None
+        raise UsageProblem(said("--listen {address}: expected an IP address of this host", address=listen)) from None
     if not 0 <= port <= 65535:
-        raise UsageProblem(said("--port: say a number from 0 to 65535"))
+        raise UsageProblem(said("--port: expected a number from 0 to 65535"))
     from swarmdrill.training.classroom import door  # noqa: PLC0415  (asyncssh takes long to load)
 
     people = roster.read()
     host = socket.gethostname() if address.is_unspecified else listen
     reach = (
-        said("Only this host can log in; --listen=ADDRESS lets the room in.")
+        said("Only local logins are accepted; use --listen=ADDRESS to allow other computers.")
         if address.is_loopback
-        else said("Machines are privileged containers: whoever has a login can take over this host.")
+        else said("Nodes are privileged containers: anyone with a login can take over this host.")
     )
 
     def opened(taken: int) -> None:
         for seat in people.seats:
             print(f"ssh -p {taken} {seat.login}@{host}")
         key = door.host_key().get_fingerprint()
-        _say(said("Give each trainee one line; it is a password too. The host's key is {key}", key=key), language)
+        _say(
+            said("Give each trainee one line; it also acts as their password. The host key is {key}", key=key), language
+        )
         _say(reach, language)
-        _say(said("Ctrl-C ends the logins; the labs stay."), language)
+        _say(said("Ctrl-C closes the logins; the labs keep running."), language)
 
     with suppress(KeyboardInterrupt):
         asyncio.run(door.serve(listen, port, (*SWARMDRILL, "desk", "--", language), opened))

@@ -27,10 +27,10 @@ LIST = "list"
 LONGEST_PAUSE = 3600
 # What a run is written as: the ending of the file, and the help, by option.
 _WRITTEN = {
-    "lesson": (".html", said("with --replay: write a page to learn from, with questions and an animated timeline")),
+    "lesson": (".html", said("with --replay: write an HTML lesson with a quiz and an animated timeline")),
     "record": (
         ".cast",
-        said("with --replay: write a recording for asciinema, and captions in both languages beside it"),
+        said("with --replay: write an asciinema recording with English and Japanese captions"),
     ),
     "timeline": (".svg", said("with --replay: write the timeline")),
 }
@@ -40,7 +40,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """What is told, how fast, and where."""
     add = parser.add_argument
     parser.usage = said("{command} [SCENARIO] [--replay RUN] [options]", command=parser.prog)
-    add("scenario", nargs="?", help=said("a scenario by its id, which runs in a lab; without one, all are listed"))
+    add("scenario", nargs="?", help=said("ID of a scenario to run in a lab; omit it to list them"))
     add(
         "--replay",
         metavar="RUN",
@@ -65,7 +65,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Tell it. The exit status of a live demo is that of its drill; a replay has judged nothing."""
     files = _files(arguments)
     if arguments.auto is not None and not 0 <= arguments.auto <= LONGEST_PAUSE:
-        raise UsageProblem(said("--auto {seconds}: say 0 to 3600 seconds", seconds=arguments.auto))
+        raise UsageProblem(said("--auto {seconds}: expected 0 to 3600 seconds", seconds=arguments.auto))
     if arguments.replay == LIST or not (arguments.replay or arguments.scenario):
         print(*aligned(_recorded() if arguments.replay else _scenarios(settings.provider)), sep="\n")
         return ExitStatus.GOOD
@@ -90,10 +90,10 @@ def _files(arguments: argparse.Namespace) -> dict[str, Path]:
     files = {option: Path(name) for option in _WRITTEN if (name := getattr(arguments, option))}
     for option, file in files.items():
         if arguments.replay in (None, LIST):
-            raise UsageProblem(said("--{option} is of a run that is over: say --replay=RUN too", option=option))
+            raise UsageProblem(said("--{option} requires --replay=RUN", option=option))
         if file.suffix != (ending := _WRITTEN[option][0]):
             raise UsageProblem(
-                said("--{option} {file}: say a name that ends with {ending}", option=option, file=file, ending=ending)
+                said("--{option} {file}: the file name must end with {ending}", option=option, file=file, ending=ending)
             )
     return files
 
@@ -123,11 +123,11 @@ def _write(run_: RecordedRun, files: dict[str, Path]) -> None:
         texts |= {file.with_suffix(f".{each}.vtt"): cast.as_captions(pages[each], pages[language]) for each in pages}
     if file := files.get("timeline"):
         if not chronicle.looks:
-            raise UsageProblem(said("--timeline: nobody looked at the machines in that run"))
+            raise UsageProblem(said("--timeline: that run recorded no node states"))
         texts[file] = lanes.as_svg(chronicle, run_.title, language)
     for file, text in texts.items():
         if file.exists() and file.read_bytes() != text.encode(errors="replace"):
-            raise UsageProblem(said("{file} is there already, with something else in it", file=file))
+            raise UsageProblem(said("{file} already exists and has other contents", file=file))
     if file := files.get("lesson"):
         texts[file] = lesson.as_html(run_, pages[language], all_claims(), language)
         last_run.remove_documents(file.parent, (file.name,), "--lesson")
@@ -167,5 +167,5 @@ def _live(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if status not in (ExitStatus.GOOD, ExitStatus.INTERRUPTED):
         print(output.strip(), file=sys.stderr)
     if reel.pages:
-        print(localized(said("Once more, without a lab: swarmdrill demo --replay {reports}", reports=drill.reports)))
+        print(localized(said("To replay it without a lab: swarmdrill demo --replay {reports}", reports=drill.reports)))
     return shown or status

@@ -21,14 +21,14 @@ from swarmdrill.training import kept
 from swarmdrill.training.classroom import allowed, roster
 
 HELP = {
-    "challenge list": said("name the challenges"),
-    "challenge start NAME": said("put your lab into that trouble, on new machines"),
-    "brief": said("say again what the challenge asks for"),
+    "challenge list": said("list the challenges"),
+    "challenge start NAME": said("start that challenge on new nodes"),
+    "brief": said("show the task again"),
     "ssh manager1": said("open a shell on that machine; `exit` comes back here"),
-    "challenge check": said("say what is still wrong"),
-    "challenge hint": said("tell the next of three hints"),
+    "challenge check": said("show what is still wrong"),
+    "challenge hint": said("show the next of three hints"),
     "challenge explain | solve | reset": said("explain it, solve it for you, or start it again"),
-    "status | gameday | down": said("look at your lab, play a game day, or take your lab down"),
+    "status | gameday | down": said("show your lab's status, run a game day, or remove your lab"),
     "lang en | ja": said("choose the language"),
     "exit": said("log out; your lab stays"),
 }
@@ -100,7 +100,7 @@ class Desk:
 def run(arguments: argparse.Namespace, _: Settings) -> int:
     """Behind `--` stand the language and one line to carry out; with an empty line it asks for lines."""
     if len(arguments.command) != 2 or not places.seat():
-        raise UsageProblem(said("a desk is reached by a login: `swarmdrill class serve` prints them"))
+        raise UsageProblem(said("log in with one of the commands that `swarmdrill class serve` prints"))
     language, line = arguments.command
     # A server that runs under nohup or in the background hands down that these are ignored.
     signal.signal(signal.SIGHUP, signal.SIG_DFL)

@@ -16,13 +16,13 @@ from swarmdrill.fleet.remote.listed import listed
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Which scenarios; everything else is pytest's."""
-    parser.usage = said("{prog} [options] [FILE[::TEST] ...] [options of pytest]", prog=parser.prog)
+    parser.usage = said("{prog} [options] [FILE[::TEST] ...] [pytest options]", prog=parser.prog)
     parser.add_argument(
         "--scenario",
         metavar="ID",
         action="append",
         default=[],
-        help=said("run only this one, by its id; may be repeated"),
+        help=said("run only the scenario with this ID; may be repeated"),
     )
     parser.add_argument(
         "--quick",

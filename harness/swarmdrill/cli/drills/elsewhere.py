@@ -141,7 +141,7 @@ class Workers:
     def pytest_terminal_summary(self) -> None:
         """A run can be green without some of its hosts: say so where everybody reads."""
         for name, why in self.given_up.items():
-            self._say(said("host {host} was given up: {why}", host=name, why=why))
+            self._say(said("host {host} was dropped: {why}", host=name, why=why))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """What no worker was left for did not run, so it is no good run, although nothing failed."""
@@ -150,7 +150,7 @@ class Workers:
         if self._died and (left or session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED):
             if session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
                 session.exitstatus = pytest.ExitCode.INTERNAL_ERROR
-            self._say(said("workers died, and {number} scenarios were not drilled", number=left))
+            self._say(said("worker processes died, so {number} scenarios did not run", number=left))
 
     @pytest.hookimpl(optionalhook=True)
     def pytest_testnodedown(self, node: Any, error: object) -> None:
@@ -178,13 +178,17 @@ class Workers:
         if name not in self._unfit:
             self._unfit.add(name)
             self.given_up[name] = why
-            self._say(said("host {host} can drill no more: {why}: what it was at begins again", host=name, why=why))
+            self._say(
+                said(
+                    "host {host} cannot continue: {why}; its unfinished scenarios will be restarted", host=name, why=why
+                )
+            )
 
     def _lose(self, name: str, group: Any) -> None:
         """Say that a host is gone, and forget its gateways: nobody is there to end them, and execnet would wait."""
         self._lost.add(name)
         self.given_up.setdefault(name, said("it stopped answering"))
-        self._say(said("host {host} is gone: what it was at begins again on others", host=name))
+        self._say(said("host {host} was lost; its unfinished scenarios will be restarted on other hosts", host=name))
         for gone in [each for each in group if name in (each.id, each.spec.via)]:
             group._unregister(gone)
             group._gateways_to_join.remove(gone)
@@ -247,7 +251,7 @@ class Workers:
             return False
         if (node, nodeid) in self._ended:
             return False
-        self._say(said("{scenario} begins again", scenario=nodeid.rpartition("::")[2]))
+        self._say(said("restarting {scenario}", scenario=nodeid.rpartition("::")[2]))
         assert self._config is not None
         reporting: Any = self._config.pluginmanager.get_plugin(REPORTING)
         reporting.forget(node, nodeid)

@@ -48,7 +48,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return _told(stored(places.at_home(arguments.debrief)), language)
     minutes: float = arguments.minutes
     if not 0 < minutes < math.inf:
-        raise UsageProblem(said("--minutes {minutes}: say how long it lasts", minutes=minutes))
+        raise UsageProblem(said("--minutes {minutes}: expected a positive number", minutes=minutes))
     seed = random.randrange(MOST_SEED) if arguments.seed is None else arguments.seed
     hidden = gameday.drawn(seed, minutes)
     shape = read(hidden.challenge).lab.shape(settings)
@@ -56,7 +56,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     resources.require_scratch()
     lab, clock = default_lab(), Clock(settings.timeout_scale)
     if lab.kept:
-        raise UsageProblem(said("a lab is up here: `swarmdrill down` takes it down"))
+        raise UsageProblem(said("a lab is already running: remove it with `swarmdrill down`"))
     registry.for_lab(lab, shape).require()
     reap(settings)
     directory = settings.reports_dir / "gameday" / places.seat() / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
@@ -66,15 +66,17 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
             begun = gameday.ready(cluster, lab, hidden)
             # From here on, the output would tell the player at this terminal what breaks.
             hush()
-            enter = said("the team enters with `swarmdrill ssh manager1`; what it types there is kept for the debrief")
+            enter = said("log in with `swarmdrill ssh manager1`; commands are recorded for the debrief")
             _say(enter, language)
             gameday.play(cluster, lab, begun, hidden, minutes, _tick)
         finally:
             cluster.close()
             removal.take_down(lab, clock)
     print()
-    again = said("the same again: swarmdrill gameday --seed={seed} --minutes={minutes:g}", seed=seed, minutes=minutes)
-    retold = said("this debrief again: swarmdrill gameday --debrief={directory}", directory=directory)
+    again = said(
+        "to repeat this game day: swarmdrill gameday --seed={seed} --minutes={minutes:g}", seed=seed, minutes=minutes
+    )
+    retold = said("to show this debrief again: swarmdrill gameday --debrief={directory}", directory=directory)
     return _told(stored(directory), language, again, retold)
 
 
@@ -114,22 +116,25 @@ def _debrief(day: GameDay, title: str, explain: str, language: str) -> None:
     for at, what in day.told():
         print(redact(f"{time.strftime('%H:%M:%S', time.localtime(at))}  {translated(what, language)}"))
     if day.trouble:
-        _say(said("the lab broke, so this day says nothing of the team"), language)
+        _say(said("the lab broke, so the team's response cannot be judged"), language)
         return
     print(f"\n{title}\n")
     if day.broke is None:
-        _say(as_message(Happened.GIVEN_UP) if day.given_up else said("the time was up before it broke"), language)
+        _say(
+            as_message(Happened.GIVEN_UP) if day.given_up else said("the game day ended before the fault occurred"),
+            language,
+        )
         return
     if day.unread:
-        _say(said("what was typed on {machines} is not known", machines=day.unread), language)
+        _say(said("the command history of {machines} is unavailable", machines=day.unread), language)
     if noticed := day.noticed:
         _say(said("noticed after {seconds:.0f} s: {line}", seconds=noticed.at - day.broke, line=noticed.line), language)
     elif not day.unread:
-        _say(said("nobody looked"), language)
+        _say(said("nobody investigated"), language)
     for line in day.of_users():
         _say(line, language)
     if day.mended:
-        _say(said("mended after {seconds:.0f} s", seconds=day.mended - day.broke), language)
+        _say(said("repaired after {seconds:.0f} s", seconds=day.mended - day.broke), language)
     elif day.wrong:
         _say(said("not mended"), language)
         for machine, what in day.wrong:
@@ -137,5 +142,5 @@ def _debrief(day: GameDay, title: str, explain: str, language: str) -> None:
     elif day.given_up:
         _say(as_message(Happened.GIVEN_UP), language)
     else:
-        _say(said("undecided: when the time was up, the swarm may have been healing by itself"), language)
+        _say(said("undecided: the swarm may still have been recovering when time ran out"), language)
     print(f"\n{explain}\n")

@@ -76,7 +76,7 @@ class LiveDrill:
         if self._ssh_config is None or not self._ssh_config.exists():
             return said("{machine} cannot be reached", machine=machine)
         programs.on_this_terminal(["ssh", "-F", str(self._ssh_config), machine])
-        return said("A shell was open: what follows can be due to what was typed there.")
+        return said("A shell was opened, so the following results may be affected by its commands.")
 
     def close(self) -> tuple[ExitStatus, str]:
         """End the drill if it goes on, and wait until its lab is gone; return how it ended, and what pytest said."""

@@ -38,16 +38,16 @@ class DrillOrder:
 def ordered(settings: Settings, given: Sequence[str], wanted: Mapping[str, str], named: Sequence[Path]) -> DrillOrder:
     """What the workers are told. Raises UsageProblem where it is about what only this host has."""
     if named:
-        raise UsageProblem(
-            said("{path} is not on the other hosts, which drill swarmdrill's own scenarios", path=named[0])
-        )
+        raise UsageProblem(said("{path} is not on the remote hosts, which run only built-in scenarios", path=named[0]))
     values = {option.name: text for option, text in arguments.typed(settings).items()}
     refused = [settings.origin[name] for name in _REFUSED if name in values]
     refused += [word for word in given if word.startswith(("-n", "--numprocesses", "--alluredir"))]
     if refused:
-        raise UsageProblem(said("{option} cannot be used with other hosts", option=refused[0]))
+        raise UsageProblem(said("{option} cannot be used with remote hosts", option=refused[0]))
     if settings.profile and wanted:
-        raise UsageProblem(said("--scenario cannot be used with --profile on other hosts: name it in the profile"))
+        raise UsageProblem(
+            said("--scenario cannot be combined with --profile on remote hosts: list the scenario in the profile")
+        )
     if settings.profile:
         # The hosts have no such file; whether enough ran is seen here.
         origin, ids = settings.origin["profile"], read_profile(settings.profile).scenarios
@@ -60,4 +60,4 @@ def require_no_fixtures(told: Sequence[str]) -> None:
     for word in told:
         name, _, file = word.partition("=")
         if name == "swarmdrill_conftest":
-            raise UsageProblem(said("{path} has a procedure or a stack, which other hosts have not", path=file))
+            raise UsageProblem(said("{path} defines a procedure or a stack, which remote hosts cannot use", path=file))

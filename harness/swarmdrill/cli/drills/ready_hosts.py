@@ -37,7 +37,7 @@ def gateways(hosts: Sequence[ReadyHost]) -> Iterator[str]:
 
 def get_ready(hosts: Sequence[RemoteHost], order: DrillOrder) -> list[ReadyHost]:
     """Have each host checked, cleaned of dead runs, and its images built. Raises UsageProblem or LabBroken."""
-    with trace.phase("get {hosts:,} ready", hosts=[host.name for host in hosts]):
+    with trace.phase("prepare {hosts:,}", hosts=[host.name for host in hosts]):
         return list(preparing.on_each(hosts, partial(_get_one_ready, order)).values())
 
 
@@ -59,7 +59,9 @@ def _get_one_ready(order: DrillOrder, host: RemoteHost) -> ReadyHost:
         case _:
             shell.require_silence(host)
             raise UsageProblem(
-                said("host {host} has another swarmdrill, or none: run `swarmdrill hosts setup`", host=host.name)
+                said(
+                    "host {host} does not have this version of swarmdrill: run `swarmdrill hosts setup`", host=host.name
+                )
             )
     told = preparing.ready(host, order.settings, *([f"--clusters={host.clusters}"] if host.clusters else []))
     found = json.loads(told.splitlines()[-1])

@@ -19,7 +19,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Where to, and with which engines."""
     where = said("the file to write (default swarmdrill.bundle)")
     parser.add_argument("file", nargs="?", default="swarmdrill.bundle", metavar="FILE", help=where)
-    more = said("pack the image of this version of Docker too; may be repeated")
+    more = said("also include the node image for this Docker version; may be repeated")
     parser.add_argument("--also", action="append", default=[], metavar="ENGINE", help=more)
 
 
@@ -27,18 +27,18 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     """Write it, and say how it is used."""
     language, file = chosen(arguments.lang), places.at_home(arguments.file)
     if settings.provider != "docker":
-        raise UsageProblem(said("a bundle is for machines that are containers: use --provider=docker"))
+        raise UsageProblem(said("bundles support only container nodes: use --provider=docker"))
     if file.exists() or not file.parent.is_dir() or not os.access(file.parent, os.W_OK):
-        raise UsageProblem(said("{file}: name a new file in a directory that you may write to", file=file))
+        raise UsageProblem(said("{file}: specify a new file in a writable directory", file=file))
     engines = [releases.release(name) for name in dict.fromkeys((settings.engine, *arguments.also))]
     if own := [each.name for each in engines if each not in releases.releases().values()]:
-        raise UsageProblem(said("a bundle takes only engines that come with swarmdrill, not {names:,}", names=own))
+        raise UsageProblem(said("a bundle can include only built-in Docker versions, not {names:,}", names=own))
     registry.asked_for(settings).require()
     announce()
     lines = (
         *bundling.make(file, engines, hosts.asked_for(settings)),
         said(
-            "{file} has {size:.0f} MB, SHA-256 {digest}",
+            "{file}: {size:.0f} MB, SHA-256 {digest}",
             file=file,
             size=file.stat().st_size / 1e6,
             digest=contents.digest_of(file),

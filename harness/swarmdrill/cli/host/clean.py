@@ -55,7 +55,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         print(
             localized(
                 said(
-                    "the node images, the engine and {state} stay: what was left alone may need them",
+                    "kept the node images, the engine and {state}, because the skipped items may need them",
                     state=places.state(),
                 )
             ),
@@ -75,8 +75,8 @@ def _remove_built(host: Host) -> bool:
             print(
                 localized(
                     said(
-                        "the engine at {engine} does not answer: what was made on it stays; where it comes back, "
-                        "`swarmdrill clean --docker-host={engine}` removes that",
+                        "the engine at {engine} does not answer, so its resources remain; once it is back, run "
+                        "`swarmdrill clean --docker-host={engine}`",
                         engine=other.engine,
                     )
                 ),
@@ -86,7 +86,7 @@ def _remove_built(host: Host) -> bool:
     if host_engine.started_by_us():
         _stop_engine()
     if libvirt.started_by_us():
-        with trace.phase("stop the libvirt that set-up started"):
+        with trace.phase("stop the libvirt daemon that setup started"):
             libvirt.stop()
     with removal.removing():
         left = state_removal.remove()
@@ -98,8 +98,8 @@ def _remove_built(host: Host) -> bool:
         print(
             localized(
                 said(
-                    "{usual} stays: the state is kept in {state}; `swarmdrill clean --state-dir={state_name}` "
-                    "cleans it",
+                    "kept {usual}, because the work directory is {state}; remove it with `swarmdrill clean "
+                    "--state-dir={state_name}`",
                     usual=usual,
                     state=places.state(),
                     state_name=places.STATE_NAME,
@@ -116,12 +116,15 @@ def _stop_engine() -> None:
     if not engine.ask(own).error and (running := engine.containers(own)):
         print(
             localized(
-                said("left alone: the Docker Engine that set-up started runs containers: {running:,}", running=running)
+                said(
+                    "left alone: the Docker Engine that setup started has running containers: {running:,}",
+                    running=running,
+                )
             ),
             file=sys.stderr,
         )
         return
-    with trace.phase("stop the Docker Engine that set-up started"):
+    with trace.phase("stop the Docker Engine that setup started"):
         host_engine.stop()
 
 

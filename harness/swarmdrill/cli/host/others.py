@@ -17,7 +17,10 @@ from swarmdrill.report.console import Console
 def add_hosts(parser: argparse.ArgumentParser) -> None:
     """How the hosts are named, here and for `drill`."""
     parser.add_argument(
-        "--hosts", metavar="FILE", type=places.at_home, help=said("the file of the hosts: see docs/many-runs.md")
+        "--hosts",
+        metavar="FILE",
+        type=places.at_home,
+        help=said("TOML file that lists the hosts; see docs/many-runs.md"),
     )
     parser.add_argument(
         "--host", metavar="ADDRESS", action="append", default=[], help=said("additional SSH host: user@host")
@@ -39,7 +42,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     trace.TRACE.subscribe(Console(sys.stdout))
     hosts = listed(arguments.hosts, arguments.host)
     if not hosts:
-        raise UsageProblem(said("say which hosts: --host user@host, or --hosts FILE"))
+        raise UsageProblem(said("specify the hosts with --host user@host or --hosts FILE"))
     match arguments.action:
         case "setup":
             preparing.set_up(hosts, settings)

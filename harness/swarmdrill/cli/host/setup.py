@@ -16,7 +16,7 @@ from swarmdrill.setup.requirements import Requirement
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """The options that only this verb has."""
-    parser.add_argument("--check", action="store_true", help=said("change nothing; only say what is missing"))
+    parser.add_argument("--check", action="store_true", help=said("list what is missing without changing anything"))
     parser.add_argument("--bundle", metavar="FILE", help=said("install from this bundle, without network access"))
 
 
@@ -31,7 +31,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 def _from_bundle(file: Path, settings: Settings) -> list[Requirement]:
     """Raises UsageProblem unless a lab would boot from it: a missing image would be built, which takes a network."""
     if settings.provider != "docker":
-        raise UsageProblem(said("a bundle is for machines that are containers: use --provider=docker"))
+        raise UsageProblem(said("bundles support only container nodes: use --provider=docker"))
     index, known = contents.checked(file), releases.releases()
     if any(name not in known or image.tag(known[name]) != tag for name, tag in index.images.items()):
         raise contents.of_another_version(file)

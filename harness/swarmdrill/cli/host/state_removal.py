@@ -76,7 +76,7 @@ def remove() -> list[Message]:
     if not state.is_dir():
         return []
     if contents(state) and not is_state(state):
-        return [_stays(state, said("swarmdrill did not make it"))]
+        return [_stays(state, said("swarmdrill did not create it"))]
     marks = [*([state / GIT_IGNORE] if is_hidden_from_git(state) else []), state / STATE_MARK]
     left = [line for path in contents(state) if path not in (*marks, state / KEYS) for line in _removed(path)]
     if not left and not (state / KEYS).exists():
@@ -93,7 +93,7 @@ def keys_that_stay() -> Message | None:
     keys = places.state() / KEYS
     if not keys.exists():
         return None
-    return said("{keys} stays: certificates that it signed need it; `rm -r {keys}` removes it", keys=keys)
+    return said("kept {keys}, which is needed to verify your certificates; remove it with `rm -r {keys}`", keys=keys)
 
 
 def _removed(path: Path) -> Iterator[Message]:
@@ -101,7 +101,7 @@ def _removed(path: Path) -> Iterator[Message]:
     directory = path.name in DIRECTORIES
     try:
         if not directory and not FILES.fullmatch(path.name):
-            yield _stays(path, said("swarmdrill does not make that"))
+            yield _stays(path, said("it is not one of swarmdrill's files"))
         elif reason := _doubt(path, directory=directory) or (_used if directory else _locked)(path):
             yield _stays(path, reason)
         elif directory:
@@ -118,7 +118,7 @@ def _emptied(directory: Path) -> Iterator[Message]:
     # The number of the labs goes last: it proves what else is there.
     for path in sorted(directory.iterdir(), key=lambda path: (path.name == NUMBER, path)):
         if not re.fullmatch(DIRECTORIES[directory.name], path.name):
-            reason: Message | None = said("swarmdrill does not make that")
+            reason: Message | None = said("it is not one of swarmdrill's files")
         else:
             reason = _doubt(path, directory=path.is_dir()) or _used_below(path)
         if reason:
@@ -139,9 +139,9 @@ def _doubt(path: Path, *, directory: bool) -> Message | None:
     if stat.S_ISLNK(found.st_mode):
         return None if link else said("it is a link")
     if link:
-        return said("it is no link, as swarmdrill makes it")
+        return said("it is not the link that swarmdrill creates")
     if not (stat.S_ISDIR if directory else stat.S_ISREG)(found.st_mode):
-        return said("swarmdrill does not make that")
+        return said("it is not one of swarmdrill's files")
     return said("something is mounted below it") if directory and mounted_below(path) else None
 
 
@@ -153,7 +153,7 @@ def _locked(path: Path) -> Message | None:
 def _used(directory: Path) -> Message | None:
     """Why all of the directory has to stay; None when it need not."""
     if running := daemon.running(directory):
-        return said("process {process} is recorded there and runs", process=running)
+        return said("its process {process} is still running", process=running)
     if directory.name == "building":
         try:
             with locks.turn(directory, said("nobody else builds an image or a box"), timeout=0):
@@ -172,7 +172,7 @@ def _used_below(path: Path) -> Message | None:
     if path.parent.name != "bench":
         return None
     if not (path / ".git").is_file():
-        return said("it is no checkout that the bench made")
+        return said("it is not a benchmark checkout")
     state = path / places.STATE_NAME
     labs = [lab for lab in (state / LABS).glob("*") if lab.is_dir()]
     if labs or any(daemon.running(state / name) for name in ("engine", "hypervisor")):

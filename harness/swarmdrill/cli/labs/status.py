@@ -24,7 +24,7 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     reap(settings)
     labs = [lab for lab in own_labs() if lab.ssh_config.exists()]
     if not labs:
-        print(localized(said("no lab is up here; `swarmdrill up` boots one")))
+        print(localized(said("no lab is running; start one with `swarmdrill up`")))
     # Every lab is shown, also when another one is only booting or ending and cannot be asked.
     found = {_show(lab, Clock(settings.timeout_scale)) for lab in labs}
     return next((each for each in (ExitStatus.FAILED, ExitStatus.LAB_BROKE) if each in found), ExitStatus.GOOD)
@@ -58,7 +58,7 @@ def _show(lab: Lab, clock: Clock) -> ExitStatus:
         finally:
             cluster.close()
     except (LabBroken, UsageProblem) as problem:
-        print(redact(localized(said("  lab {name} cannot be asked: {problem}", name=name, problem=problem))))
+        print(redact(localized(said("  lab {name} cannot be queried: {problem}", name=name, problem=problem))))
         return ExitStatus.LAB_BROKE
     for view in views:
         print(f"  {localized(view.describe())}")

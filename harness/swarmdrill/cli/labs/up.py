@@ -23,4 +23,4 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     with lab.lock():
         boot.boot(lab, settings, clock).close()
         lab.keep()
-    print(localized(said("look: swarmdrill status    enter: swarmdrill ssh manager1    end: swarmdrill down")))
+    print(localized(said("status: swarmdrill status    log in: swarmdrill ssh manager1    end: swarmdrill down")))

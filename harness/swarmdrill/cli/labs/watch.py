@@ -38,7 +38,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Show it until a key ends that; without a terminal, say what happens, a line each, until the lab is gone."""
     language, every = chosen(arguments.lang), arguments.every
     if not every > 0:
-        raise UsageProblem(said("--every {seconds}: say how many seconds", seconds=every))
+        raise UsageProblem(said("--every {seconds}: expected a positive number of seconds", seconds=every))
     lab = running_lab()
     if arguments.serve is not None:
         lab.plan()  # or say now that there is none

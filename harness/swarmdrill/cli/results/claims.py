@@ -39,10 +39,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--docs",
         action="store_true",
-        help=said(
-            "also rewrite what this project says of docs/results alone: docs/claims.md, docs/track-record.md, "
-            "and how long scenarios take"
-        ),
+        help=said("also regenerate the project's claims summary and scenario durations from docs/results"),
     )
 
 
@@ -59,9 +56,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         _write(out / "claims.json", json.as_json(matrix)),
     ]
     if arguments.docs and settings.claims is not None:
-        raise UsageProblem(said("--docs: that documentation is about swarmdrill's claims alone; leave --claims out"))
+        raise UsageProblem(said("--docs covers only the built-in claims: remove --claims"))
     if arguments.docs and places.CHECKOUT is None:
-        raise UsageProblem(said("--docs: only a checkout of swarmdrill has that documentation"))
+        raise UsageProblem(said("--docs works only in a checkout of swarmdrill"))
     if arguments.docs:
         kept = collect([store.KEPT])
         written += [
@@ -71,7 +68,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
             _write(shares.KNOWN, shares.as_json(todays_records(kept.ledger))),
         ]
     if settings.procedure != PROCEDURES[0]:
-        print(localized(said("of what was drilled with the procedure {procedure}", procedure=settings.procedure)))
+        print(localized(said("results for the procedure {procedure}", procedure=settings.procedure)))
     if left_out := runs.left_out(matrix.ledger, matrix.procedure):
         print(localized(said("left out: {left_out}", left_out=left_out)))
     _say(matrix)
@@ -89,7 +86,7 @@ def _say(matrix: Matrix) -> None:
     """What it comes down to, on the terminal."""
     stored = amount(len(matrix.ledger), "stored run")
     if len(matrix.runs) != len(matrix.ledger):
-        stored = said("{stored}, {runs} with evidence of today", stored=stored, runs=len(matrix.runs))
+        stored = said("{stored}, {runs} with current evidence", stored=stored, runs=len(matrix.runs))
     print(localized(stored))
     for kind, heading in words.HEADINGS.items():
         rows = matrix.of_kind(kind)
@@ -99,4 +96,4 @@ def _say(matrix: Matrix) -> None:
         if where:
             print(localized(said("unexpected: {id} on {where:;}", id=row.claim.id, where=where)))
     if matrix.strays:
-        print(localized(said("left out, in no registry: {strays:,}", strays=matrix.strays)), file=sys.stderr)
+        print(localized(said("unregistered claims, left out: {strays:,}", strays=matrix.strays)), file=sys.stderr)

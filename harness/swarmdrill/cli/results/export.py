@@ -30,7 +30,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         for failure in parts.failures_before_the_kill(killed):
             print(localized(failure))
         raise UsageProblem(
-            said("run {name} has not ended, or was killed: its files may hold secrets", name=killed.stored.run.id)
+            said(
+                "run {name} is still running or was killed, so its files may contain secrets", name=killed.stored.run.id
+            )
         )
     statuses = archives.DRILLED if arguments.all else archives.BAD
     runs = archives.last_runs(reports, settings.stored_runs)
@@ -45,7 +47,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         print(
             localized(
                 said(
-                    "run {names:,}: no scenario failed or broke; --all takes all that ran",
+                    "run {names:,}: no scenario failed or broke; use --all to export those that passed",
                     names=(stored.run.id for stored in runs),
                 )
             )

@@ -41,9 +41,9 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     """Write the page and the JSON, and say what the newest run found otherwise."""
     directories: list[Path] = arguments.results or [settings.stored_runs]
     if missing := [directory for directory in directories if not directory.is_dir()]:
-        raise UsageProblem(said("{missing}: there is no such directory of stored runs", missing=missing[0]))
+        raise UsageProblem(said("{missing}: results directory not found", missing=missing[0]))
     if arguments.last < 1:
-        raise UsageProblem(said("--last {last}: at least one run", last=arguments.last))
+        raise UsageProblem(said("--last {last}: expected 1 or more", last=arguments.last))
     out: Path = arguments.out or settings.reports_dir / "history"
     last_run.require_history(out, html.TITLE)
     file = settings.state_dir / "history.sqlite"

@@ -23,7 +23,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="DIR",
         nargs="+",
         type=places.at_home,
-        help=said("the reports directory of a shard, one for each"),
+        help=said("the reports directory of each shard"),
     )
     # Less than a day, so that last night's shards do not pass for tonight's.
     parser.add_argument(

@@ -18,7 +18,7 @@ _OUTPUT_LINES = 10
 _MISSING = (
     "{path} is missing",
     "it has no log ({folder})",
-    "{file} was cut off, and its log with it",
+    "{file} is truncated, so the log is incomplete",
     "the entries {first} to {last} are missing",
 )
 # Ups and downs, and reads, of each machine's engine: seconds since the epoch, and a word (`on_machines/watch-engine`).
@@ -58,11 +58,11 @@ def of_engines(watched: Watched, managers: Sequence[str], began: float, ended: f
     for name in managers:
         hot = [at for at, word in watched.get(name, ()) if word == "hot" and began <= at <= ended]
         if hot:
-            text = said("docker ran on {machine} while its state directory was read", machine=name)
+            text = said("Docker was running on {machine} while its state directory was read", machine=name)
             yield Reason(Cause.HOT_COPY, text, name)
     least = len(managers) // 2 + 1
     if (fewest := _fewest(watched, managers, began, ended)) < least:
-        text = said("at one moment {number} of {all} managers ran", number=fewest, all=len(managers))
+        text = said("at one point {number} of {all} managers were running", number=fewest, all=len(managers))
         yield Reason(Cause.QUORUM_LOST, text)
 
 
@@ -78,7 +78,9 @@ def of_restarts(watched: Watched, managers: Sequence[str], began: float) -> Iter
         return
     at, earliest = min(starts)
     if late := [name for name in managers if name != earliest and _ran(watched.get(name, ()), at)]:
-        text = said("docker was started on {machine} while it still ran on {others:,}", machine=earliest, others=late)
+        text = said(
+            "Docker was started on {machine} while it was still running on {others:,}", machine=earliest, others=late
+        )
         yield Reason(Cause.NEWER_STILL_RAN, text)
 
 
@@ -93,7 +95,8 @@ def of_starts(started_on: Mapping[str, StartPosition]) -> Iterator[Reason]:
     behind = [name for name, position in started_on.items() if position.last_index < most.commit]
     if len(behind) > len(started_on) // 2:
         text = said(
-            "{machine}'s copy has {more} committed entries, those of {others:,} fewer: they are of different moments",
+            "the backups are inconsistent: {machine}'s has {more} committed entries, and those of {others:,} have "
+            "fewer",
             machine=ahead,
             more=most.commit,
             others=behind,
@@ -114,7 +117,9 @@ def copied_hot(found: Mapping[str, LookedInto], watched: Watched, began: float, 
     for name, looked in found.items():
         cold = any(word == "cold" and began <= at <= ended for at, word in watched.get(name, ()))
         if not cold and any(state.hot for state in looked.states):
-            yield Reason(Cause.HOT_COPY, said("what {machine} kept was copied while docker ran", machine=name), name)
+            yield Reason(
+                Cause.HOT_COPY, said("{machine}'s backup was copied while Docker was running", machine=name), name
+            )
 
 
 def _fewest(watched: Watched, managers: Sequence[str], began: float, ended: float) -> int:
@@ -143,13 +148,14 @@ def of_copies(copies: Mapping[str, Copy], *, state_expected: bool) -> Iterator[R
     new = [file for copy in copies.values() for file in copy.new]
     size = sum(file.size for file in new)
     if not files:
-        yield Reason(Cause.NOTHING_BACKED_UP, said("nothing lies where backups are kept"))
+        yield Reason(Cause.NOTHING_BACKED_UP, said("no files were found under the `keep` paths"))
     elif not new:
         newest = max(files, key=lambda file: file.changed)
-        yield Reason(Cause.STALE_BACKUP, said("the newest is {file}, of an earlier run", file=newest.path))
+        yield Reason(Cause.STALE_BACKUP, said("the newest file, {file}, is from an earlier run", file=newest.path))
     elif size == 0 or (state_expected and size < LEAST_BYTES):
         yield Reason(
-            Cause.NOTHING_BACKED_UP, said("all that is new has {size} bytes: {files}", size=size, files=_names(new))
+            Cause.NOTHING_BACKED_UP,
+            said("the new files total only {size} bytes: {files}", size=size, files=_names(new)),
         )
 
 

@@ -138,7 +138,7 @@ def look_into(copy: Copy) -> LookedInto:
     states: list[Inspection] = []
     cut_off: list[Message] = []
     with (
-        trace.step("look into what {machine} kept", machine=copy.machine),
+        trace.step("inspect {machine}'s backup", machine=copy.machine),
         # The archives have keys. In the lab's directory they are removed with the lab, also after a kill.
         TemporaryDirectory(dir=copy.archive.parent) as scratch,
     ):

@@ -19,7 +19,7 @@ SIGNS = {
     "broken": "!",
     "skipped": said("\N{EN DASH}"),
 }
-TITLE = said("swarmdrill: what each run found")
+TITLE = said("swarmdrill: run history")
 
 
 def as_html(grid: Grid) -> str:

@@ -51,7 +51,7 @@ class NodeImages:
                 continue
             file = self._saved(tag, architecture, host)
             if not _has(host, tag):  # else it has just built it
-                with trace.phase("bring {image} to {host}", image=tag, host=host.name):
+                with trace.phase("copy {image} to {host}", image=tag, host=host.name):
                     shell.call(host, _docker(host, "load", "--quiet"), timeout=COPY_SECONDS, stdin=file)
 
     def _saved(self, tag: str, architecture: str, host: RemoteHost) -> Path:

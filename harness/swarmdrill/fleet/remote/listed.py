@@ -63,10 +63,10 @@ def listed(file: Path | None, addresses: Iterable[str]) -> tuple[RemoteHost, ...
     found += [RemoteHost(_name(address), (address,)) for address in addresses]
     if workers := [host.name for host in found if re.fullmatch(WORKER, host.name)]:
         raise UsageProblem(
-            said("host {name} is called as a worker is: give it another name in a file", name=workers[0])
+            said("host name {name} is reserved for pytest workers: rename it in a --hosts file", name=workers[0])
         )
     if twice := [name for name, number in Counter(host.name for host in found).items() if number > 1]:
-        raise UsageProblem(said("host {name} is named twice: give both a name in a file", name=twice[0]))
+        raise UsageProblem(said("duplicate host {name}: give each a unique name in a --hosts file", name=twice[0]))
     return tuple(found)
 
 
@@ -93,5 +93,5 @@ def _name(address: str) -> str:
     """The host's own name in `user@host.domain`. Raises UsageProblem where it is none."""
     name = address.rpartition("@")[2]
     if not re.search(NAME, name):
-        raise UsageProblem(said("'{address}' is no address of a host; say user@host", address=address))
+        raise UsageProblem(said("invalid host '{address}'; expected user@host", address=address))
     return name

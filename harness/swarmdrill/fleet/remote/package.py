@@ -54,7 +54,7 @@ def wheel(directory: Path) -> Path:
     built = programs.run([*command, str(places.CHECKOUT)], timeout=BUILD_SECONDS)
     found = list(directory.glob("*.whl"))
     if not built.ok or not found:
-        raise LabBroken(said("the wheel for other hosts: {words}", words=quoted(built.stderr.strip())))
+        raise LabBroken(said("cannot build the wheel for remote hosts: {words}", words=quoted(built.stderr.strip())))
     return found[0]
 
 

@@ -71,7 +71,7 @@ def set_up(hosts: Sequence[RemoteHost], settings: Settings) -> None:
     with TemporaryDirectory(prefix="swarmdrill-") as temporary:
         wanted = Path(temporary) / "constraints.txt"
         wanted.write_text(package.constraints(), encoding="utf-8")
-        with trace.phase("pack this swarmdrill"):
+        with trace.phase("package swarmdrill"):
             wheel = package.wheel(Path(temporary))
         images = NodeImages(settings, Path(temporary), partial(_ready_for_one_lab, settings))
         on_each(hosts, lambda host: _set_one_up(host, wheel, wanted, images, settings))
@@ -99,7 +99,7 @@ def _set_one_up(host: RemoteHost, wheel: Path, constraints: Path, images: NodeIm
             # The version can be the same where the sources are not.
             both = f"{install} --constraint constraints.txt {packed} && {install} --no-deps --force-reinstall {packed}"
             shell.call(host, f"{within} && {both} && rm -f ./*.whl", timeout=INSTALL_SECONDS)
-    with trace.phase("set {host} up", host=host.name):
+    with trace.phase("set up {host}", host=host.name):
         command = f"{within} && venv/bin/swarmdrill setup {_settings(settings)}"
         ended = shell.run(host, command, timeout=SETUP_SECONDS)
         if not ended.ok:
@@ -107,7 +107,7 @@ def _set_one_up(host: RemoteHost, wheel: Path, constraints: Path, images: NodeIm
     if settings.provider == "docker":
         images.bring(host)
     # What else a first drill would have to do: build a box, try what containers may do, compile the scenarios.
-    with trace.phase("get {hosts:,} ready", hosts=[host.name]):
+    with trace.phase("prepare {hosts:,}", hosts=[host.name]):
         _ready_for_one_lab(settings, host)
         shell.call(host, f"{within} && venv/bin/swarmdrill drill {_settings(settings)} --collect-only -q")
 
@@ -128,19 +128,19 @@ def examine(host: RemoteHost, settings: Settings) -> Condition:
     within = shell.within(host)
     shell.require_silence(host)
     if not shell.run(host, f"{within} && test -x {PYTHON}").ok:
-        return Condition(said("swarmdrill is not there"))
+        return Condition(said("swarmdrill is not installed"))
     if shell.run(host, f"{within} && {DIGEST}").stdout.strip() != package.digest():
-        return Condition(said("it has another swarmdrill than this host"))
+        return Condition(said("it has a different version of swarmdrill"))
     doctor = f"{within} && venv/bin/swarmdrill doctor {_settings(settings)}"
     looked = shell.run(host, doctor, timeout=INSTALL_SECONDS)
-    return Condition(UNSAID if looked.ok else said("what drills need is not all there"), looked.stdout.strip())
+    return Condition(UNSAID if looked.ok else said("some requirements are missing"), looked.stdout.strip())
 
 
 def clean(host: RemoteHost) -> None:
     """Remove what swarmdrill made on the host, and its directory. Raises LabBroken where something had to stay."""
     within = shell.within(host)
     if not shell.run(host, f"{within} && test -e {MARKER}").ok:
-        trace.observe(said("{host} has nothing of swarmdrill's", host=host.name), UNSAID)
+        trace.observe(said("nothing to clean on {host}", host=host.name), UNSAID)
         return
     with trace.phase("clean {host}", host=host.name):
         shell.call(host, f"{within} && {UNUSED}")

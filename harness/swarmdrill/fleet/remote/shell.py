@@ -66,14 +66,14 @@ def _command(host: RemoteHost, script: str) -> list[str]:
 def require_silence(host: RemoteHost) -> None:
     """Raise HostFailed where its login prints something, which would be taken for a command's answer."""
     if noise := call(host, "true"):
-        words = said("its shell prints {words!r} at each login; let it do that on a terminal only", words=noise[:40])
+        words = said("its shell prints {words!r} at login; limit that output to interactive sessions", words=noise[:40])
         raise HostFailed(host, words)
 
 
 def last_words(ended: Ended) -> Message:
     """The last line of what a program said, in its errors where there are any."""
     lines = (ended.stderr.strip() or ended.stdout.strip()).splitlines()
-    return quoted(lines[-1]) if lines else said("exit status {status}, and not a word", status=str(ended.status))
+    return quoted(lines[-1]) if lines else said("exit status {status}, no output", status=str(ended.status))
 
 
 class HostFailed(LabBroken):

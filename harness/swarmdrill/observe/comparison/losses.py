@@ -205,7 +205,7 @@ def wait_named(engine: Engine, before: ClusterState, fields: Collection[str]) ->
     Raises ConditionNotMet with those that are not named after 30 s (scaled).
     """
     return engine.wait(
-        said("the loss of {fields:,} is named", fields=fields),
+        said("the loss of {fields:,} is detected", fields=fields),
         partial(_all_are_named, engine, before, fields),
         seconds=SETTLED_SECONDS,
     )
@@ -216,7 +216,7 @@ def _all_are_named(engine: Engine, before: ClusterState, fields: Collection[str]
     found = compared(before, state_of(engine))
     named = {field: [each for each in found if each.concerns(field)] for field in fields}
     if missing := [field for field, concerned in named.items() if not concerned]:
-        return NotYet(said("not named: {fields:,}", fields=missing))
+        return NotYet(said("not detected: {fields:,}", fields=missing))
     return Done(in_turn(concerned[0].shortly() for concerned in named.values()))
 
 

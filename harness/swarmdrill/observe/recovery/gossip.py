@@ -38,7 +38,7 @@ class Meeting:
     def after(self, began: float) -> Message:
         """One line, with the seconds since `began`."""
         return said(
-            "{seconds:6.1f} s {machine} meets {other}",
+            "{seconds:6.1f} s {machine} discovers {other}",
             seconds=self.time - began,
             machine=self.machine,
             other=self.other,
@@ -66,5 +66,7 @@ def delay_at_random(cluster: Cluster) -> Message:
     seconds = CHANCE.random() * REJOIN_SECONDS
     low = int(seconds) // RANGE_SECONDS * RANGE_SECONDS
     delay = said("{low} to {high} s", low=low, high=low + RANGE_SECONDS)
-    stays(said("a random delay against the workers' rejoin timer"), lambda: Done(delay), seconds=seconds)
+    stays(
+        said("wait a random time to vary the phase of the workers' rejoin timer"), lambda: Done(delay), seconds=seconds
+    )
     return delay

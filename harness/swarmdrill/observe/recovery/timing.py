@@ -116,12 +116,12 @@ class Recovery:
         if self.unended:
             return said("after {what}: not served; {unended}", what=self.after, unended=self.unended.describe())
         return said(
-            "after {what}: served after {seconds:.1f} s, of it {find} until every machine found each task ({first}); "
-            "the last two engines had met in the gossip cluster after {met}",
+            "after {what}: served after {seconds:.1f} s, including {find} for service discovery ({first}); the "
+            "gossip cluster converged after {met}",
             what=self.after,
             seconds=self.seconds,
             find=self.time_to_find,
-            first=said("at first {who}", who=self.at_first) if self.at_first else said("all did at once"),
+            first=said("at first {who}", who=self.at_first) if self.at_first else said("complete immediately"),
             met=self._met,
         )
 
@@ -169,7 +169,7 @@ class Recovery:
             seconds = int(time.time() - self._ended) // 10 * 10
             errors = listed_errors(self._cluster, self._service) if phase is RecoveryPhase.RUN else {}
             self.unended = Unended(phase, seconds, of_error(problem), errors)
-            trace.observe(said("a phase of the recovery that did not end"), self.unended.describe())
+            trace.observe(said("unfinished recovery phase"), self.unended.describe())
             return False
         whole = found if isinstance(found, Whole) else None
         if whole and phase is RecoveryPhase.FOUND:
@@ -203,7 +203,7 @@ class Recovery:
             return
         met = meetings(self._cluster, self._restarts.mark.since())
         lines = [meeting.after(self._began) for meeting in met]
-        trace.observe(said("how the machines met in the gossip cluster"), said("{lines:lines}", lines=lines))
+        trace.observe(said("gossip cluster joins"), said("{lines:lines}", lines=lines))
         if met:
             self._met = said("{seconds:.1f} s", seconds=met[-1].time - self._began)
 
@@ -253,7 +253,7 @@ def expect_networks(recovery: Recovery) -> None:
     """Say whether an engine could not make its networks again before somebody helped: a trouble, when there is one."""
     expect(
         ("libnetwork#1765",),
-        said("an engine cannot make the service's network again, since the interface is there already"),
+        said("Docker cannot recreate the service's network because the interface already exists"),
         holds=bool(recovery.freed) if recovery.is_ready else None,
         observed=recovery.describe(),
     )
@@ -268,7 +268,7 @@ def expect_served(claims: tuple[str, ...], recovery: Recovery) -> None:
     expect_networks(recovery)
     expect(
         claims,
-        said("in the end every machine finds each task of the service and gets an answer of it"),
+        said("eventually every node resolves and reaches each task of the service"),
         holds=recovery.is_served,
         observed=recovery.describe(),
     )

@@ -35,7 +35,7 @@ class Users:
         Raises EngineRefused when the engine refuses the network or the service, ConditionNotMet when a task does not
         run, is not found or does not answer in time, and LabBroken when a machine cannot be probed.
         """
-        with trace.phase("a service on every machine, which shows when users are served"):
+        with trace.phase("create a service on every node to measure availability"):
             service = Probed.create(cluster, "web", "mesh")
             service.wait_whole(cluster)
         return cls(cluster, service)

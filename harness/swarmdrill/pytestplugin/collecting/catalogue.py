@@ -20,7 +20,7 @@ def require_another(id_: str, place: str, file: Path) -> None:
     if (own := ids(directory).get(id_)) is not None:
         raise UsageProblem(
             said(
-                "{place}: scenario {id!r} is also swarmdrill's, in {own}: give it another id",
+                "{place}: scenario id {id!r} is taken by a built-in scenario in {own}: choose another",
                 place=place,
                 id=id_,
                 own=own,

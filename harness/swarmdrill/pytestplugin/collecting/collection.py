@@ -25,18 +25,18 @@ def pytest_pycollect_makeitem(collector: pytest.Collector, name: str, obj: objec
         return
     about = about_of_function(obj)
     if about is None:
-        raise refusal(f"{collector.nodeid}::{name}", said("use @scenario of swarmdrill.pytestplugin.markers"))
+        raise refusal(f"{collector.nodeid}::{name}", said("use @scenario from swarmdrill.pytestplugin.markers"))
     catalogue.require_another(about.id, about.place, collector.path)
     places = collector.config.stash.setdefault(_PLACES, {})
     here = (collector.nodeid, name)
     if places.setdefault(about.id, here) != here:
         other = "::".join(places[about.id])
         raise refusal(
-            about.place, said("scenario {id!r} is also {other}: give it another id", id=about.id, other=other)
+            about.place, said("scenario id {id!r} is already used by {other}: choose another", id=about.id, other=other)
         )
     for row in _rows(marks):
         if strange := [claim for claim in row.claims or () if claim not in about.claims]:
-            problem = said("claim {strange:,} is not among those of scenario {id!r}", strange=strange, id=about.id)
+            problem = said("claim {strange:,} is not declared by scenario {id!r}", strange=strange, id=about.id)
             raise refusal(row.place, problem)
 
 
@@ -76,7 +76,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         raise pytest.UsageError(
             localized(
                 said(
-                    "{option} {id!r}: there is none of that id among what was collected",
+                    "{option} {id!r}: no collected scenario has that id",
                     option=flag_of(config, SCENARIO),
                     id=missing[0],
                 )

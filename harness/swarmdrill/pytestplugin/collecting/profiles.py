@@ -27,7 +27,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         raise pytest.UsageError(
             localized(
                 said(
-                    "{origin} {file}: there is no scenario {missing:,} among what was collected",
+                    "{origin} {file}: scenario {missing:,} was not collected",
                     origin=settings_of(config).origin["profile"],
                     file=file,
                     missing=missing,

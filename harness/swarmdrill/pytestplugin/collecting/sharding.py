@@ -29,7 +29,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         raise pytest.UsageError(
             localized(
                 said(
-                    "{origin} {shard}: of {count} scenarios there are at most {count} parts",
+                    "{origin} {shard}: {count} scenarios can be split into at most {count} shards",
                     origin=settings_of(config).origin["shard"],
                     shard=str(shard),
                     count=len(items),

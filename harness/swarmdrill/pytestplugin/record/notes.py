@@ -143,7 +143,7 @@ def record_of(phases: Mapping[str, Any], collected: Callable[[str], str | None])
     call = phases.get("call")
     told = {
         **_UNSAID,
-        "reason": "" if call else str(said("no report says how it ended")),
+        "reason": "" if call else str(said("pytest reported no result")),
         **notes,
         "status": _status(phases),
         "seconds": round(call.duration, 3) if call else 0.0,

@@ -66,6 +66,6 @@ def _wait_for_room(directory: Path) -> None:
     while len(locks.places_in(directory)) >= cores and (busy := resources.busy(MEASURED_SECONDS)) > BUSY:
         waited = time.monotonic() - started
         if waited >= TOLD_SECONDS and not is_told:
-            why = said("programs wait for a processor, {share:.0%} of the time", share=busy)
-            trace.waiting(said("room for another scenario on this host"), why, waited)
+            why = said("processes are waiting for a CPU {share:.0%} of the time", share=busy)
+            trace.waiting(said("this host has capacity for another scenario"), why, waited)
             is_told = True

@@ -36,7 +36,7 @@ class Interrupted:
         """Called with each result before it is written."""
         if result.status == Status.PASSED and not self._ended:
             result.status = Status.BROKEN
-            result.statusDetails = StatusDetails(message="interrupted before its end: it says nothing of its claims")
+            result.statusDetails = StatusDetails(message="interrupted, so its claims were not judged")
 
 
 def mark_interrupted(config: pytest.Config) -> None:

@@ -122,7 +122,7 @@ def _run(generator: Path, results: Path, work: Path, history: Path | None, timeo
     except OSError as problem:
         raise failed(quoted(str(problem))) from problem
     if done.status is None:
-        raise failed(said("it was not done after {seconds:.0f} s", seconds=timeout))
+        raise failed(said("timed out after {seconds:.0f} s", seconds=timeout))
     printed = f"{done.stdout}\n{done.stderr}".strip()
     if not done.ok:
         raise failed(said("exit {status}", status=done.status), printed)

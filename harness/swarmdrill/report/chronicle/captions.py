@@ -33,7 +33,7 @@ def _done(scene: RunScene) -> Message | None:
 def _changed(scene: RunScene) -> Message | None:
     before, now = scene.before, scene.now
     if before.log and not now.log:
-        return said("has no log that can be read")
+        return said("has no readable log")
     if not now.state or now.state == before.state:
         return None
     leaders = leaders_of(scene.machines)
@@ -52,9 +52,9 @@ def _of_raft(scene: RunScene) -> Message | None:
     match scene.kind:
         case "start" if log:
             last, entries = end_of(log)
-            return said("starts with {entries} entries, the last one of term {term}", entries=entries, term=last)
+            return said("starts with {entries} entries, the last in term {term}", entries=entries, term=last)
         case "ignored":
-            return said("ignores that {other} asks for its vote", other=other)
+            return said("ignores {other}'s vote request", other=other)
     return election_told(scene.kind, term, other)
 
 
@@ -66,16 +66,16 @@ def election_told(kind: str, term: int, other: str) -> Message | None:
         case "voted":
             return said("votes for {other} in term {term}", other=other, term=term)
         case "refused":
-            return said("refuses its vote to {other} in term {term}", other=other, term=term)
+            return said("refuses to vote for {other} in term {term}", other=other, term=term)
         case "leader":
-            return said("has a majority, and leads in term {term}", term=term)
+            return said("wins the election in term {term}", term=term)
         case "stepped_down":
-            return said("leads no more: no majority answers it")
+            return said("steps down after losing its majority")
         case "conflict":
-            return said("replaces entries of its own log by the leader's")
+            return said("overwrites entries in its log with the leader's")
     return None
 
 
 def probes_told(good: int, asked: int) -> Message:
     """How many of the tasks that listen on port 80 answer."""
-    return said("{good} of {asked} answer", good=good, asked=asked) if asked else said("none listens")
+    return said("{good} of {asked} answer", good=good, asked=asked) if asked else said("no task is listening")

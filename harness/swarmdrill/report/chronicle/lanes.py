@@ -104,7 +104,7 @@ class _Sheet:
 
         for left, right, state in self._runs(held):
             self._state(left, right, state)
-        self._end_row(said("the leader holds"), ROW)
+        self._end_row(said("leader's state"), ROW)
 
     def machine(self, name: str) -> None:
         """Marks, below them its state, and below that its engine."""

@@ -58,7 +58,7 @@ def _entries(log: SeenLog, top: int, scale: float, say: Callable[[Message], str]
         last, before = following - 1, max(first - 1, 0)
         whole = said("term {term}: {first} to {last}", term=term, first=first, last=last)
         labels = (
-            (whole, said("term {term}", term=term)) if first else (said("at its start: up to term {term}", term=term),)
+            (whole, said("term {term}", term=term)) if first else (said("at startup: up to term {term}", term=term),)
         )
         style = "follower" if term % 2 else "runs"
         yield DrawnBox(LOG + before * scale, top, (last - before) * scale, HIGH, style, (*map(say, labels), str(term)))

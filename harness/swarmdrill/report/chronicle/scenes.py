@@ -157,7 +157,7 @@ class Chronicle:
             names = [name for name, _ in sorted(objects, key=lambda each: (times[each], each))]
             first, more = names[:NAMED_OBJECTS], len(names) - NAMED_OBJECTS
             if (alike := by_names.setdefault(frozenset(names), letter)) != letter:
-                told[letter] = said("the names of {letter}, but changed or made anew", letter=alike)
+                told[letter] = said("same object names as {letter}, but changed or recreated", letter=alike)
             elif more > 0:
                 told[letter] = said("{names:,} and {more} more", names=first, more=more)
             else:

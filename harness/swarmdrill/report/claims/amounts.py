@@ -10,7 +10,7 @@ _ONE_AND_SEVERAL = {
     "manager": (said("1 manager"), said("{number} managers", number=0)),
     "worker": (said("1 worker"), said("{number} workers", number=0)),
     "claim": (said("1 claim"), said("{number} claims", number=0)),
-    "known trouble": (said("1 known trouble"), said("{number} known troubles", number=0)),
+    "known trouble": (said("1 known issue"), said("{number} known issues", number=0)),
 }
 
 

@@ -7,6 +7,7 @@ from pydantic import TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from swarmdrill.base.stored import CLOSED, read_toml
+from swarmdrill.base.wording import current_wording
 from swarmdrill.report.claims import words
 from swarmdrill.report.claims.escaping import claim_link, code, plain, prose, table
 from swarmdrill.results.cells import CellFinding, ClaimRow
@@ -53,10 +54,11 @@ def as_lines(matrix: Matrix, before: FrozenPage) -> list[str]:
         if id_ not in now
     ]
     about = (
-        f"Against this page at commit {code(before.commit)} of {plain(before.date)}, before the verdicts were mended "
+        f"Against this page at commit {code(before.commit)} of {plain(before.date)}, before the checks were corrected "
         f"([{FILE}]({FILE})): {len(now.keys() - before.claims.keys())} added, {len(dropped)} dropped. Both sides count "
-        "all engines and machines together, unless each of today's is unanimous and they differ. Only evidence of "
-        "today counts as now. A finding can change because its scenario is stricter, its claim was reworded, or other "
+        "all engines and machines together, unless the current results differ consistently by version. Only current "
+        "evidence counts as now. A finding can change because its scenario is stricter, its claim was reworded, or "
+        "other "
         "trials were drilled."
     )
     return [about, "", *table(["claim", "was", "is now", "change"], [*rows, *dropped])]
@@ -64,7 +66,7 @@ def as_lines(matrix: Matrix, before: FrozenPage) -> list[str]:
 
 def _row(row: ClaimRow, was: FrozenClaim | None) -> list[str]:
     changed = (_change(row, was), "**unexpected**" if row.unexpected else "", narrowed(row))
-    reworded = f"reworded from: {prose(was.text)}" if was and row.claim.text != was.text else ""
+    reworded = f"reworded from: {prose(was.text)}" if was and row.claim.text != current_wording(was.text) else ""
     change = "; ".join(filter(None, (*changed, reworded)))
     return [claim_link(row.claim.id), _was(was) if was else _NOTHING, _now(row), change]
 

@@ -23,21 +23,22 @@ NOUNS = {"claim": "claim", "trouble": "known trouble"}
 # What the legend says of each finding.
 LEGEND = {
     "claim": {
-        CellFinding.HELD: said("every trial saw what the claim says"),
-        CellFinding.REFUTED: said("every trial saw something else"),
+        CellFinding.HELD: said("every trial confirmed the claim"),
+        CellFinding.REFUTED: said("every trial contradicted the claim"),
         CellFinding.VARIED: said(
-            "some trials saw it and some did not. The interval is where the share lies, at {level} confidence; by "
-            "scenario: different scenarios saw different things, and the evidence says which",
+            'only some trials confirmed the claim. The range is a {level} confidence interval. "By scenario" means '
+            "that scenarios disagreed; see the evidence",
             level="95 %",
         ),
         CellFinding.NOT_CHECKED: said(
-            "no trial is evidence of today; the reason is with it. Outdated: found by sources that changed since"
+            "there is no current evidence, for the reason shown. Outdated results are from an earlier revision of "
+            "the scenario"
         ),
     },
     "trouble": {
-        CellFinding.HELD: said("every trial saw the trouble that the thread reports"),
-        CellFinding.REFUTED: said("no trial saw it"),
-        CellFinding.VARIED: said("some trials saw it"),
+        CellFinding.HELD: said("every trial reproduced the reported issue"),
+        CellFinding.REFUTED: said("no trial reproduced it"),
+        CellFinding.VARIED: said("some trials reproduced it"),
     },
 }
 

@@ -11,10 +11,10 @@ from swarmdrill.results.evidence import REFERENCE_FROM, REFERENCE_UNTIL, Scenari
 from swarmdrill.results.matrix import Matrix
 
 _LEGEND = (
-    "✓ held: every trial saw what the claim says. ✗ refuted: every trial saw something else. ~ varies: some did, some "
-    "did not. 95 %: the interval in which the share of trials lies where the claim holds; one trial says little. "
-    "By scenario: they differ, and each has a share of its own. \N{EN DASH} not checked: no trial is evidence of "
-    "today, and the claim's own section says why. Outdated: found by sources that changed since ([runs](#runs)). "
+    "✓ held: every trial confirmed the claim. ✗ refuted: every trial contradicted it. ~ varies: only some confirmed "
+    "it. 95 %: the confidence interval of that share. By scenario: the scenarios disagree. "
+    "\N{EN DASH} not checked: there is no current evidence; the claim's section says why. Outdated: from an earlier "
+    "revision ([runs](#runs)). "
     "**Unexpected** is what differs from the expectation in the [registry](../harness/swarmdrill/results/claims.toml). "
     "A claim that is expected to vary is unexpected where a scenario's share differs from its share in the runs that "
     "the expectation rests on (Fisher's exact test, two-sided, p below 0.05). Later trials are also compared with "
@@ -29,7 +29,8 @@ def as_markdown(matrix: Matrix, before: changes.FrozenPage | None = None) -> str
     """The page, with what changed against an earlier one: the same runs give the same bytes."""
     lines = ["# Which advice holds", "", GENERATED, "", *_summary(matrix), "", _LEGEND, ""]
     lines += [
-        "What reproduces which known trouble is in [track-record.md](track-record.md). `make claims` makes the same "
+        "The scenarios that reproduce known issues are in [track-record.md](track-record.md). `make claims` makes "
+        "the same "
         "as a page to search and filter, and as JSON.",
         "",
     ]
@@ -37,7 +38,7 @@ def as_markdown(matrix: Matrix, before: changes.FrozenPage | None = None) -> str
         if rows := matrix.of_kind(kind):
             lines += [f"## {heading}", "", *_matrix(matrix, rows), ""]
     if exchanged := [column for column in matrix.columns if column.exchanged]:
-        lines += ["## Where engines are exchanged", "", *_exchanges(matrix, exchanged), ""]
+        lines += ["## Across Docker versions", "", *_exchanges(matrix, exchanged), ""]
     if matrix.failures:
         lines += ["## Trials that failed or broke", "", *runs.failures(matrix), ""]
     if before:
@@ -50,7 +51,7 @@ def as_markdown(matrix: Matrix, before: changes.FrozenPage | None = None) -> str
 
 
 def _summary(matrix: Matrix) -> list[str]:
-    others = "" if matrix.procedure != PROCEDURES[0] else " Another one is another experiment: `--procedure`."
+    others = "" if matrix.procedure != PROCEDURES[0] else " Select another with: `--procedure`."
     lines = [f"- **Procedure: {plain(matrix.procedure)}.** What it backs up and restores is shown here.{others}"]
     left_out = runs.left_out(matrix.ledger, matrix.procedure)
     if left_out:
@@ -65,7 +66,7 @@ def _summary(matrix: Matrix) -> list[str]:
     line = f"- **Unexpected: {len(unexpected)}** of {judged} that were checked.{named} {words.uncompared(matrix)}"
     lines.append(line.rstrip())
     if matrix.runs:
-        reasons = " [Today's, each with its reason](#trials-that-failed-or-broke)." if matrix.failures else ""
+        reasons = " [Current ones, with reasons](#trials-that-failed-or-broke)." if matrix.failures else ""
         lines.append(f"- **{words.failures(matrix)}.**{reasons}")
     if never := [row for row in matrix.rows if row.never_varied]:
         names = ", ".join(claim_link(row.claim.id) for row in never)
@@ -74,13 +75,13 @@ def _summary(matrix: Matrix) -> list[str]:
         first, last = (plain(words.date(found.run)) for found in (matrix.runs[0], matrix.runs[-1]))
         when = first if first == last else f"{first} to {last}"
         lines.append(
-            f"- **Runs with evidence of today: {len(matrix.runs)}**, {when}; [all {len(matrix.ledger)}](#runs)."
+            f"- **Runs with current evidence: {len(matrix.runs)}**, {when}; [all {len(matrix.ledger)}](#runs)."
         )
     elif left_out:
-        lines.append("- **No evidence is of today's sources and of this procedure.** [All runs](#runs).")
+        lines.append("- **There is no current evidence for this procedure.** [All runs](#runs).")
     elif matrix.ledger:
         number = amount(len(matrix.ledger), "stored run")
-        lines.append(f"- **No evidence is of today's sources**: what [{number}](#runs) found is outdated.")
+        lines.append(f"- **There is no current evidence**: what [{number}](#runs) found is outdated.")
     else:
         lines.append("- **Runs: none** is stored yet.")
     return lines
@@ -157,7 +158,7 @@ def _section(matrix: Matrix, row: ClaimRow) -> list[str]:
     if former := [(cell, scenario) for cell in row.cells for scenario in cell.former if scenario.counts.seen]:
         rows = [_line(row, cell, scenario) for cell, scenario in former]
         head = ["on", "scenario", "found", "observed, newest first"]
-        lines += ["", "Outdated, from sources that changed since:", "", *table(head, rows)]
+        lines += ["", "Outdated, from an earlier revision:", "", *table(head, rows)]
     reasons: dict[str, list[str]] = {}
     for cell in row.cells:
         if cell.reason and not claim.out_of_reach and not cell.column.exchanged and not cell.outdated.seen:

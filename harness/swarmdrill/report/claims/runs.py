@@ -16,11 +16,10 @@ RULE = (
     "The outcome of a trial has no part in this rule."
 )
 FAILURES = said(
-    "A trial can fail without refuting a claim: what its scenario relies on was not so. Its claims are "
-    "unknown then, and nothing is unexpected. In a trial that broke, the lab or the harness failed. "
-    "Only a refutation or a trouble that it had found before counts."
+    "A trial can fail a precondition without refuting a claim; its claims are then unknown, not unexpected. A trial "
+    "is broken if the lab or the harness failed. Only refutations and known issues found before that point count."
 )
-_HEAD = ["run", "commit", "load at start", "scenarios", "failed", "broken", "evidence of today"]
+_HEAD = ["run", "commit", "load at start", "scenarios", "failed", "broken", "current evidence"]
 
 
 def as_lines(matrix: Matrix) -> list[str]:

@@ -8,14 +8,14 @@ from swarmdrill.results.evidence import Counts
 from swarmdrill.results.matrix import Matrix
 
 INTRODUCTION = (
-    "Troubles with Swarm backup and restore that public threads report, and whether the drills see them. A drill that "
-    "reproduces a trouble where it is known to be shows that it would see it elsewhere. k of n: in k of n trials. "
-    "Outdated: the drill changed since, and has not come to the same again yet. All observations are in "
+    "Publicly reported issues with Swarm backup and restore, and whether the drills reproduce them. Reproducing a "
+    "known issue shows that a drill can detect it. k of n: in k of n trials. Outdated: seen only with an earlier "
+    "revision of the scenario. All observations are in "
     "[claims.md](claims.md)."
 )
 FIELD_INTRODUCTION = (
     "Cases from tutorials, threads and runbooks that the registry has as claims. Each says what happens, good or bad. "
-    "One more case is about swarmdrill and not about Docker: `make fresh` drills in a path with a blank."
+    "One more case is about swarmdrill and not about Docker: `make fresh` drills in a path with a space."
 )
 # What was done in the field, by the claim that says what comes of it.
 FIELD_CASES = {
@@ -25,8 +25,8 @@ FIELD_CASES = {
     "R14": "two addresses",
     "R15": "a wiped data root",
     "R16": "constraints",
-    "R17": "a cure for an old address",
-    "R18": "that cure taken away",
+    "R17": "the old address added as a workaround",
+    "R18": "that workaround removed",
     "R19": "a clone beside production",
     "R20": "a downgrade with unknown fields",
 }
@@ -36,7 +36,7 @@ def as_markdown(matrix: Matrix) -> str:
     """The page: the same runs give the same bytes."""
     rows = [[_trouble(row), _seen(row), _command(row)] for row in matrix.of_kind("trouble")]
     lines = ["# Track record", "", GENERATED, "", INTRODUCTION, ""]
-    lines += table(["known trouble", "seen", "command that reproduces it"], rows) if rows else ["There are none yet."]
+    lines += table(["known issue", "seen", "command that reproduces it"], rows) if rows else ["There are none yet."]
     if cases := [_case(row) for row in matrix.of_kind("claim") if row.claim.id in FIELD_CASES]:
         lines += ["", "## Cases from the field that are claims", "", FIELD_INTRODUCTION, ""]
         lines += table(["case", "found", "command that drills it"], cases)

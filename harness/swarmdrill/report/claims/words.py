@@ -14,7 +14,7 @@ from swarmdrill.results.evidence import Counts
 from swarmdrill.results.matrix import Matrix
 from swarmdrill.results.records import RunRecord, StoredRun
 
-HEADINGS = {"claim": said("Claims"), "trouble": said("Known troubles")}
+HEADINGS = {"claim": said("Claims"), "trouble": said("Known issues")}
 MACHINES = {"docker": said("containers"), "libvirt": said("libvirt VMs"), "virtualbox": said("VirtualBox VMs")}
 
 
@@ -97,7 +97,7 @@ def mended(troubles: Mapping[str, int]) -> str:
     """That a claim did not hold by itself in some trials: "in 2 of them after help: libnetwork#1765"; or nothing."""
     return in_turn(
         (
-            said("in {number} of them after help: {trouble}", number=number, trouble=trouble)
+            said("{number} of them after a workaround for {trouble}", number=number, trouble=trouble)
             for trouble, number in troubles.items()
         ),
         none=UNSAID,
@@ -124,11 +124,11 @@ def failures(matrix: Matrix) -> str:
 
     A failure is often followed by a change that outdates it, so today's alone look better than the drills were.
     """
-    today = said("Of {trials} of today, {ended}", trials=_trials(matrix.runs), ended=_ended(matrix.runs))
+    today = said("Current evidence: of {trials}, {ended}", trials=_trials(matrix.runs), ended=_ended(matrix.runs))
     if not matrix.former:
         return today
     return said(
-        "{today}; of {trials} of older sources, {ended}",
+        "{today}; outdated evidence: of {trials}, {ended}",
         today=today,
         trials=_trials(matrix.former),
         ended=_ended(matrix.former),
@@ -153,8 +153,8 @@ def uncompared(matrix: Matrix) -> str:
     if not number:
         return ""
     return said(
-        "Of {amount} expected to vary, {number} cannot be unexpected: too few trials are stored for "
-        "another share to show, or they are the reference for later ones.",
+        "Of {amount} expected to vary, {number} cannot be tested for a change: they have too few trials, or are the "
+        "baseline for later runs.",
         amount=amount(len(varying), "cell"),
         number=number,
     )
@@ -190,7 +190,7 @@ def _all(*parts: str) -> Message:
 
 def build(engine: str) -> str:
     """Whose build of Docker it is: every engine here is Debian's `docker.io`, which has Debian's own libraries."""
-    return said("engines exchanged") if engine == EXCHANGED else said("Debian's {engine}", engine=engine)
+    return said("across versions") if engine == EXCHANGED else said("Debian's {engine}", engine=engine)
 
 
 def within(column: Column) -> str:
@@ -222,14 +222,16 @@ def written(row: ClaimRow) -> str:
             else said("Written on {day}.", day=day)
         )
     if when.runs:
-        parts.append(said("It rests on {runs:,}.", runs=when.runs))
+        parts.append(said("It is based on {runs:,}.", runs=when.runs))
     elif when.hindsight:
         parts.append(said("No stored run has that observation."))
     if row.never_varied:
-        parts.append(said("Never seen to vary: no stored run has the other face."))
+        parts.append(said("Never seen to vary: no stored run has the opposite outcome."))
         if row.faces.seen:
-            parts.append(said("All stored trials, outdated ones too: {found}.", found=found(row.claim.kind, row.faces)))
-        parts.append(said("That it varies is an assumption, not a finding."))
+            parts.append(
+                said("All stored trials, including outdated ones: {found}.", found=found(row.claim.kind, row.faces))
+            )
+        parts.append(said("The variation is assumed, not observed."))
     return reduce(lambda first, then: said("{first} {then}", first=first, then=then), parts) if parts else ""
 
 

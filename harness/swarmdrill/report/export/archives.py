@@ -57,7 +57,7 @@ def last_runs(reports: Path, results: Path) -> list[StoredRun]:
         return [read(results / f"{id_}.json") for id_ in sorted(merged)]
     if found := sorted(results.glob("*.json")):
         return [read(found[-1])]
-    raise UsageProblem(said("{directory}: no run is stored there; `swarmdrill drill` does that", directory=results))
+    raise UsageProblem(said("{directory}: no stored run found; run `swarmdrill drill` first", directory=results))
 
 
 def export(
@@ -98,7 +98,7 @@ def _write(record: ScenarioRecord, run: RunRecord, section: Section | None, targ
             _put(packed, target)
             return Archive(target, record, left_out)
     raise UsageProblem(
-        said("{file} is not written: it has more than {most} bytes without logs", file=target, most=most)
+        said("{file} was not written: it exceeds {most} bytes even without logs", file=target, most=most)
     )
 
 
@@ -111,13 +111,13 @@ def _ever_shorter(texts: dict[str, str], as_html: Callable[[int], str]) -> Itera
     yield ""
     if texts.pop(EVENTS, None) is None:
         return
-    yield said("without events.jsonl, which is too long")
+    yield said("events.jsonl was omitted because it is too large")
     while (transcript := texts[TRANSCRIPT]) or longest > 1:
         if longest > 1 and len(_encoded(texts[PAGE])) > len(_encoded(transcript)):
             texts[PAGE] = redact(as_html(longest := longest // 2))
         else:
             texts[TRANSCRIPT] = transcript[len(transcript) // 2 + 1 :].partition("\n")[2]
-        yield said("without events.jsonl, and with the end of the transcript alone: they are too long")
+        yield said("events.jsonl and the start of the transcript were omitted because they are too large")
 
 
 def _encoded(text: str) -> bytes:

@@ -80,15 +80,15 @@ class Board:
             return Row(name, said("{entries} entries", entries=entries), 1.0)
         share = min(entries / max(newest.last_index, 1), 1.0)
         if log.newness > newest.newness:
-            return Row(name, said("{entries} entries, newer than all", entries=entries), share)
+            return Row(name, said("{entries} entries, ahead of all managers", entries=entries), share)
         if not continues(newest, _committed(log)):
-            return Row(name, said("{entries} entries, another state", entries=entries), share)
+            return Row(name, said("{entries} entries, diverged", entries=entries), share)
         shared = max((one.index for one, other in in_both(log, newest) if one == other), default=entries)
         missing = newest.last_index - shared
         is_written = directory == NAME and sight.part in TAKE_PART
         if missing <= (LAG if is_written else 0):
             return Row(name, said("{entries} entries, the newest", entries=entries), share, newest=True)
-        return Row(name, said("{entries} entries, {missing} less", entries=entries, missing=missing), share)
+        return Row(name, said("{entries} entries, {missing} behind", entries=entries, missing=missing), share)
 
     def news(self, sight: Sight) -> Iterator[Message]:
         """What has happened on a machine since the look before, a line each."""
@@ -111,10 +111,10 @@ class Board:
             # While it is copied it cannot be read.
             if log and not before.logs.get(directory):
                 there = self._standing(now, directory, log).text
-                yield said("{directory}/ is there: {log}", directory=directory, log=there)
+                yield said("{directory}/ appeared: {log}", directory=directory, log=there)
         if before.log and now.log and not continues(now.log, _committed(before.log)):
             there = self._standing(now, NAME, now.log).text
-            yield said("{directory}/ holds something else: {log}", directory=NAME, log=there)
+            yield said("{directory}/ changed: {log}", directory=NAME, log=there)
 
     def _heard(self, event: ElectionEvent) -> Message | None:
         """What its engine said, where a room can follow that."""
@@ -129,7 +129,7 @@ class Board:
         """Whether the swarm can decide; and where no manager runs, what starting all of them leads to, and why."""
         managers = {name: each for name, each in self.sights.items() if each.manages or each.log}
         yield said(
-            "{running} of {managers} managers take part, and {needed} have to agree before anything changes.",
+            "{running} of {managers} managers are active; the quorum is {needed}.",
             running=sum(each.part in TAKE_PART for each in managers.values()),
             managers=len(managers),
             needed=len(managers) // 2 + 1,

@@ -95,8 +95,8 @@ class BoardScreen(App[str]):
         """Name the keys, and begin to look."""
         self.screen.set_class(self._language == "ja", "ja")
         self.bind("p", "pause", description=self._say(said("pause")))
-        self.bind("s", "step", description=self._say(said("look once")))
-        self.bind("e", "explain", description=self._say(said("what now?")))
+        self.bind("s", "step", description=self._say(said("refresh")))
+        self.bind("e", "explain", description=self._say(said("explain")))
         for number, each in zip("123456789", self._watched, strict=False):
             if self._shells:
                 self.bind(number, f"shell('{each.machine.name}')", description=each.machine.name)

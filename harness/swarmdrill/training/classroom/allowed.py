@@ -32,13 +32,13 @@ def commands(line: str, lab: Lab, own: Mapping[str, str]) -> list[tuple[str, ...
             return [*first, (*SWARMDRILL, "challenge", "start", challenge(name, own))]
         case _ if _AS_TYPED.fullmatch(" ".join(words)) or _GAME_DAY.fullmatch(" ".join(words)):
             return [(*SWARMDRILL, *words)]
-    raise UsageProblem(said("that is no command here: `help` lists them, and `ssh manager1` opens a machine's shell"))
+    raise UsageProblem(said("unknown command: `help` lists the commands, and `ssh manager1` opens a shell on a node"))
 
 
 def challenge(name: str, own: Mapping[str, str]) -> str:
     """What `challenge start` is given for that name. Raises UsageProblem where the class has no such challenge."""
     if name not in (*own, *names()):
-        raise UsageProblem(said("this class has no challenge '{name}': `challenge list` names them", name=name))
+        raise UsageProblem(said("this class has no challenge '{name}'; see `challenge list`", name=name))
     return own.get(name, name)
 
 

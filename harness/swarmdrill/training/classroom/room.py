@@ -29,7 +29,7 @@ AT_ONCE = 4
 def prepare(settings: Settings, seats: int, missing: int) -> None:
     """Have the image. Raises UsageProblem unless the host carries so many seats, of which some have no lab yet."""
     if settings.provider != "docker":
-        raise UsageProblem(said("a class has machines that are containers: use --provider=docker"))
+        raise UsageProblem(said("classes support only container nodes: use --provider=docker"))
     release, provider = releases.release(settings.engine), registry.asked_for(settings)
     resources.require_memory(missing * settings.machines, MIB_PER_MACHINE)
     provider.require()

@@ -102,6 +102,6 @@ def read() -> ClassRoster:
     try:
         return _FORM.validate_json(file().read_bytes())
     except FileNotFoundError:
-        raise UsageProblem(said("there is no class here: `swarmdrill class up --labs=N` makes one")) from None
+        raise UsageProblem(said("no class is running: start one with `swarmdrill class up --labs=N`")) from None
     except ValidationError as wrong:
         raise UsageProblem(said("{path}: {problem}", path=file(), problem=problem(wrong))) from None

@@ -36,7 +36,7 @@ def table(seats: Sequence[str], attempts: Sequence[TraineeAttempt], language: st
         if len(blocks[-1]) > 1 and max(map(columns, _lines([*blocks[-1], column]))) > width:
             blocks.append([names])
         blocks[-1].append(column)
-    legend = said("minutes:seconds; each ? is a hint; shown: `challenge solve` did it")
+    legend = said("times are minutes:seconds; ? = one hint; shown = used `challenge solve`")
     return "\n\n".join([*("\n".join(_lines(block)) for block in blocks), translated(legend, language)])
 
 

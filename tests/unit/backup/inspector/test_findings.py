@@ -93,8 +93,8 @@ def cut_off(end: int) -> Callable[[dict[str, bytes]], None]:
 @pytest.mark.parametrize(
     ("damage", "words"),
     [
-        (cut_off(0), "0000000000000000-0000000000000000.wal was cut off"),
-        (cut_off(-20), "0000000000000000-0000000000000000.wal was cut off"),
+        (cut_off(0), "0000000000000000-0000000000000000.wal is truncated"),
+        (cut_off(-20), "0000000000000000-0000000000000000.wal is truncated"),
         (without(AUTHORITY), "swarm-root-ca.crt is missing"),
         (
             with_content(AUTHORITY, authority("another")[0].public_bytes(Encoding.PEM)),
@@ -107,27 +107,27 @@ def cut_off(end: int) -> Callable[[dict[str, bytes]], None]:
         (with_content(NODE_CERTIFICATE), "swarm-node.crt is damaged: it is empty"),
         (with_content("docker-state.json"), "docker-state.json is damaged: it is empty"),
         (with_content("docker-state.json", b"[" * 100_000), "docker-state.json is damaged: "),
-        (with_content("docker-state.json", b"[]"), "docker-state.json is damaged: it says nothing of a swarm"),
+        (with_content("docker-state.json", b"[]"), "docker-state.json is damaged: it does not identify a swarm"),
         (with_content("state.json", b"{"), "state.json is damaged: "),
-        (with_content("state.json", b"{}"), "state.json is damaged: it is no list of managers"),
-        (with_content("worker/tasks.db", b"no database"), "worker/tasks.db is damaged: it is no database"),
+        (with_content("state.json", b"{}"), "state.json is damaged: it is not a list of managers"),
+        (with_content("worker/tasks.db", b"no database"), "worker/tasks.db is damaged: it is not a database"),
         (
             with_content("worker/tasks.db", a_database()[:9000]),
             "tasks.db is damaged: it has 9000 bytes, of 16384",
         ),
         (
             with_content("worker/tasks.db", a_database().replace((10).to_bytes(8, "little"), bytes(8))[:4096]),
-            "worker/tasks.db is damaged: it is no database",
+            "worker/tasks.db is damaged: it is not a database",
         ),
         (with_content(AUTHORITY, authority("swarm1", days=-1)[0].public_bytes(Encoding.PEM)), "or out of date"),
-        (without_a_length, "its log is damaged at its end, and goes on at 0000000000000000-"),
+        (without_a_length, "its log has a false end marker and continues at 0000000000000000-"),
         (without(NODE_CERTIFICATE), "swarm-node.crt is missing"),
         (without(NODE_KEY), "swarm-node.key is missing"),
         (without("docker-state.json"), "docker-state.json is missing"),
         (without_log, "it has no log"),
         (with_flipped_byte, "its log is damaged: 0000000000000000-0000000000000000.wal, byte "),
-        (with_another_log, "its certificate is of node n1, its log of node n2"),
-        (with_another_key, "its log cannot be opened: no key of this backup opens it"),
+        (with_another_log, "its certificate belongs to node n1, but its log to node n2"),
+        (with_another_key, "its log cannot be opened: no key in this backup decrypts it"),
     ],
 )
 def test_what_keeps_a_restore_from_bringing_it_back(damage: Callable[[dict[str, bytes]], None], words: str) -> None:
@@ -141,8 +141,8 @@ def test_what_keeps_a_restore_from_bringing_it_back(damage: Callable[[dict[str, 
 @pytest.mark.parametrize(
     ("hot", "weight", "words"),
     [
-        (False, Weight.FATAL, "its log ends within a write, though the engine was stopped: 0000000000000000-"),
-        (True, Weight.NOTE, "the last write to its log did not come to its end: 0000000000000000-"),
+        (False, Weight.FATAL, "its log ends in the middle of a record, although Docker was stopped: 0000000000000000-"),
+        (True, Weight.NOTE, "the last write to its log is incomplete: 0000000000000000-"),
     ],
 )
 def test_a_log_that_was_copied_in_part(hot: bool, weight: Weight, words: str) -> None:
@@ -182,14 +182,14 @@ def test_settings_of_another_manager() -> None:
     of_another_manager(files)
     (found,) = inspect(StateFiles("it", files, NOW), NOW).findings
     assert found.weight is Weight.TROUBLE
-    assert found.what == "docker-state.json has it at 10.0.0.2, the swarm at 10.0.0.1"
+    assert found.what == "its address is 10.0.0.2 in docker-state.json but 10.0.0.1 in the swarm"
 
 
 def test_what_was_lost_while_it_was_copied_from_a_running_engine_is_no_more_than_trouble() -> None:
     files = {**WrittenBackup().all(), f"{WAL}/0.tmp": b""}
     without_a_length(files)
     found = inspect(StateFiles("it", files, NOW), NOW)
-    assert any("its log is damaged at its end" in each.what for each in found.findings)
+    assert any("its log has a false end marker" in each.what for each in found.findings)
 
 
 def test_a_certificate_of_a_time_to_come() -> None:
@@ -198,18 +198,18 @@ def test_a_certificate_of_a_time_to_come() -> None:
 
 
 def test_an_expired_certificate() -> None:
-    assert fatal(looked_into(WrittenBackup(days=-2))) == ["its certificate has expired on 2026-11-29"]
+    assert fatal(looked_into(WrittenBackup(days=-2))) == ["its certificate expired on 2026-11-29"]
 
 
 def test_one_of_a_worker() -> None:
     found = looked_into(WrittenBackup(role="worker"))
-    assert "it is a worker's" in fatal(found)
+    assert "it is a backup of a worker" in fatal(found)
 
 
 def test_one_of_a_manager_that_had_been_removed() -> None:
     written = WrittenBackup()
     written.write(message({2: 1, 3: 7}), kind=1)
-    assert fatal(looked_into(written)) == ["in its own log the manager is none any more"]
+    assert fatal(looked_into(written)) == ["its own log says that it is no longer a manager"]
 
 
 @pytest.mark.parametrize("committed", [1, 99])
@@ -217,7 +217,7 @@ def test_a_log_that_contradicts_itself(committed: int) -> None:
     written = WrittenBackup()
     written.snapshot(3, {})
     (words,) = fatal(looked_into(written, committed=committed))
-    assert words == f"its log says that entry {committed} is committed, and goes from 3 to 3"
+    assert words == f"its log marks entry {committed} as committed but contains entries 3 to 3"
 
 
 def test_entries_that_neither_log_nor_snapshot_have() -> None:

@@ -136,7 +136,7 @@ class TestSecrets:
 
     def test_which_has_to_be_that_of_its_time(self) -> None:
         found = looked_into(WrittenBackup(locked=True), unlock_keys=[DEK])
-        assert fatal(found) == ["the unlock key is not that of this backup's time"]
+        assert fatal(found) == ["the unlock key does not match this backup"]
         assert found.state is None
 
 

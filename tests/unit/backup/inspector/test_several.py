@@ -201,18 +201,22 @@ class TestPolicy:
         ("backups", "later", "words"),
         [
             ([a_backup("n1")], timedelta(), "there is no good backup of n2"),
-            ([a_backup("n1"), a_backup("n2", 4)], timedelta(), "the backups are not of one moment of one swarm"),
-            ([a_backup("n1"), a_backup("n2")], timedelta(hours=30), "n1: it is 30.0 hours old, not 24 at most"),
+            (
+                [a_backup("n1"), a_backup("n2", 4)],
+                timedelta(),
+                "the backups are inconsistent or come from different swarms",
+            ),
+            ([a_backup("n1"), a_backup("n2")], timedelta(hours=30), "n1: it is 30.0 hours old; the limit is 24"),
             (
                 [a_backup("n1", days=10), a_backup("n2")],
                 timedelta(),
-                "n1: its certificate is valid for 10.0 days, not 14 at least",
+                "n1: its certificate is valid for 10.0 days; the minimum is 14",
             ),
             ([a_backup("n1", 0), a_backup("n2")], timedelta(), "n1: it has no service web0"),
             (
                 [a_backup("n1"), a_backup("n2")],
                 timedelta(days=-1),
-                "n1: its newest file is of 2026-12-01 12:00, which is still to come",
+                "n1: its newest file is dated 2026-12-01 12:00, which is in the future",
             ),
         ],
     )
@@ -221,7 +225,7 @@ class TestPolicy:
 
     def test_nobody_knows_what_a_locked_one_holds(self, tmp_path: Path) -> None:
         found = self.broken(tmp_path, self.WHOLE, looked_into(WrittenBackup(locked=True), "it"))
-        assert "it: nobody knows what it holds, so not whether that is in it which has to be" in found
+        assert "it: cannot check for the required objects: its contents are unreadable" in found
 
     @pytest.mark.parametrize(
         ("text", "words"),
@@ -249,11 +253,11 @@ class TestKnownAgain:
             "the backup of node n1 has changed: its last entry was 5 and is 6, its last committed entry was 5 and is 6"
         ]
         assert since(a_backup("n2")) == [
-            "the backup of node n1 is not among them",
-            "there was no backup of n2 then",
+            "the backup of node n1 is missing",
+            "the saved status has no backup of n2",
         ]
 
     def test_nothing_else_is_a_status(self, tmp_path: Path) -> None:
         (tmp_path / "it").write_text("{}")
-        with pytest.raises(UsageProblem, match="is nothing that `swarmdrill inspect --status` printed"):
+        with pytest.raises(UsageProblem, match="is not output of `swarmdrill inspect --status`"):
             read_statuses(tmp_path / "it")

@@ -90,7 +90,7 @@ def test_a_name_that_is_longer_than_any(state: Path) -> None:
     archive = packed(state)
     with tarfile.open(archive, "a", format=tarfile.GNU_FORMAT) as file:
         file.addfile(tarfile.TarInfo("x" * (9 << 20)))
-    with pytest.raises(UsageProblem, match="longer than any"):
+    with pytest.raises(UsageProblem, match="name is too long"):
         read_backup(archive)
 
 
@@ -106,9 +106,9 @@ def with_member(name: str, kind: bytes = tarfile.REGTYPE) -> Callable[[tarfile.T
 @pytest.mark.parametrize(
     ("add", "words"),
     [
-        (with_member("swarm/../../state.json"), "leads out of it"),
+        (with_member("swarm/../../state.json"), "points outside the archive"),
         (with_member("swarm/state.json", tarfile.SYMTYPE), "swarm/state.json is a link or a device"),
-        (with_member("swarm/certificates/swarm-node.key", tarfile.LNKTYPE), "is a link to what is not there"),
+        (with_member("swarm/certificates/swarm-node.key", tarfile.LNKTYPE), "is a broken link"),
         (with_member("swarm/raft/wal-v3-encrypted/0000000000000009-0000000000000009.wal", tarfile.CHRTYPE), "device"),
     ],
 )
@@ -161,7 +161,11 @@ def test_archives_in_a_directory_are_read_too(state: Path) -> None:
 
 @pytest.mark.parametrize(
     ("limit", "words"),
-    [("_MOST_MEMBERS", "larger than any"), ("_MOST_UNPACKED_BYTES", "larger than any"), ("_MOST_BEHIND", "follows it")],
+    [
+        ("_MOST_MEMBERS", "larger than any"),
+        ("_MOST_UNPACKED_BYTES", "larger than any"),
+        ("_MOST_BEHIND", "followed by unexpected data"),
+    ],
 )
 def test_a_bomb_is_refused(state: Path, monkeypatch: pytest.MonkeyPatch, limit: str, words: str) -> None:
     monkeypatch.setattr(archives, limit, 5)
@@ -171,7 +175,7 @@ def test_a_bomb_is_refused(state: Path, monkeypatch: pytest.MonkeyPatch, limit: 
 
 def test_a_directory_with_more_files_than_any_backup_is_refused(state: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(source, "_MOST_FILES", 2)
-    with pytest.raises(UsageProblem, match="more than 2 files: look into"):
+    with pytest.raises(UsageProblem, match="more than 2 files: inspect"):
         read_backup(state)
 
 
@@ -202,19 +206,19 @@ def test_a_link_in_a_directory_is_not_followed(state: Path) -> None:
 @pytest.mark.parametrize("content", [b"", b"no archive", b"\x1f\x8b\x08 cut", b"\x28\xb5\x2f\xfd cut"])
 def test_a_file_that_is_no_archive(tmp_path: Path, content: bytes) -> None:
     (tmp_path / "it").write_bytes(content)
-    with pytest.raises(UsageProblem, match=r"neither a directory nor a whole archive|has no state directory"):
+    with pytest.raises(UsageProblem, match=r"neither a directory nor a complete archive|contains no swarm state"):
         read_backup(tmp_path / "it")
 
 
 def test_an_archive_that_was_cut_off(state: Path) -> None:
     archive = packed(state, "w:gz")
     archive.write_bytes(archive.read_bytes()[:-200])
-    with pytest.raises(UsageProblem, match="neither a directory nor a whole archive"):
+    with pytest.raises(UsageProblem, match="neither a directory nor a complete archive"):
         read_backup(archive)
 
 
 def test_nothing_there(tmp_path: Path) -> None:
     with pytest.raises(UsageProblem, match="No such file"):
         read_backup(tmp_path / "none")
-    with pytest.raises(UsageProblem, match="has no state directory"):
+    with pytest.raises(UsageProblem, match="contains no swarm state"):
         read_backup(tmp_path)

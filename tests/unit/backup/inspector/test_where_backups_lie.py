@@ -84,7 +84,7 @@ def test_a_path_leads_on_into_an_archive(state: Path) -> None:
     assert [each.name for each in both] == [f"{archive}/manager1/swarm", f"{archive}/manager2/swarm"]
     assert [read_backup(Path(each.name))[0].name for each in both] == [each.name for each in both]
     assert len(read_backup(archive / "manager2")) == 1
-    with pytest.raises(UsageProblem, match="has no state directory"):
+    with pytest.raises(UsageProblem, match="contains no swarm state"):
         read_backup(archive / "manager3")
 
 

@@ -104,7 +104,7 @@ def test_what_depends_on_a_time_out_is_no_number(figures: str, expected: str) ->
 
 def test_a_trial_of_which_no_change_came_back_is_not_left_out(certify: Certify) -> None:
     nothing = replace(FIRST, measured=Costs(changes=4, changes_lost=4))
-    assert "median 2.0 s, lowest 2.0 s, highest without a limit" in page.render(certify(FIRST, FIRST, nothing))
+    assert "median 2.0 s, lowest 2.0 s, highest unbounded" in page.render(certify(FIRST, FIRST, nothing))
 
 
 def test_an_older_certificate_is_read_and_shown(certify: Certify) -> None:

@@ -216,4 +216,4 @@ def test_a_refused_backup_is_not_recommended(run):
     WrittenBackup(days=-1).put(Path("expired"))
     Path("expired/certificates/swarm-root-ca.crt").unlink()
     status, output = run("inspect expired")
-    assert (status, "restore it alone" in output) == (1, False)
+    assert (status, "restore this backup alone" in output) == (1, False)

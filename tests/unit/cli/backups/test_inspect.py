@@ -45,7 +45,7 @@ def said_by(capsys: pytest.CaptureFixture[str], *words: object) -> tuple[int, st
 def test_a_good_one(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
     status, text = said_by(capsys, "inspect", backup)
     assert status == 0
-    assert text.startswith(f"✓ {backup}\n  manager1: nothing stands in the way of a restore\n")
+    assert text.startswith(f"✓ {backup}\n  manager1: nothing prevents a restore\n")
     assert "password (16 bytes)" in text
 
 
@@ -62,7 +62,7 @@ def test_one_that_restores_nothing(capsys: pytest.CaptureFixture[str], backup: P
     (backup / "certificates" / "swarm-node.crt").unlink()
     status, text = said_by(capsys, "inspect", backup)
     assert status == 1
-    assert "✗ certificates/swarm-node.crt is missing\n      an engine that starts with it empties" in text
+    assert "✗ certificates/swarm-node.crt is missing\n      Docker would erase" in text
 
 
 @pytest.mark.parametrize("how", [[], ["--json"], ["--status"], ["--history"], ["--at", "4"]])
@@ -91,7 +91,7 @@ def test_it_is_known_again(capsys: pytest.CaptureFixture[str], backup: Path, tmp
     (backup / "state.json").write_text("[1]")
     status, text = said_by(capsys, "inspect", "--compare", tmp_path / "status.json", backup)
     assert status == 1
-    assert "✗ the backup of node n1 has changed: its log goes as far as it did, and its files are others" in text
+    assert "✗ the backup of node n1 has changed: its log has the same length, but its files differ" in text
 
 
 def test_a_policy_decides_over_the_status(capsys: pytest.CaptureFixture[str], backup: Path, tmp_path: Path) -> None:
@@ -123,14 +123,14 @@ class TestTheUnlockKey:
         monkeypatch.setenv(unlock.VARIABLE, "SWMKEY-1-" + "A" * 43)
         status, text = said_by(capsys, "inspect", locked)
         assert status == 1
-        assert "✗ the unlock key is not that of this backup's time\n" in text
+        assert "✗ the unlock key does not match this backup\n" in text
 
 
 def test_a_history_without_anything_says_why(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     locked = WrittenBackup(days=FOR_EVER, locked=True).put(tmp_path / "locked")
     status, text = said_by(capsys, "inspect", "--history", locked)
     assert status == 0
-    assert "no change can be read in its log\n  · it is locked" in text
+    assert "its log has no readable changes\n  · it is locked" in text
 
 
 def test_a_bad_one_is_told_beside_its_status(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
@@ -159,7 +159,7 @@ def test_the_unlock_key_is_found_in_all_that_docker_prints(capsys: pytest.Captur
     (tmp_path / "key").write_text(
         f"To unlock a swarm manager, provide the following key:\n\n    {UNLOCK_KEY}\n\nKeep it"
     )
-    assert "manager1: nothing stands" in said_by(capsys, "inspect", locked, "--unlock-key-file", tmp_path / "key")[1]
+    assert "manager1: nothing prevents" in said_by(capsys, "inspect", locked, "--unlock-key-file", tmp_path / "key")[1]
 
 
 def test_an_entry_that_a_backup_does_not_have_yet(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
@@ -180,6 +180,6 @@ def test_locked_backups_are_compared_by_their_logs(capsys: pytest.CaptureFixture
     backups = [WrittenBackup(node, days=FOR_EVER, locked=True).put(tmp_path / node) for node in ("n1", "n2")]
     (tmp_path / "policy.toml").write_text("consistent = true")
     status, text = said_by(capsys, "inspect", *backups, "--policy", tmp_path / "policy.toml")
-    assert "✓ together they are of one moment, as far as their logs go\n" in text
-    assert "nobody knows whether the backups hold the same: they are locked" in text
+    assert "✓ the backups are consistent, judging by their log positions\n" in text
+    assert "cannot check that the backups are consistent: they are locked" in text
     assert status == 1

@@ -56,7 +56,10 @@ def test_a_good_one_says_whose_it_is(capsys: pytest.CaptureFixture[str], backup:
 
 @pytest.mark.parametrize(
     ("demand", "problem"),
-    [("--expect=secret=other", "secret=other is not in it"), ("--expect=stack=web", "stack=web is not in it")],
+    [
+        ("--expect=secret=other", "secret=other is not in the backup"),
+        ("--expect=stack=web", "stack=web is not in the backup"),
+    ],
 )
 def test_what_is_demanded_and_not_there_fails(
     demand: str, problem: str, capsys: pytest.CaptureFixture[str], backup: Path
@@ -113,7 +116,7 @@ def test_an_engine_that_is_too_old_is_named(capsys: pytest.CaptureFixture[str], 
     assert "26.1.5 is older than the backup's 99.0.1" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("hours", "words"), [(-30, "hours old, not 26 at most"), (30, "still to come")])
+@pytest.mark.parametrize(("hours", "words"), [(-30, "hours old; the limit is 26"), (30, "in the future")])
 def test_one_of_another_time_fails(hours: int, words: str, capsys: pytest.CaptureFixture[str], backup: Path) -> None:
     for file in backup.rglob("*"):
         os.utime(file, (time.time() + 3600 * hours,) * 2)
@@ -149,7 +152,7 @@ def test_locked_ones_that_hold_different_things_fail(
         written.put(tmp_path / node, committed=written.last - (node == "n2"))
     status, found = verified(capsys, tmp_path / "n1", tmp_path / "n2")
     assert status == ExitStatus.FAILED
-    assert "not of one moment" in found["problems"][0]
+    assert "inconsistent" in found["problems"][0]
 
 
 def test_of_several_keys_the_one_that_opens_it_is_typed(tmp_path: Path) -> None:

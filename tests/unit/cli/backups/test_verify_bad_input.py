@@ -67,12 +67,12 @@ def archive_with(given: Path, name: str, kind: bytes = tarfile.REGTYPE, link: st
     ("name", "kind", "link", "words"),
     [
         (KEY, tarfile.SYMTYPE, "/etc/shadow", f"{KEY} is a link or a device"),
-        (KEY, tarfile.LNKTYPE, "/etc/shadow", f"{KEY} is a link to what is not there"),
-        (KEY, tarfile.LNKTYPE, "../shadow", "../shadow leads out of it"),
+        (KEY, tarfile.LNKTYPE, "/etc/shadow", f"{KEY} is a broken link"),
+        (KEY, tarfile.LNKTYPE, "../shadow", "../shadow points outside the archive"),
         (KEY, tarfile.CHRTYPE, "", f"{KEY} is a link or a device"),
         (KEY, tarfile.BLKTYPE, "", f"{KEY} is a link or a device"),
         (KEY, tarfile.FIFOTYPE, "", f"{KEY} is a link or a device"),
-        ("swarm/../../escaped", tarfile.REGTYPE, "", "swarm/../../escaped leads out of it"),
+        ("swarm/../../escaped", tarfile.REGTYPE, "", "swarm/../../escaped points outside the archive"),
     ],
 )
 def test_a_member_that_is_no_plain_file_fails(
@@ -113,7 +113,7 @@ def test_a_locked_one_needs_its_own_key(
 
 def test_that_of_a_worker_fails(verify: Verify, given: Path) -> None:
     backup = WrittenBackup(days=36500, role="worker").put(given / "backup")
-    assert verify(backup) == (ExitStatus.FAILED, f"✗ no backup can be restored: {backup}: it is a worker's")
+    assert verify(backup) == (ExitStatus.FAILED, f"✗ no backup can be restored: {backup}: it is a backup of a worker")
 
 
 def test_those_of_two_swarms_are_refused(verify: Verify, given: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -127,7 +127,7 @@ def test_those_of_two_swarms_are_refused(verify: Verify, given: Path, monkeypatc
     ("policy", "status", "words"),
     [
         ("cold = ", ExitStatus.BAD_REQUEST, "policy.toml: invalid TOML"),
-        ("warm = true", ExitStatus.BAD_REQUEST, "policy.toml is no policy: warm"),
+        ("warm = true", ExitStatus.BAD_REQUEST, "policy.toml invalid policy: warm"),
         (None, ExitStatus.BAD_REQUEST, "policy.toml cannot be read"),
         ('[contains]\nsecrets = ["tls"]', ExitStatus.FAILED, "it has no secret tls"),
     ],
@@ -144,7 +144,7 @@ def test_a_policy_is_read_and_kept(
 
 def test_a_bad_request_prints_no_json(capsys: pytest.CaptureFixture[str], given: Path) -> None:
     assert main(["verify", "--json", str(given / "nowhere")]) == ExitStatus.BAD_REQUEST
-    assert capsys.readouterr() == ("", f"swarmdrill: there is no {given / 'nowhere'}\n")
+    assert capsys.readouterr() == ("", f"swarmdrill: {given / 'nowhere'} does not exist\n")
 
 
 def test_a_good_one_stays_as_it_is(capsys: pytest.CaptureFixture[str], given: Path) -> None:

@@ -87,7 +87,7 @@ def test_all_say_the_same(
 def test_a_packet_that_left_is_named(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
     lab(traffic=Traffic({}, {"manager1": ["192.0.2.1"]}))
     main(["verify", FREE, backup])
-    assert capsys.readouterr().out.splitlines()[-1] == "? the lab broke: packets left it, from manager1 to 192.0.2.1"
+    assert capsys.readouterr().out.splitlines()[-1] == "? the lab broke: packets escaped from manager1 to 192.0.2.1"
 
 
 def test_what_cannot_run_here_fails_nothing(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
@@ -100,7 +100,7 @@ def test_what_cannot_run_here_fails_nothing(lab: Lab, backup: str, capsys: pytes
 def test_the_lab_s_network_holds_no_manager(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
     got = lab()
     assert (main(["verify", "--subnet=10.0.0.0/24", backup]), got) == (ExitStatus.BAD_REQUEST, [])
-    assert "a manager of the backup is in 10.0.0.0/24" in capsys.readouterr().err
+    assert "a backed-up manager has an address in 10.0.0.0/24" in capsys.readouterr().err
 
 
 def test_a_key_from_a_pipe_reaches_the_lab(lab: Lab, tmp_path: Path) -> None:

@@ -98,10 +98,10 @@ def test_a_file_that_python_cannot_read_is_asked_badly(project: Path, workers: l
 @pytest.mark.parametrize(
     ("arguments", "environment", "said"),
     [
-        (["--reuse", "-n1"], {}, "--reuse has one lab"),
-        (["-n1"], {"SWARMDRILL_REUSE": "yes"}, "SWARMDRILL_REUSE has one lab"),
-        (["--scenario=absent"], {}, "--scenario 'absent': there is none"),
-        (["--scenario=absent", "-n1"], {}, "--scenario 'absent': there is none"),
+        (["--reuse", "-n1"], {}, "--reuse uses a single lab"),
+        (["-n1"], {"SWARMDRILL_REUSE": "yes"}, "SWARMDRILL_REUSE uses a single lab"),
+        (["--scenario=absent"], {}, "--scenario 'absent': no collected scenario"),
+        (["--scenario=absent", "-n1"], {}, "--scenario 'absent': no collected scenario"),
         (["--swarmdrill-managers=2"], {}, "--swarmdrill-managers '2': an even number"),
     ],
 )
@@ -126,7 +126,9 @@ def test_an_id_of_the_catalogue_is_refused_in_somebody_elses_file(project: Path,
     assert done.returncode == ExitStatus.BAD_REQUEST, done.stdout
     own = project.parent / "scenarios" / "test_it.py"
     (line,) = [line for line in done.stdout.splitlines() if "ERROR" in line]
-    assert re.search(rf"mine\.py(:4)?: scenario 'all-well' is also swarmdrill's, in {own}: give it another id", line)
+    assert re.search(
+        rf"mine\.py(:4)?: scenario id 'all-well' is taken by a built-in scenario in {own}: choose another", line
+    )
 
 
 def test_scenarios_that_cannot_be_read_refute_nothing(project: Path) -> None:

@@ -39,7 +39,7 @@ def test_what_hosts_find_comes_back(hosts: Hosts) -> None:
 def test_what_a_lost_host_was_at_begins_again_elsewhere_and_counts_once(hosts: Hosts) -> None:
     status, text = hosts.drill("-k", "well or host-goes and not later")
     assert status == ExitStatus.GOOD, text
-    assert "is gone: what it was at begins again on others" in text
+    assert "was lost; its unfinished scenarios will be restarted on other hosts" in text
     assert sorted(each["name"] for each in hosts.stored()["scenarios"]) == ["all-well", "host-goes"]
     assert hosts.cases() == ["test_going", "test_well"]
 
@@ -48,7 +48,7 @@ def test_a_host_whose_disk_is_full_gets_nothing_more(hosts: Hosts) -> None:
     """It would break one scenario after another, faster than others drill them."""
     status, text = hosts.drill("-k", "well or disk-fills and not late")
     assert status == ExitStatus.GOOD, text
-    assert "can drill no more: /proc has 0.0 GB free" in text
+    assert "cannot continue: /proc has 0.0 GB free" in text
     assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {
         "all-well": "passed",
         "disk-fills": "passed",
@@ -61,7 +61,7 @@ def test_the_other_workers_of_such_a_host_come_to_their_end(hosts: Hosts) -> Non
     """Where no other host is left, too; what the one that ended was at is missing then."""
     status, text = hosts.drill("-k", "lasts or disk-fills and not late", hosts=("alpha",))
     assert status == ExitStatus.LAB_BROKE, text
-    assert "1 scenarios were not drilled" in text
+    assert "1 scenarios did not run" in text
     assert {each["name"]: each["status"] for each in hosts.stored()["scenarios"]} == {"lasts": "passed"}
 
 
@@ -72,7 +72,7 @@ def test_only_a_failing_verdict_stays_with_a_full_disk(
 ) -> None:
     status, text = hosts.drill("-k", f"disk-fills-late and {holds}")
     assert (status, [each["status"] for each in hosts.stored()["scenarios"]]) == (ends, [outcome]), text
-    assert ("[True] begins again" in text, "can drill no more" in text) == (holds, True), text
+    assert ("[True] begins again" in text, "cannot continue" in text) == (holds, True), text
 
 
 @pytest.mark.nightly
@@ -108,7 +108,7 @@ def test_a_tear_down_that_goes_with_its_host_counts_by_its_verdict(
 def test_a_host_that_goes_while_others_get_ready_costs_nothing(hosts: Hosts) -> None:
     hosts.at_login("beta", "[ ! -e ready ] || exit 255")
     status, text = hosts.drill("-k", "well")
-    assert (status, "host beta was given up" in text) == (ExitStatus.GOOD, True), text
+    assert (status, "host beta was dropped" in text) == (ExitStatus.GOOD, True), text
 
 
 def test_a_greeting_is_not_taken_for_another_version(hosts: Hosts) -> None:
@@ -152,18 +152,18 @@ def test_what_was_found_before_every_host_was_gone_is_kept(hosts: Hosts) -> None
 def test_a_procedure_of_the_project_is_not_left_out_in_silence(hosts: Hosts) -> None:
     (hosts.project / "conftest.py").write_text("def procedure(): ...")
     status, text = hosts.drill()
-    assert (status, "which other hosts have not" in text) == (ExitStatus.BAD_REQUEST, True), text
+    assert (status, "which remote hosts cannot use" in text) == (ExitStatus.BAD_REQUEST, True), text
 
 
 @pytest.mark.parametrize(
     ("arguments", "status", "words"),
     [
         (["--host=nobody"], ExitStatus.LAB_BROKE, "host nobody: ssh: Could not resolve hostname nobody"),
-        (["--host=alpha", "--host=x@alpha"], ExitStatus.BAD_REQUEST, "host alpha is named twice"),
-        (["--host=alpha", "--reuse"], ExitStatus.BAD_REQUEST, "--reuse cannot be used with other hosts"),
-        (["--host=alpha", "-n4"], ExitStatus.BAD_REQUEST, "-n4 cannot be used with other hosts"),
-        (["--host=-oProxyCommand=x"], ExitStatus.BAD_REQUEST, "is no address of a host"),
-        (["--host=gw0"], ExitStatus.BAD_REQUEST, "host gw0 is called as a worker is"),
+        (["--host=alpha", "--host=x@alpha"], ExitStatus.BAD_REQUEST, "duplicate host alpha"),
+        (["--host=alpha", "--reuse"], ExitStatus.BAD_REQUEST, "--reuse cannot be used with remote hosts"),
+        (["--host=alpha", "-n4"], ExitStatus.BAD_REQUEST, "-n4 cannot be used with remote hosts"),
+        (["--host=-oProxyCommand=x"], ExitStatus.BAD_REQUEST, "invalid host"),
+        (["--host=gw0"], ExitStatus.BAD_REQUEST, "host name gw0 is reserved"),
         (["--host=alpha", "-k", "nothing"], ExitStatus.BAD_REQUEST, "no tests ran"),
         (["--host=alpha", "--scenario=all-well", "--scenario=all-wel"], ExitStatus.BAD_REQUEST, "all-wel"),
         (["--hosts=no.toml"], ExitStatus.BAD_REQUEST, "there is no such file"),

@@ -20,7 +20,7 @@ from swarmdrill.pytestplugin.markers import scenario
 def test_told():
     expect(("D1",), said("leader"), holds=False, observed=said("{machine}'s engine does not run", machine="manager2"))
 """
-OBSERVED = said("{machine}'s engine does not run", machine="manager2")
+OBSERVED = said("Docker is not running on {machine}", machine="manager2")
 
 
 def test_people_read_japanese_and_programs_english(project: Path) -> None:

@@ -69,7 +69,7 @@ class TestClean:
         assert provider.built, "the lab that stays may need the images"
         assert capsys.readouterr().err.splitlines() == [
             f"left alone: {kept.directory} is kept: `swarmdrill clean --everybody` removes it too",
-            f"the node images, the engine and {here.parent} stay: what was left alone may need them",
+            f"kept the node images, the engine and {here.parent}, because the skipped items may need them",
         ]
 
     def test_everybody_s_go_when_asked_for_and_are_named_but_those_in_use(
@@ -141,8 +141,8 @@ class TestClean:
         assert clean() == 0
         assert not provider.built
         (line,) = capsys.readouterr().err.splitlines()
-        assert line.startswith("the engine at unix:///gone.sock does not answer: what was made on it stays")
-        assert line.endswith("`swarmdrill clean --docker-host=unix:///gone.sock` removes that")
+        assert line.startswith("the engine at unix:///gone.sock does not answer, so its resources remain")
+        assert line.endswith("`swarmdrill clean --docker-host=unix:///gone.sock`")
         assert clean() == 0
         assert capsys.readouterr().err == ""
 
@@ -176,7 +176,7 @@ class TestBuilt:
         monkeypatch.setattr(clean_verb.engine, "ask", lambda _: ServiceAnswer(version="26.1.5"))
         monkeypatch.setattr(clean_verb.engine, "containers", lambda _: ("shop", "database"))
         clean()
-        assert "the Docker Engine that set-up started runs containers: shop, database" in capsys.readouterr().err
+        assert "the Docker Engine that setup started has running containers: shop, database" in capsys.readouterr().err
 
     def test_its_record_stays_while_something_may_need_it(
         self, provider: PretendedProvider, here: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -201,7 +201,7 @@ class TestBuilt:
         provider.things.clear()
         assert clean() == 0
         assert kept.plan_file.exists()
-        assert "clean --state-dir=.swarmdrill` cleans it" in capsys.readouterr().err
+        assert "clean --state-dir=.swarmdrill`" in capsys.readouterr().err
 
     def test_what_swarmdrill_did_not_make_stays_and_is_a_failure(
         self, provider: PretendedProvider, here: Path, capsys: pytest.CaptureFixture[str]
@@ -211,7 +211,7 @@ class TestBuilt:
         (here.parent / "docker-hosts").touch()
         assert clean() == 1
         assert [path.name for path in here.parent.iterdir()] == ["thesis.txt"]
-        assert f"left alone: {here.parent}/thesis.txt: swarmdrill does not make that" in capsys.readouterr().err
+        assert f"left alone: {here.parent}/thesis.txt: it is not one of swarmdrill's files" in capsys.readouterr().err
 
     def test_what_providers_leave_alone_is_said(
         self, provider: PretendedProvider, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]

@@ -71,7 +71,7 @@ def test_the_keys_of_certificates_stay_and_that_is_no_failure(state: Path) -> No
     key.touch()
     assert remove() == []
     assert [*state.rglob("*")] == [state / STATE_MARK, key.parent, key]
-    assert str(state_removal.keys_that_stay()).startswith(f"{key.parent} stays: certificates that it signed need it")
+    assert str(state_removal.keys_that_stay()).startswith(f"kept {key.parent}, which is needed to verify")
     key.unlink()
     key.parent.rmdir()
     assert remove() == []
@@ -109,14 +109,14 @@ def test_what_is_not_of_this_product_stays_alone_and_is_named(state: Path, plant
 def test_nothing_goes_from_a_directory_that_is_not_marked(state: Path) -> None:
     (state / STATE_MARK).unlink()
     before = sorted(state.rglob("*"))
-    assert remove() == [f"left alone: {state}: swarmdrill did not make it"]
+    assert remove() == [f"left alone: {state}: swarmdrill did not create it"]
     assert sorted(state.rglob("*")) == before
 
 
 def test_a_docker_client_of_somebody_s_stays(state: Path) -> None:
     (state / "bin" / "docker").unlink()
     (state / "bin" / "docker").touch()
-    assert remove() == [f"left alone: {state / 'bin' / 'docker'}: it is no link, as swarmdrill makes it"]
+    assert remove() == [f"left alone: {state / 'bin' / 'docker'}: it is not the link that swarmdrill creates"]
 
 
 @pytest.mark.parametrize("name", ["boxes", "bench", "uv"])

@@ -79,7 +79,7 @@ def test_another_statement_of_the_same_key_is_none(here: Path, capsys: pytest.Ca
     sealed = signature.sealed({}, {"other": b""}, key, "https://slsa.dev/provenance/v1")
     Path("other.dsse.json").write_bytes(sealed)
     assert main(["verify-certificate", "other.dsse.json", "--key=certificate.key.pub"]) == ExitStatus.FAILED
-    assert "what was signed is no certificate" in capsys.readouterr().out
+    assert "the signed content is not a certificate" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
@@ -147,7 +147,7 @@ def test_what_nobody_signed_counts_for_nothing(capsys: pytest.CaptureFixture[str
     changed = json.loads(envelope.read_bytes()) | {"payload": forged.decode()}
     envelope.write_bytes(signature.canonical(changed) + b"\n")
     assert main(["certificates", KEY]) == ExitStatus.FAILED
-    assert "the signature is not of what the envelope holds" in capsys.readouterr().out
+    assert "the signature does not match the envelope's contents" in capsys.readouterr().out
 
 
 def test_monitoring_gets_them_as_metrics() -> None:

@@ -106,7 +106,7 @@ def test_a_good_one_in_the_place_of_a_bad_one_is_found(key: str, capsys: pytest.
     assert GAP in capsys.readouterr().out
 
 
-@pytest.mark.parametrize("how", ["has no signature", "is not what was signed", "not written as it was signed"])
+@pytest.mark.parametrize("how", ["has no signature", "is not what was signed", "not in its original canonical form"])
 def test_a_bad_newest_one_is_not_hidden_by_half(how: str, capsys: pytest.CaptureFixture[str]) -> None:
     plain, envelope = kept("ops", "ops")[1]
     if how == "has no signature":

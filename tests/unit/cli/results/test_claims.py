@@ -120,7 +120,7 @@ def test_what_is_unexpected_and_what_is_in_no_registry_is_said(
     assert claims(tmp_path) == 0
     said = capsys.readouterr()
     assert "unexpected: D1 on Debian's 26.1.5, containers" in said.out
-    assert said.err == "left out, in no registry: X99\n"
+    assert said.err == "unregistered claims, left out: X99\n"
 
 
 @pytest.mark.parametrize("text", ["", "[]", '{"schema": 99}', '{"schema": 1, "run": {}}'])

@@ -19,5 +19,5 @@ def test_a_file_of_somebody_else_s_is_not_replaced(tmp_path: Path, capsys: pytes
     before = (data / "history.sqlite").read_bytes()
     asked = ["history", f"--state-dir={data}", f"--results={tmp_path / 'results'}", f"--out={tmp_path / 'out'}"]
     assert main.main(asked) == ExitStatus.BAD_REQUEST
-    assert "has files that are not swarmdrill's" in capsys.readouterr().err
+    assert "contains files that swarmdrill did not create" in capsys.readouterr().err
     assert (data / "history.sqlite").read_bytes() == before

@@ -94,7 +94,7 @@ def test_no_named_directory_is_passed_over(capsys: Printed) -> None:
     Path("3/jobs").mkdir(parents=True)
     write(a_run(record(status="failed")), Path("3/results"))
     assert main([*MERGE, "3"]) == 2
-    assert "3 is no shard" in capsys.readouterr().err
+    assert "3 is not a shard" in capsys.readouterr().err
 
 
 def test_a_planned_drill_without_a_certificate_is_too_old(capsys: Printed) -> None:

@@ -51,7 +51,7 @@ def test_a_loss_that_is_named_and_undone(swarm: PretendedSwarm, pretended_engine
 
 def test_one_that_is_not_named(swarm: PretendedSwarm, pretended_engine: PretendedEngine) -> None:
     unseen = Loss(("node/manager2 Spec.Role",), DRAIN.take, DRAIN.give_back)
-    with pytest.raises(ConditionNotMet, match=r"not named: node/manager2 Spec\.Role"):
+    with pytest.raises(ConditionNotMet, match=r"not detected: node/manager2 Spec\.Role"):
         expect_named(machine("manager1", pretended_engine), unseen)
 
 

@@ -25,4 +25,4 @@ def test_who_met_whom_the_first_first() -> None:
 
 
 def test_a_meeting_is_told_from_a_beginning_on() -> None:
-    assert Meeting(141.5, "worker1", "manager1").after(100) == "  41.5 s worker1 meets manager1"
+    assert Meeting(141.5, "worker1", "manager1").after(100) == "  41.5 s worker1 discovers manager1"

@@ -143,7 +143,7 @@ RUNS = [*STARTED, "elect", "nodes ready", "tasks run"]
 @pytest.mark.parametrize(
     ("happens", "phase", "seconds", "why", "ended"),
     [
-        (nobody_leads, "elect", 120, "every manager names the same leader", STARTED),
+        (nobody_leads, "elect", 120, "every manager reports the same leader", STARTED),
         (a_node_is_missing, "nodes ready", 90, "manager1 says leader manager1, 1 nodes", [*STARTED, "elect"]),
         (a_task_is_rejected, "tasks run", 240, "no task of web runs on worker1", RUNS[:-1]),
         (nobody_answers, "served", 180, "manager1, manager2 and worker1 cannot see", [*RUNS, "discovery whole"]),
@@ -163,7 +163,10 @@ def test_a_phase_that_never_ends_is_observed_with_a_bound_and_those_before_are_t
     recovery = recover(swarm, time)
     assert not recovery.is_served
     assert recovery.found_at_once is (True if "discovery whole" in ended else None)
-    assert f"after the restore: not served; {phase}: more than {seconds} s (timed out: " in recovery.describe()
+    assert (
+        f"after the restore: not served; {phase}: more than {seconds} s (timed out waiting until "
+        in recovery.describe()
+    )
     assert why in recovery.describe()
     assert list(parts(timed[0])) == ended
     # Reports compare the sums of what has the same title: this one is no recovery time.
@@ -179,7 +182,7 @@ def test_an_engine_that_cannot_make_its_network_is_freed_and_that_is_told(
     assert recovery.is_served
     assert not recovery.found_at_once
     assert recovery.describe().startswith("after the restore: served after 76.0 s, ")
-    assert "; on worker1 what was left of its networks had to be removed (libnetwork#1765)" in recovery.describe()
+    assert "; stale overlay interfaces had to be removed on worker1 (libnetwork#1765)" in recovery.describe()
     # It has the time of whoever came to help in it.
     assert timed[0].title == "recovery after the restore, with networks to be freed"
 
@@ -201,7 +204,7 @@ def test_one_that_cannot_be_freed_is_not_served_and_why_is_kept(swarm: ServedSwa
     swarm.rejects_tasks("worker1")
     recovery = recover(swarm, time)
     assert not recovery.is_served
-    assert f"; worker1: {NO_NETWORK}; on worker1 what was left" in recovery.describe()
+    assert f"; worker1: {NO_NETWORK}; stale overlay interfaces had to be removed on worker1" in recovery.describe()
     assert recovery.time_to_find == "not begun, tasks run: more than 240 s"
 
 
@@ -222,7 +225,7 @@ def test_a_machine_that_cannot_be_asked_is_no_observation(
     swarm: ServedSwarm, time: PretendedTime, timed: list[Timed]
 ) -> None:
     swarm.dies("worker1")
-    with pytest.raises(LabBroken, match="not every machine could be asked"):
+    with pytest.raises(LabBroken, match="some nodes could not be probed"):
         recover(swarm, time)
     assert timed[0].title == "not served after the restore: the phases that ended"
 
@@ -233,7 +236,7 @@ def test_how_the_machines_met_is_kept(swarm: ServedSwarm, time: PretendedTime) -
     at = "1970-01-01T00:17:20Z"
     swarm.logs["worker1"] = f'time="{at}" level=info msg="Node 5a/10.213.0.11, joined gossip cluster"\n'
     recover(swarm, time)
-    assert any("40.0 s worker1 meets manager1" in str(getattr(event, "text", "")) for event in heard)
+    assert any("40.0 s worker1 discovers manager1" in str(getattr(event, "text", "")) for event in heard)
 
 
 @pytest.mark.parametrize(("clock", "seconds"), [("right", [2, 3, 27]), ("changed", [12, 20, 0])])

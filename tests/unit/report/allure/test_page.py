@@ -73,7 +73,7 @@ def test_history_is_configured_only_where_it_is_wanted(results: Path, generator:
     [
         ("echo no such plugin >&2; exit 3", r"exit 3\nno such plugin"),
         ("echo plugin awesome error", r"it wrote no page\nplugin awesome error"),
-        ("exec sleep 20", "it was not done after 1 s"),
+        ("exec sleep 20", "timed out after 1 s"),
     ],
 )
 def test_a_generator_that_fails_is_reported_with_what_it_said(

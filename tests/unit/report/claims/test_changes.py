@@ -43,7 +43,7 @@ def test_a_difference_between_engines_is_not_told_as_chance() -> None:
 def test_what_held_after_help_says_so() -> None:
     helped = record(says("libnetwork#1765", Outcome.HELD), says("D1", Outcome.HELD))
     row = as_lines(build([a_claim()], [a_run(helped)]), before())[-1]
-    assert "held, 1 of 1<br>in 1 of them after help: libnetwork#1765" in row
+    assert "held, 1 of 1<br>1 of them after a workaround for libnetwork#1765" in row
 
 
 def test_a_claim_that_was_narrowed_says_so_in_both_tables() -> None:

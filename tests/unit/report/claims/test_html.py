@@ -155,7 +155,7 @@ class TestPage:
         old = a_run(record(says("D1", REFUTED, "gone"), status="failed"))
         page = as_html(build([a_claim()], [], outdated=[old]))
         assert "<small>outdated: refuted, 1 of 1</small>" in page
-        assert "<h5>Outdated, from sources that changed since</h5>" in page
+        assert "<h5>Outdated, from an earlier revision</h5>" in page
         assert "<td>none: outdated</td>" in page
 
     def test_all_exchanges_of_engines_are_one_column(self) -> None:
@@ -167,7 +167,7 @@ class TestPage:
 
     def test_what_another_procedure_did_is_named_and_left_out(self) -> None:
         page = Page(as_html(of_two_procedures("document"))).text
-        assert "Of the procedure document alone. Left out: 2 scenarios of procedure hot." in page
+        assert "Results for the procedure document only. Left out: 2 scenarios of procedure hot." in page
         assert f"{run_id(2)} (left out: 2 scenarios of procedure hot)" in page
         assert "left out" not in self.parsed.text.lower()
 
@@ -181,7 +181,7 @@ class TestPage:
     def test_without_any_run(self) -> None:
         page = Page(as_html(build([a_claim()], [])))
         assert "Statement D1." in page.text
-        assert "No run is stored yet" in page.text
+        assert "No runs are stored yet" in page.text
 
     def test_without_anything(self) -> None:
         assert Page(as_html(build([], []))).text.count("There are none.") == 2

@@ -68,9 +68,9 @@ class TestClaims:
 
     def test_the_summary_counts(self) -> None:
         assert "- **Claims: 4.** 2 held, 1 refuted, 1 varies." in self.page
-        assert "- **Known troubles: 4.** 1 reproduced, 1 not reproduced, 1 sometimes, 1 not checked." in self.page
+        assert "- **Known issues: 4.** 1 reproduced, 1 not reproduced, 1 sometimes, 1 not checked." in self.page
         assert "- **Unexpected: 1** of 7 that were checked. [D2](#D2)." in self.page
-        assert "- **Runs with evidence of today: 4**, 2025-11-10 to 2025-11-13; [all 4](#runs)." in self.page
+        assert "- **Runs with current evidence: 4**, 2025-11-10 to 2025-11-13; [all 4](#runs)." in self.page
 
     def test_the_matrix_has_words(self) -> None:
         assert row(self.page, "id")[2:] == [
@@ -128,9 +128,9 @@ class TestClaims:
     def test_what_is_outdated_is_apart_with_its_counts(self) -> None:
         old = a_run(record(says("D1", REFUTED, "gone"), status="failed"))
         page = markdown.as_markdown(build([a_claim()], [], outdated=[old]))
-        assert "- **No evidence is of today's sources**: what [1 stored run](#runs) found is outdated." in page
+        assert "- **There is no current evidence**: what [1 stored run](#runs) found is outdated." in page
         assert row(page, "[D1]")[2] == "[\N{EN DASH} not checked](#D1); outdated: refuted, 1 of 1"
-        section = page.partition("Outdated, from sources that changed since:")[2]
+        section = page.partition("Outdated, from an earlier revision:")[2]
         assert row(section, "Debian's")[2:] == [f"refuted, 1 of 1 {NONE}", "refuted: gone (2025-11-10)"]
 
     def test_what_older_sources_found_is_told_where_today_s_found_something_else(self) -> None:
@@ -145,7 +145,7 @@ class TestClaims:
         helped = record(says("D1", HELD), says("libnetwork#1765", HELD), says("D1", HELD))
         before = record(says("libnetwork#1765", REFUTED), says("D1", HELD), says("libnetwork#1765", HELD))
         page = markdown.as_markdown(build([a_claim()], [a_run(alone, helped, before)]))
-        assert row(page, "[D1]")[2].endswith("; in 1 of them after help: libnetwork#1765")
+        assert row(page, "[D1]")[2].endswith("; 1 of them after a workaround for libnetwork#1765")
 
     def test_every_stored_run_is_listed_with_what_failed_and_why_it_counts_or_not(self) -> None:
         runs = [a_run(record(says("D1", HELD)), id=run_id(1), commit="abcdef123", clean=True, load=16.0)]
@@ -167,7 +167,7 @@ class TestClaims:
             build([a_claim(expected=VARIED, written=written)], [a_run(record(says("D1", HELD)))])
         )
         assert "Written on 2026-11-24 (commit f963c40), after it had been observed." in page
-        assert f"It rests on {run_id(1)}. Never seen to vary: no stored run has the other face." in page
+        assert f"It is based on {run_id(1)}. Never seen to vary: no stored run has the opposite outcome." in page
         assert "- **Expected to vary and never seen to: 1.** [D1](#D1)." in page
 
     def test_it_names_the_procedure(self) -> None:
@@ -186,7 +186,7 @@ class TestClaims:
     def test_what_was_drilled_with_another_procedure_alone_is_not_outdated(self) -> None:
         run = a_run(record(says("D1", REFUTED), procedure="hot"))
         page = markdown.as_markdown(build([a_claim()], [run]))
-        assert "- **No evidence is of today's sources and of this procedure.**" in page
+        assert "- **There is no current evidence for this procedure.**" in page
 
     def test_without_any_run(self) -> None:
         page = markdown.as_markdown(build([a_claim()], []))

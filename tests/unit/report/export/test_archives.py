@@ -95,11 +95,11 @@ def test_events_of_another_run_are_not_taken_for_this_ones(tmp_path: Path) -> No
     (found,) = archives.export(older, tmp_path, tmp_path / "out")
     files = unpacked(found)
     assert sorted(files) == ["index.html", "results.json"]
-    assert "Nothing is known of what was done" in files["index.html"]
+    assert "No steps are available" in files["index.html"]
 
 
 @pytest.mark.parametrize(
-    ("kilobytes", "left"), [(3000, ""), (800, "without events.jsonl"), (300, "the end of the transcript")]
+    ("kilobytes", "left"), [(3000, ""), (800, "events.jsonl was omitted"), (300, "the start of the transcript")]
 )
 def test_an_archive_has_a_limit(tmp_path: Path, kilobytes: int, left: str) -> None:
     """Of a log that cannot be compressed; the page has its end."""
@@ -120,7 +120,7 @@ def _state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.mark.usefixtures("_state")
 def test_the_command(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main.main(["export", f"--reports-dir={tmp_path}"]) == 2
-    assert "no run is stored there" in capsys.readouterr().err
+    assert "no stored run found" in capsys.readouterr().err
     happened(tmp_path, "good")
     kept = stored(record(name="good", title="Good one"))
     write(kept, tmp_path / "results")
@@ -137,11 +137,11 @@ def test_a_page_that_is_too_long_by_itself_is_shortened(tmp_path: Path) -> None:
     files = unpacked(found)
     assert "last words" in files["index.html"]
     assert "last words" in files["transcript.txt"]
-    assert "too long" in files["left-out.txt"]
+    assert "too large" in files["left-out.txt"]
 
 
 def test_a_limit_that_cannot_be_kept_is_said_and_leaves_no_file(tmp_path: Path) -> None:
-    with pytest.raises(UsageProblem, match="more than 100 bytes"):
+    with pytest.raises(UsageProblem, match="exceeds 100 bytes"):
         archives.export(stored(record(name="bad", status="failed")), tmp_path, tmp_path / "out", most=100)
     assert not [*(tmp_path / "out").iterdir()]
 

@@ -50,7 +50,7 @@ def test_only_trainees_have_limits(people: ClassRoster) -> None:
         ("up --labs=81", "from 2 to 80"),
         ("up --memory=10", "at least 256"),
         ("up --cpus=nan", "--cpus"),
-        ("start", "takes the name"),
+        ("start", "requires a challenge name"),
         ("start nothing", "no challenge 'nothing'"),
         ("serve --listen=", "an IP address"),
         ("serve --port=70000", "--port"),

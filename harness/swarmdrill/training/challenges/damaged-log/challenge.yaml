@@ -5,7 +5,8 @@ title:
 minutes: 10
 brief:
   en: |
-    After a power cut manager2's docker runs, and says nothing but errors of its swarm. There is no backup of it, and the two others are well. Bring it back.
+    After a power cut, Docker runs on manager2 but reports only swarm errors. It has no backup, and the other two
+    managers are healthy. Bring it back.
   ja: |
     停電の後、manager2のdockerは動いていますが、Swarmのエラーしか返しません。バックアップはなく、残りの2台は正常です。manager2を復帰させてください。
 break:
@@ -20,16 +21,16 @@ not_enough:
   - on: manager2
     run: systemctl restart docker
 hints:
-  - en: "`docker info` on manager2 has the error, below Swarm."
+  - en: "`docker info` on manager2 shows the error under Swarm."
     ja: manager2の`docker info`の、Swarmの項目にエラーが出ています。
-  - en: What is damaged cannot be read, and need not be. The two others have all of it.
+  - en: You do not need the damaged log. The other two managers have complete copies.
     ja: 壊れたログは読めませんが、読む必要もありません。残りの2台がすべて持っています。
-  - en: Stop docker there, delete /var/lib/docker/swarm, start it, remove the old entry on manager1, and join as a manager.
+  - en: On manager2, stop Docker, delete /var/lib/docker/swarm and start Docker. Remove its old entry on manager1, then rejoin it as a manager.
     ja: dockerを停止して/var/lib/docker/swarmを削除し、開始します。manager1で古いエントリを削除し、マネージャとして参加します。
 explain:
   en: |
-    A manager that lost its log is no loss while a majority lives: it joins as a new one, and is sent everything. Restoring only it from an old backup is the
-    worse way: its engine can end with a panic, since its leader believes that it has more.
+    While a majority is running, a manager that lost its log can rejoin as a new member and receive the whole
+    state. Do not restore it alone from an old backup: the leader expects a longer log, and Docker can panic.
   ja: |
     過半数が生きていれば、ログを失ったマネージャは損失ではありません。新しいメンバーとして参加すれば、全データが送られます。古いバックアップから
     その1台だけをリストアするのは良い方法ではありません。リーダーは「もっと持っているはず」と考えるので、エンジンがpanicで終わることがあります。

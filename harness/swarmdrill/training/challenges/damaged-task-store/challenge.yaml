@@ -1,11 +1,11 @@
 version: 1
 title:
-  en: A file that nobody backs up, and that stops the engine
+  en: A damaged task database stops Docker
   ja: エンジンを止める、バックアップ対象外のファイル
 minutes: 10
 brief:
   en: |
-    After a hard reset manager2's docker does not start any more. Its log is long. The state of the swarm on it is whole; do not delete it.
+    After a hard reset, Docker no longer starts on manager2. Its swarm state is intact; do not delete it.
   ja: |
     強制リセットの後、manager2のdockerが起動しなくなりました。ログには大量の行があります。Swarmの状態は無事なので、削除しないでください。
 break:
@@ -20,16 +20,17 @@ not_enough:
   - on: manager2
     run: systemctl restart docker || true
 hints:
-  - en: "The first lines after the word panic in /var/log/docker.log name what it was reading."
+  - en: Search /var/log/docker.log for "panic". The next lines show what Docker was reading.
     ja: /var/log/docker.logのpanicの直後の行に、何を読んでいたかが出ています。
-  - en: It is a database of the tasks that this machine runs, below /var/lib/docker/swarm/worker.
+  - en: It is the database of this node's tasks, in /var/lib/docker/swarm/worker.
     ja: このマシンが動かすタスクのデータベースで、/var/lib/docker/swarm/workerの下にあります。
-  - en: The leader knows the tasks, and tells them again. Delete tasks.db alone, and start docker.
+  - en: The leader will send the tasks again. Delete only tasks.db and start Docker.
     ja: タスクはリーダーが知っていて、もう一度教えてくれます。tasks.dbだけを削除してdockerを開始します。
 explain:
   en: |
-    A page of zeroes in a bolt database makes the engine panic at each start (for-linux#984). It only remembers what the machine was told to run, so it can go. Deleting the whole directory
-    would have made the machine leave the swarm.
+    A zeroed page in a bolt database makes Docker panic at startup (for-linux#984). The file only caches the
+    node's task assignments, so it is safe to delete. Deleting the whole state directory would have taken the node
+    out of the swarm.
   ja: |
     boltデータベースに全てゼロのページがあると、エンジンは起動のたびにpanicします(for-linux#984)。中身は「何を動かすか」の控えだけなので、削除できます。
     ディレクトリごと削除すると、マシンはSwarmから外れてしまいます。

@@ -1,12 +1,12 @@
 version: 1
 title:
-  en: A swarm that one loss would end
+  en: A swarm with a single point of failure
   ja: 1台失うと終わるSwarm
 minutes: 5
 brief:
   en: |
-    Everything works. Before you go on holiday somebody asks whether the swarm would outlive the loss of a machine. Make sure that it would lose any one of the
-    three without harm.
+    Everything works. Before your holiday, a colleague asks whether the swarm would survive the loss of a node.
+    Make sure that it can lose any one of the three.
   ja: |
     すべて正常に動いています。休暇の前に「マシンを1台失っても大丈夫か」と聞かれました。3台のどれを失っても管理できる状態にしてください。
 break:
@@ -18,14 +18,14 @@ break:
 hints:
   - en: Read the last columns of `docker node ls`.
     ja: "`docker node ls`の最後の列を読んでください。"
-  - en: Only managers hold the state, and a majority of them has to be there.
+  - en: Only managers hold the state, and a majority of them must be running.
     ja: 状態を持つのはマネージャだけで、その過半数が必要です。
-  - en: "`docker node promote` the two others."
+  - en: Promote the other two with `docker node promote`.
     ja: 残りの2台を`docker node promote`します。
 explain:
   en: |
-    Two managers had been demoted, perhaps for maintenance. One manager is a majority of one: all is well, until it is lost with everything that it holds. The
-    backup of a machine that is no manager holds nothing either.
+    Two managers had been demoted, perhaps for maintenance. A single manager works until it is lost, and the state
+    is lost with it. Backups of workers do not help, because workers hold no swarm state.
   ja: |
     保守などのために2台が降格されたままでした。マネージャが1台なら、その1台だけで過半数です。失うまでは正常に見え、失えばすべてを失います。
     マネージャでないマシンのバックアップには、クラスタの状態が入っていません。

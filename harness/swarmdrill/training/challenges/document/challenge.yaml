@@ -5,8 +5,9 @@ title:
 minutes: 30
 brief:
   en: |
-    Back a swarm up and restore it by hand, in the 20 steps of the handbook. `swarmdrill challenge check` looks at the step that comes next, `check 8` at step 8, on every machine that it
-    is for. Some are true only for a moment: ask before you go on.
+    Back up and restore a swarm by hand, in the 20 steps of the cold backup. `swarmdrill challenge check` checks
+    the next step on every node that it applies to, and `check 8` checks step 8. Later steps undo earlier ones, so
+    check each before you continue.
   ja: |
     Swarmクラスタのバックアップとリストアを、手順書の20手順どおりに手で行います。`swarmdrill challenge check`は次の手順を、`check 8`は手順8を、
     対象の全マシンで確認します。その瞬間だけ成り立つ手順もあるので、次に進む前に確認してください。
@@ -17,8 +18,8 @@ steps:
       test -s /root/index.html
     otherwise:
       en: |
-        /root/index.html is not there, or is empty.
-        The service will show it, so that you see whose data came back.
+        /root/index.html is missing or empty.
+        The service serves this page, so you can tell that your data was restored.
       ja: |
         /root/index.htmlがないか、空です。
         戻ってきたのが自分のデータだと確かめるために使います。
@@ -30,8 +31,8 @@ steps:
       grep -q 'image: *nginx' /root/backup.yaml
     otherwise:
       en: |
-        /root/backup.yaml is not there, or it has no nginx with that config.
-        The config is what a backup of the swarm holds, and a compose file alone does not bring back.
+        /root/backup.yaml is missing or does not define nginx with that config.
+        A swarm backup contains the config; a Compose file alone cannot restore it.
       ja: |
         /root/backup.yamlがないか、nginxとコンフィグの設定がありません。
         コンフィグはSwarmのバックアップに入るデータの代表です。
@@ -41,8 +42,8 @@ steps:
       docker stack ls --format '{{.Name}}' | grep -qx test
     otherwise:
       en: |
-        There is no stack test.
-        It is what will be lost, and has to come back.
+        There is no stack named test.
+        This is the stack that you will delete and restore.
       ja: |
         スタックtestがありません。
         これを失い、復活させます。
@@ -53,30 +54,30 @@ steps:
       docker stack ps test --filter desired-state=running --format '{{.CurrentState}}' | grep -q '^Running'
     otherwise:
       en: |
-        No task of it runs (yet).
-        What does not run before the backup does not run after the restore either.
+        The stack has no running task yet.
+        A service that does not run before the backup will not run after the restore.
       ja: |
         タスクがまだ動いていません。
         バックアップ前に動かないものは、リストア後も動きません。
   - on: manager1
-    title: {en: "list the configs, and see on the machine with the task that it serves the page", ja: "コンフィグの一覧を表示し、タスクのあるノードでページが返ることを確認する"}
+    title: {en: "list the configs, and check on the task's node that it serves the page", ja: "コンフィグの一覧を表示し、タスクのあるノードでページが返ることを確認する"}
     run: |
       docker config ls --format '{{.Name}}' | grep -q '^test_'
     otherwise:
       en: |
-        There is no config of the stack.
-        The page comes from it.
+        The stack has no config.
+        The config provides the page.
       ja: |
         スタックのコンフィグがありません。
         ページの内容はここから来ます。
   - on: managers
-    title: {en: "on ALL managers: see that /var/lib/docker/swarm is there", ja: "【すべてのマネージャ】/var/lib/docker/swarmがあることを確認する"}
+    title: {en: "on ALL managers: check that /var/lib/docker/swarm exists", ja: "【すべてのマネージャ】/var/lib/docker/swarmがあることを確認する"}
     run: |
       test -d /var/lib/docker/swarm
     otherwise:
       en: |
-        There is no state directory.
-        It is what is backed up.
+        The state directory is missing.
+        This is the directory that you back up.
       ja: |
         ステートディレクトリがありません。
         これがバックアップの対象です。
@@ -86,8 +87,8 @@ steps:
       ! systemctl is-active -q docker && ! systemctl is-active -q docker.socket
     otherwise:
       en: |
-        Docker runs, or would at the first question: docker.socket starts it for any client.
-        A copy of a directory that is being written to can be torn.
+        Docker is running, or docker.socket is active and will start it for any client.
+        A copy of a directory that is being written to can be inconsistent.
       ja: |
         dockerが動いているか、docker.socketがクライアントの接続で起動する状態です。
         書き込み中のディレクトリをコピーすると、壊れたコピーになることがあります。
@@ -97,8 +98,8 @@ steps:
       diff -rq /var/lib/docker/swarm /var/lib/docker/swarm-bk
     otherwise:
       en: |
-        The copy is missing, or is not like the directory.
-        Where swarm-bk was there already, cp has put the copy into it; and a manager without a backup makes the restore of all impossible.
+        The copy is missing or differs from the original.
+        If swarm-bk already existed, cp put the copy inside it. The restore needs a backup of every manager.
       ja: |
         コピーがないか、元と一致しません。
         swarm-bkが既にあると、cpはその中にコピーします。1台でもバックアップが欠けると、全台のリストアができません。
@@ -108,8 +109,8 @@ steps:
       systemctl is-active -q docker
     otherwise:
       en: |
-        Docker does not run.
-        A backup ends when the service is back.
+        Docker is not running.
+        The backup is not finished until the service is back.
       ja: |
         dockerが動いていません。
         サービスが戻って初めて、バックアップは完了です。
@@ -132,8 +133,8 @@ steps:
       ! grep -qx test <<< "$stacks"
     otherwise:
       en: |
-        It is still listed.
-        Wait until it is gone: what is removed only half comes back by itself.
+        The stack is still listed.
+        Wait until it is completely removed.
       ja: |
         まだ一覧にあります。
         完全に消えるまで待ってください。
@@ -143,8 +144,8 @@ steps:
       ! systemctl is-active -q docker && ! systemctl is-active -q docker.socket
     otherwise:
       en: |
-        Docker runs somewhere.
-        One manager that runs keeps the newest state, and hands it to those that you restore.
+        Docker is still running on a manager.
+        That manager keeps the newest state and would overwrite the restored ones.
       ja: |
         どこかでdockerが動いています。
         1台でも動いていると、その最新の状態がリストアしたマネージャに配られます。
@@ -154,8 +155,8 @@ steps:
       ! test -e /var/lib/docker/swarm
     otherwise:
       en: |
-        It is still there.
-        The copy would go into it, no command would fail, and nothing would be restored.
+        The state directory still exists.
+        The backup would be copied inside it: no command would fail, and nothing would be restored.
       ja: |
         まだ残っています。
         このままコピーすると中に入ってしまい、エラーも出ずに何も復元されません。
@@ -165,19 +166,19 @@ steps:
       diff -rq /var/lib/docker/swarm-bk /var/lib/docker/swarm
     otherwise:
       en: |
-        What is there is not the backup.
-        Every manager has to have its own; one alone changes nothing, since the newest state wins.
+        The state directory does not match the backup.
+        Every manager needs its own backup. Restoring only one has no effect, because the newest state wins.
       ja: |
         バックアップと一致しません。
         すべてのマネージャに必要です。1台だけでは最新の状態が勝つため、意味がありません。
   - on: managers
-    title: {en: "on ALL managers: see that /var/lib/docker/swarm is there", ja: "【すべてのマネージャ】/var/lib/docker/swarmがあることを確認する"}
+    title: {en: "on ALL managers: check that /var/lib/docker/swarm exists", ja: "【すべてのマネージャ】/var/lib/docker/swarmがあることを確認する"}
     run: |
       test -d /var/lib/docker/swarm
       ! test -e /var/lib/docker/swarm/swarm-bk
     otherwise:
       en: |
-        It is not there, or the backup lies inside of it.
+        The state directory is missing, or the backup is nested inside it.
       ja: |
         ディレクトリがないか、バックアップがその中に入っています。
   - on: managers
@@ -186,8 +187,8 @@ steps:
       systemctl is-active -q docker
     otherwise:
       en: |
-        Docker does not run.
-        Two of three managers have to, before anything is answered.
+        Docker is not running.
+        The swarm answers only once two of the three managers are running.
       ja: |
         dockerが動いていません。
         3台中2台が動くまで、何も応答しません。
@@ -198,13 +199,13 @@ steps:
       docker stack ps test --filter desired-state=running --format '{{.CurrentState}}' | grep -q '^Running'
     otherwise:
       en: |
-        No task of it runs (yet).
-        That takes some seconds after a leader is elected.
+        The stack has no running task yet.
+        Tasks start a few seconds after a leader is elected.
       ja: |
         タスクがまだ動いていません。
         リーダーが決まってから数秒かかります。
   - on: manager1
-    title: {en: "list the configs: it is back", ja: "コンフィグの一覧を表示し、戻っていることを確認する"}
+    title: {en: "list the configs: the config is back", ja: "コンフィグの一覧を表示し、戻っていることを確認する"}
     run: |
       docker config ls --format '{{.Name}}' | grep -q '^test_'
     otherwise:
@@ -221,8 +222,8 @@ steps:
       test "$node" != "$NODE" || docker exec $container curl -fs localhost | grep -q .
     otherwise:
       en: |
-        The container gives no page.
-        A list is not a service.
+        The container does not serve the page.
+        A listed task is not proof that the service works.
       ja: |
         コンテナがページを返しません。
         一覧にあることと、動いていることは別です。
@@ -237,15 +238,16 @@ steps:
       ja: |
         スタックがまだあります。
 hints:
-  - en: On all managers means on all of them at the same time. Three shells side by side help.
+  - en: Finish each step on all managers before you start the next. It helps to open three shells.
     ja: 「すべてのマネージャ」は、文字どおり同時に全台です。シェルを3つ並べると楽です。
-  - en: Any docker command starts a stopped engine again, by docker.socket. Stop both, and ask nothing between.
+  - en: Any docker command restarts a stopped engine through docker.socket, so stop both.
     ja: docker.socketが動いていると、dockerコマンドを打つだけで停止したエンジンが起動します。両方止め、その間は何も聞かないでください。
-  - en: "`cp -r a b` makes b where there is none, and b/a where there is one."
+  - en: "`cp -r a b` creates b if it does not exist, and b/a if it does."
     ja: "`cp -r a b`は、bがなければbを作り、bがあればb/aを作ります。"
 explain:
   en: |
-    The state of a swarm is in /var/lib/docker/swarm of every manager. A restore puts all of them back to the same moment while none runs; anything less loses against the newest state.
+    Every manager keeps the swarm's state in /var/lib/docker/swarm. A restore returns all of them to the same
+    point while all are stopped. Otherwise the newest state can overwrite it.
   ja: |
     Swarmの状態は、すべてのマネージャの/var/lib/docker/swarmにあります。リストアは、全台を停止した状態で、全台を同じ時点に戻します。
     それより少ないと、最新の状態に負けます。

@@ -5,7 +5,8 @@ title:
 minutes: 5
 brief:
   en: |
-    Last night the kernels were upgraded, one machine after the other. `docker node ls` calls every machine "Ready", and the users get no answer from any.
+    Last night the kernels were upgraded, one node at a time. `docker node ls` shows every node as "Ready", but
+    none answers users.
   ja: |
     昨夜、1台ずつカーネルを更新しました。`docker node ls`では全台が"Ready"ですが、どのマシンも利用者に応答しません。
 break:
@@ -17,14 +18,15 @@ not_enough:
 hints:
   - en: Read all columns of `docker node ls`.
     ja: "`docker node ls`の全ての列を読んでください。"
-  - en: A machine that is drained gets no task, and gives up those that it has.
+  - en: A drained node stops its tasks and gets no new ones.
     ja: Drainにしたノードにはタスクが割り当てられず、動いているタスクも停止されます。
-  - en: "`docker node update --availability active NAME`, for each."
+  - en: Run `docker node update --availability active NAME` for each node.
     ja: 各ノードに`docker node update --availability active 名前`を実行します。
 explain:
   en: |
-    Each machine was drained before its upgrade, and nobody made it active again. "Ready" says that a machine is heard, not that it works. This is part of
-    the state that a backup holds: a backup of a drained swarm brings a drained swarm back.
+    Each node was drained before its upgrade and never reactivated. "Ready" means only that a node sends
+    heartbeats. Availability is part of the swarm's state, so a backup of a drained swarm restores a drained
+    swarm.
   ja: |
     更新前に各ノードをDrainにしたまま、Activeに戻していませんでした。"Ready"は応答しているという意味で、働いているという意味ではありません。
     この設定もバックアップに含まれるので、Drain中のバックアップをリストアするとDrainのまま戻ります。

@@ -5,8 +5,8 @@ title:
 minutes: 20
 brief:
   en: |
-    Docker was stopped on all managers for too long. Now it runs again, and none of them takes part in the swarm.
-    Bring back a swarm of three managers with all that it held. Leave the clocks alone.
+    Docker was stopped on all managers for too long. It is running again, but no manager has joined the swarm.
+    Recover all three managers and every swarm object. Do not change the clocks.
   ja: |
     すべてのマネージャでdockerを長く停止しすぎました。dockerは起動しましたが、どのマネージャもSwarmに参加しません。
     元の内容を持つ、マネージャ3台のSwarmクラスタを復活させてください。時刻は変更しないでください。
@@ -18,11 +18,11 @@ not_enough:
   - on: manager1
     run: docker swarm init --force-new-cluster --advertise-addr "$ADDRESS" || true
 hints:
-  - en: Read the error in `docker info`. Do not delete the certificate, and do not let manager1 leave; both lose its state.
+  - en: Read the error in `docker info`. Do not delete the certificate or make manager1 leave; either erases its state.
     ja: "`docker info`のエラーを読んでください。manager1で証明書を削除したり、Swarmから離脱したりすると、状態が失われます。"
   - en: "`--force-new-cluster` renews an expired certificate, but is refused while docker-state.json says that the engine is in a swarm."
     ja: "`--force-new-cluster`は期限切れの証明書を更新します。ただし、docker-state.jsonがあると参加中とみなされ、拒否されます。"
-  - en: On manager1, move /var/lib/docker/swarm/docker-state.json away, restart docker, and force a new cluster. Remove the other two, and let them join anew.
+  - en: On manager1, move /var/lib/docker/swarm/docker-state.json aside, restart Docker and force a new cluster. Remove the other two managers and rejoin them.
     ja: manager1で/var/lib/docker/swarm/docker-state.jsonを退避し、dockerを再起動して新しいクラスタを強制します。他の2台は削除して、参加し直させます。
 explain:
   en: |

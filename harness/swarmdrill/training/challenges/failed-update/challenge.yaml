@@ -17,14 +17,15 @@ not_enough:
 hints:
   - en: "`docker service ps web --no-trunc` has the error."
     ja: "`docker service ps web --no-trunc`にエラーが出ています。"
-  - en: A service remembers what it was before its last update.
+  - en: A service keeps its spec from before the last update.
     ja: サービスは直前の設定を覚えています。
   - en: "`docker service update --image nginx web`."
     ja: "`docker service update --image nginx web`を実行します。"
 explain:
   en: |
-    An update that fails is paused, and the tasks that it has not got to go on running. `docker service rollback` goes back by one update only: after a second attempt it brings the first bad one back. A backup
-    that is taken now holds the bad image.
+    A failed update is paused, and the tasks that it has not reached keep running. `docker service rollback`
+    undoes only one update, so after a second attempt it returns to the first bad one. A backup taken now would
+    contain the bad image name.
   ja: |
     失敗した更新は一時停止し、まだ更新されていないタスクは動き続けます。`docker service rollback`で戻るのは1回分だけなので、2回更新した後では最初の
     誤った設定に戻ります。この時点で取ったバックアップには、誤ったイメージが入ります。

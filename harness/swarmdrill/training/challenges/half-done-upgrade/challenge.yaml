@@ -34,18 +34,18 @@ not_enough:
 hints:
   - en: "`docker node ls` shows each engine's version, and `dpkg --audit` what was left half installed on a machine."
     ja: "`docker node ls`で各エンジンのバージョンが、`dpkg --audit`でインストールが途中のパッケージが分かります。"
-  - en: Mend manager2 first. While it is away, a restart of manager1 costs the majority.
+  - en: Repair manager2 first. While it is down, restarting manager1 loses the quorum.
     ja: 先にmanager2を直します。manager2がいない間にmanager1を再起動すると、過半数を失います。
   - en: "On manager2: `apt-get install --fix-broken`, restart containerd and docker, make it active. On manager1: `apt-get install /root/packages/*.deb`, and restart both."
     ja: "manager2で`apt-get install --fix-broken`を実行し、containerdとdockerを再起動してActiveに戻します。次にmanager1で`apt-get install /root/packages/*.deb`を実行し、同じく再起動します。"
 explain:
   en: |
-    manager3 was done, manager2 was drained and had packages that were only unpacked, and manager1 was untouched.
-    `dpkg --configure -a` is not enough there: the new tini-static breaks the old tini, which apt removes.
-    Managers of two versions work together, so nothing urges anybody to finish. Upgrade one manager at a time,
-    and begin with the next when `docker node ls` shows the last one reachable, with its new version.
-    Keep manager2 drained until it is done: a task that is created before a restart of docker and started after it
-    runs without its service's name, and nobody finds it. Draining replaces such a task.
+    manager3 was upgraded, manager2 was drained with its packages only unpacked, and manager1 was untouched.
+    `dpkg --configure -a` is not enough: the new tini-static conflicts with the old tini, which apt must remove.
+    Managers of different versions work together, so an unfinished upgrade is easy to miss. Upgrade one at a time,
+    and wait until `docker node ls` shows it as reachable with the new version.
+    Keep manager2 drained until it is done. A task created before a Docker restart and started after it does not
+    resolve by its service's name; draining replaces such tasks.
   ja: |
     manager3は完了、manager2はDrainのままパッケージが展開されただけ、manager1は手付かずでした。
     新しいtini-staticが古いtiniと競合するため、`dpkg --configure -a`だけでは直りません。aptなら古いtiniを削除してくれます。

@@ -5,7 +5,8 @@ title:
 minutes: 10
 brief:
   en: |
-    To "reset its network", a colleague typed `docker swarm leave --force` on manager3. The swarm should have its three managers again, and nothing that is left of the old one.
+    To "reset its network", a colleague ran `docker swarm leave --force` on manager3. Get back to three managers,
+    with no stale entry in the node list.
   ja: |
     「ネットワークをリセットする」ために、同僚がmanager3で`docker swarm leave --force`を実行しました。マネージャ3台のSwarmに戻し、
     古いエントリも残さないでください。
@@ -16,7 +17,7 @@ not_enough:
   - on: manager3
     run: docker swarm join --token "$MANAGER_TOKEN" "$FIRST:2377"
 hints:
-  - en: "`docker swarm join-token manager`, on a manager, says what to type on manager3."
+  - en: Run `docker swarm join-token manager` on a manager. It prints the command for manager3.
     ja: マネージャで`docker swarm join-token manager`を実行すると、manager3で何を打てばよいか分かります。
   - en: Count the lines of `docker node ls`.
     ja: "`docker node ls`の行数を数えてください。"
@@ -24,8 +25,8 @@ hints:
     ja: "古いエントリはDownのマネージャです。`docker node demote ID`、次に`docker node rm --force ID`を実行します。"
 explain:
   en: |
-    Who joins again is a new member. The old one stays in the list, and counts when a majority is asked for: with four members three have to agree, so the
-    swarm outlives no more losses than before, and is asked of more.
+    A node that rejoins is a new member. Its old entry stays in the list and counts towards the quorum. Four
+    members need three votes, so the swarm could not survive another failure.
   ja: |
     参加し直したマシンは新しいメンバーになります。古いメンバーは一覧に残り、過半数の計算にも入ります。4台なら3台の合意が必要で、
     耐えられる障害の数は増えないまま、必要な台数だけが増えます。

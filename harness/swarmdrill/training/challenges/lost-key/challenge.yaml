@@ -5,8 +5,8 @@ title:
 minutes: 15
 brief:
   en: |
-    Somebody switched auto-lock on and did not keep the key. Then all three managers were restarted.
-    Bring the swarm back as it was before the lock, with all that it held.
+    A colleague enabled autolock and did not save the key. Then all three managers were restarted.
+    Recover the swarm and all its objects as they were before autolock.
   ja: |
     誰かが自動ロックを有効にし、キーを控えませんでした。その後、3台のマネージャがすべて再起動されました。
     Swarmクラスタを、内容を失わずに、ロックする前の状態へ戻してください。
@@ -24,17 +24,18 @@ not_enough:
   - on: manager1
     run: docker swarm init --force-new-cluster --advertise-addr "$ADDRESS" || true
 hints:
-  - en: Only an unlocked manager tells the key. Is there one left?
+  - en: Only an unlocked manager can print the key. Is there one left?
     ja: キーを教えてくれるのは、ロックが解除されたマネージャだけです。残っていますか。
-  - en: "Nothing opens this state. Look for an older one: `grep -c ENCRYPTED /var/lib/docker/*/certificates/swarm-node.key`."
+  - en: "This state cannot be decrypted. Look for an older copy: `grep -c ENCRYPTED /var/lib/docker/*/certificates/swarm-node.key`."
     ja: "今の状態は開けません。古い状態を探してください。`grep -c ENCRYPTED /var/lib/docker/*/certificates/swarm-node.key`"
-  - en: /var/lib/docker/swarm-bk is older than the lock. Stop docker on all managers, restore it on each, and start them.
+  - en: /var/lib/docker/swarm-bk predates autolock. Stop Docker on all managers, restore the backup on each and start them.
     ja: /var/lib/docker/swarm-bkはロック前のものです。すべてのマネージャでdockerを停止し、リストアしてから開始します。
 explain:
   en: |
-    Once every manager is locked, the state is lost with the key; `--force-new-cluster` does not open it either. A backup needs
-    the key of its own time, and one from before the lock needs none. All changes since that backup are gone.
-    Whoever gets such a backup can read every secret in it, so guard it as you guard the key.
+    Once every manager is locked, losing the key means losing the state; `--force-new-cluster` does not help. A
+    backup needs the key that was valid when it was taken, or none if it predates autolock. All changes since that
+    backup are lost.
+    Anyone with such a backup can read its secrets, so protect it like the key.
   ja: |
     すべてのマネージャがロックされた後でキーを失うと、状態も失われます。`--force-new-cluster`でも開けません。バックアップに必要なのは
     取得した時点のキーで、ロック前のものならキーは不要です。ただし、それ以降の変更はすべて失われます。

@@ -5,8 +5,8 @@ title:
 minutes: 5
 brief:
   en: |
-    manager3 was booted anew last night, and the swarm has been without it since. Nothing is lost yet. Bring it back, so
-    that it also comes back after the next boot.
+    manager3 was rebooted last night and has been missing from the swarm since. Nothing is lost yet. Bring it
+    back, and make sure that it survives the next reboot.
   ja: |
     昨夜manager3を再起動してから、Swarmクラスタに戻っていません。まだ何も失われていません。
     manager3を復帰させ、次の再起動の後も自動で戻るようにしてください。
@@ -19,16 +19,16 @@ not_enough:
   - on: manager3
     run: systemctl start docker || true
 hints:
-  - en: "`docker node ls` on manager1 says who is missing. What says manager3 itself: `systemctl status docker`?"
+  - en: "`docker node ls` on manager1 shows which node is down. Then run `systemctl status docker` on manager3."
     ja: manager1の`docker node ls`で誰がいないか分かります。manager3自身の`systemctl status docker`は何と言っていますか。
-  - en: A unit that is masked cannot be started by anybody, whatever starts it.
+  - en: A masked unit cannot be started, either manually or at boot.
     ja: maskされたユニットは、誰がどう起動しても起動しません。
   - en: "On manager3: `systemctl unmask docker.socket docker`, and then start it."
     ja: manager3で`systemctl unmask docker.socket docker`を実行してから起動します。
 explain:
   en: |
-    Somebody had masked the docker service, perhaps for an upgrade of packages. With two of three managers the swarm works on,
-    so nobody notices, and the next loss ends it: two have to agree.
+    The Docker service had been masked, perhaps for a package upgrade. The swarm keeps working with two of three
+    managers, so this is easy to miss, but one more failure would lose the quorum.
   ja: |
     パッケージ更新などのためにdockerサービスがmaskされたままでした。マネージャが3台中2台あればSwarmは動き続けるので、
     誰も気付きません。しかしもう1台失うと過半数の2台に足りず、管理操作ができなくなります。

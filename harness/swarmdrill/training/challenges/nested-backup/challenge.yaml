@@ -5,8 +5,8 @@ title:
 minutes: 10
 brief:
   en: |
-    Every manager has a backup in /var/lib/docker/swarm-bk. Then the service `web` was removed by mistake. A colleague has restored
-    the backup on every manager, each command ended well, and `web` is still gone. Bring it back.
+    Every manager has a backup in /var/lib/docker/swarm-bk. The service `web` was removed by mistake. A colleague
+    restored the backup on every manager and every command succeeded, but `web` is still gone. Bring it back.
   ja: |
     すべてのマネージャの/var/lib/docker/swarm-bkにバックアップがあります。その後、サービス`web`が誤って削除されました。
     同僚がすべてのマネージャでリストアし、どのコマンドも正常に終わりましたが、`web`は消えたままです。復活させてください。
@@ -26,14 +26,14 @@ not_enough:
 hints:
   - en: "The colleague typed `cp -r /var/lib/docker/swarm-bk /var/lib/docker/swarm`. Look at what is in /var/lib/docker/swarm now."
     ja: 同僚は`cp -r /var/lib/docker/swarm-bk /var/lib/docker/swarm`と打ちました。今の/var/lib/docker/swarmの中を見てください。
-  - en: Where the target of `cp -r` exists, the copy goes into it.
+  - en: If the target of `cp -r` exists, the copy goes inside it.
     ja: "`cp -r`のコピー先が既にあると、コピーはその中に入ります。"
   - en: Stop docker on all managers, delete /var/lib/docker/swarm on all, copy the backup, and start docker again.
     ja: すべてのマネージャでdockerを停止し、/var/lib/docker/swarmを削除してからバックアップをコピーし、dockerを開始します。
 explain:
   en: |
-    The step "delete the directory" was left out. The backup lies in /var/lib/docker/swarm/swarm-bk, where no engine looks, and each
-    of them has started with the state that it had. Nothing said so: the exit status was 0 each time.
+    The state directory was not deleted first. The backup ended up in /var/lib/docker/swarm/swarm-bk, which Docker
+    ignores, so each manager started with its existing state. There was no warning: every command exited 0.
   ja: |
     「ディレクトリを削除する」手順が抜けていました。バックアップは/var/lib/docker/swarm/swarm-bkに入り、エンジンはそこを見ないので、
     元の状態のまま起動しました。終了ステータスは毎回0なので、誰も気付きません。

@@ -5,8 +5,8 @@ title:
 minutes: 10
 brief:
   en: |
-    Every manager has a backup in /var/lib/docker/swarm-bk. Then the service `web` was removed by mistake. manager1 was restored as the
-    handbook says, and came back well, but `web` is still gone. Bring it back.
+    Every manager has a backup in /var/lib/docker/swarm-bk. The service `web` was removed by mistake. manager1 was
+    restored from its backup and is healthy, but `web` is still gone. Bring it back.
   ja: |
     すべてのマネージャの/var/lib/docker/swarm-bkにバックアップがあります。その後、サービス`web`が誤って削除されました。
     手順書どおりmanager1をリストアし、正常に起動しましたが、`web`は消えたままです。復活させてください。
@@ -24,16 +24,16 @@ break:
       cp -r /var/lib/docker/swarm-bk /var/lib/docker/swarm
   - run: systemctl start docker.socket docker
 hints:
-  - en: Three managers keep the same log. What do the two others hold?
+  - en: All three managers replicate the same log. What do the other two hold?
     ja: 3台のマネージャは同じログを持ちます。残りの2台は何を持っていますか。
-  - en: The newest state that any manager holds wins, and the restored one is brought up to it.
+  - en: The newest state wins, and the restored manager catches up with it.
     ja: どれか1台でも持っている最も新しい状態が残り、リストアした1台もそれに合わせられます。
   - en: Stop docker on all managers, restore all of them, and start them after that.
     ja: すべてのマネージャでdockerを停止し、すべてリストアしてから開始します。
 explain:
   en: |
-    Whoever wants to lead needs the votes of a majority, and nobody votes for a log that is older than his own. So one of the two others
-    has led, and has sent manager1 what it lacked: the removal of `web`. A restore is of all managers, or of none.
+    A leader needs a majority, and no manager votes for a log older than its own. So one of the other two was
+    elected and sent manager1 the missing entries, including the removal of `web`. Restore all managers together.
   ja: |
     リーダーになるには過半数の票が必要で、自分より古いログには誰も投票しません。そのため残りの2台のどちらかがリーダーになり、
     manager1に足りない分、つまり`web`の削除を送りました。リストアは必ずすべてのマネージャに対して行います。

@@ -1,11 +1,12 @@
 version: 1
 title:
-  en: An engine that ends with a panic
+  en: Docker panics after a restore
   ja: panicで終了するエンジン
 minutes: 15
 brief:
   en: |
-    manager3 was restored from its backup while the two others ran. Its docker ends a moment after each start. Bring it back, and lose nothing that was made since the backup.
+    manager3 was restored from its backup while the other two kept running. Docker now crashes there just after
+    each start. Bring it back without losing any change made since the backup.
   ja: |
     残りの2台が動いている間に、manager3だけをバックアップからリストアしました。manager3のdockerは、起動してもすぐに終了します。
     バックアップ以降に作られたものを失わずに、manager3を復帰させてください。
@@ -37,14 +38,15 @@ not_enough:
 hints:
   - en: Search /var/log/docker.log on manager3 for the word panic.
     ja: manager3の/var/log/docker.logで、panicという単語を探してください。
-  - en: The leader remembers how far manager3's log went, and speaks of entries that the restored one has not got.
+  - en: The leader remembers how long manager3's log was, and refers to entries that the restored log lacks.
     ja: リーダーはmanager3のログがどこまであったか覚えていて、リストア後のログにはない位置の話をします。
   - en: Let it join as a new manager, with an empty state directory.
     ja: ステートディレクトリを空にして、新しいマネージャとして参加させます。
 explain:
   en: |
-    A manager must never forget what it has confirmed. One that was restored alone has, and Raft's code ends the process rather than go on with a hole. Either all managers are
-    restored while all are stopped, or the one joins anew.
+    A manager must never forget entries that it has acknowledged. One that is restored alone does, so Raft panics
+    rather than continue with a gap. Either restore all managers while all are stopped, or rejoin this one as a
+    new member.
   ja: |
     マネージャは、受け取ったと答えたものを忘れてはいけません。1台だけリストアするとそれを忘れた状態になり、Raftのコードは穴のあるまま進まず
     プロセスを終了します。全台を停止してすべてリストアするか、その1台を新しく参加させるかのどちらかです。

@@ -5,8 +5,8 @@ title:
 minutes: 15
 brief:
   en: |
-    manager2 and manager3 were installed anew, and nobody has backups of them. manager1 still has everything, and refuses every command. Bring
-    back a swarm of three managers with all that it held.
+    manager2 and manager3 were reinstalled and have no backups. manager1 still has the state but refuses every
+    management command. Recover all three managers and every swarm object.
   ja: |
     manager2とmanager3が再インストールされ、バックアップもありません。manager1には全データが残っていますが、管理コマンドはすべて拒否されます。
     元の内容を持つ、マネージャ3台のSwarmクラスタを復活させてください。
@@ -27,11 +27,11 @@ not_enough:
   - on: manager1
     run: systemctl restart docker
 hints:
-  - en: One of three can agree on nothing. `docker node ls` on manager1 says so in its own words.
+  - en: One manager out of three is not a quorum. Read the error from `docker node ls` on manager1.
     ja: 3台中1台では何も合意できません。manager1の`docker node ls`がそう言っています。
-  - en: "There is a way to begin a new cluster with the old state: `docker swarm init --force-new-cluster`, with its own address."
+  - en: "`docker swarm init --force-new-cluster` starts a new cluster from the existing state. Pass manager1's own address."
     ja: "古い状態のまま新しいクラスタを始める方法があります。`docker swarm init --force-new-cluster`に自分のアドレスを付けます。"
-  - en: Then remove what is left of the two lost managers, and let both join as managers, one after the other.
+  - en: Remove the old entries of the two lost managers, then join both as managers, one at a time.
     ja: 次に、失った2台の古いエントリを削除し、2台を1台ずつマネージャとして参加させます。
 explain:
   en: |

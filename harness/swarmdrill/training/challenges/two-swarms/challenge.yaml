@@ -1,12 +1,13 @@
 version: 1
 title:
-  en: Two swarms of one id
+  en: Two swarms with the same ID
   ja: 同じIDを持つ2つのSwarm
 minutes: 15
 brief:
   en: |
-    During an outage manager3 was cut off. Somebody removed it from the swarm, and somebody else read that `--force-new-cluster` helps, and typed it
-    there. Both sides say that they are well, and they do not speak of the same swarm any more. Make it one again, with what manager1 and manager2 have.
+    During an outage manager3 was cut off. One colleague removed it from the swarm, and another ran
+    `--force-new-cluster` on it. Both sides look healthy, but they are now separate swarms. Reunite them, keeping
+    the state of manager1 and manager2.
   ja: |
     障害でmanager3だけが孤立しました。ある人はそれをSwarmから削除し、別の人は「`--force-new-cluster`で直る」と読んでmanager3で実行しました。
     どちら側も正常だと言いますが、もう同じSwarmの話をしていません。manager1とmanager2の状態で、1つのSwarmに戻してください。
@@ -30,14 +31,14 @@ not_enough:
 hints:
   - en: Type `docker node ls` on manager1 and on manager3, and compare.
     ja: manager1とmanager3の両方で`docker node ls`を実行して比べてください。
-  - en: manager3 has to forget what it has before it can join the others.
+  - en: manager3 must discard its state before it can join the others.
     ja: manager3は、参加し直す前に自分の状態を捨てる必要があります。
-  - en: "`docker swarm leave --force` there, and then join manager1 as a manager."
+  - en: Run `docker swarm leave --force` on manager3, then join it to manager1 as a manager.
     ja: manager3で`docker swarm leave --force`を実行し、manager1のSwarmにマネージャとして参加します。
 explain:
   en: |
-    `--force-new-cluster` is for the last manager of a swarm that has lost its majority. Where the others live, it makes a second swarm with the same id, the
-    same services and the same secrets, and both go on by themselves.
+    `--force-new-cluster` is for a swarm that has permanently lost its majority. If the other managers are still
+    running, it creates a second, independent swarm with the same ID, services and secrets.
   ja: |
     `--force-new-cluster`は、過半数を失ったSwarmの最後の1台で使うものです。他のマネージャが生きている時に使うと、同じID、同じサービス、
     同じシークレットを持つ2つ目のSwarmができ、それぞれが勝手に進みます。

@@ -5,8 +5,9 @@ title:
 minutes: 10
 brief:
   en: |
-    Every manager has its backup in /root/swarm.tgz. After a disaster all were restored: docker was stopped, the state directory deleted, the
-    archive unpacked, docker started. Every command ended well, and now no machine is in any swarm. Bring it back.
+    Every manager has its backup in /root/swarm.tgz. After a disaster, a colleague stopped Docker, deleted the
+    state directory, unpacked the archive and started Docker on each. Every command succeeded, but no node is in a
+    swarm. Bring it back.
   ja: |
     すべてのマネージャの/root/swarm.tgzにバックアップがあります。障害の後、全台をリストアしました。dockerを停止し、ステートディレクトリを
     削除し、アーカイブを展開してdockerを開始しました。どのコマンドも正常に終わりましたが、どのマシンもSwarmに属していません。
@@ -22,7 +23,7 @@ break:
       tar -C /var/lib/docker -xzf /root/swarm.tgz
       systemctl start docker.socket docker
 hints:
-  - en: "Look into the archive: `tar -tzf /root/swarm.tgz | head`."
+  - en: "List the archive: `tar -tzf /root/swarm.tgz | head`."
     ja: "`tar -tzf /root/swarm.tgz | head`でアーカイブの中を見てください。"
   - en: Its paths begin with var/lib/docker. Where did they go?
     ja: 中のパスはvar/lib/dockerで始まります。どこに展開されましたか。
@@ -30,8 +31,9 @@ hints:
     ja: すべてのマネージャでdockerを停止し、`tar -C / -xzf`で展開します。
 explain:
   en: |
-    The archive was packed with the whole path and unpacked below /var/lib/docker, so it lies in /var/lib/docker/var/lib/docker/swarm. An
-    engine that finds no state starts without a swarm, and says nothing. `docker swarm init` would have "worked" then: a new, empty swarm.
+    The archive contains full paths but was unpacked in /var/lib/docker, so the state is in
+    /var/lib/docker/var/lib/docker/swarm. Docker finds no state and silently starts without a swarm.
+    `docker swarm init` would succeed, but create a new, empty swarm.
   ja: |
     アーカイブは絶対パスで作られ、/var/lib/dockerの下に展開されたので、/var/lib/docker/var/lib/docker/swarmに入りました。状態が
     見つからないエンジンは、何も言わずにSwarmなしで起動します。ここで`docker swarm init`をすると「成功」しますが、空の新しいSwarmができるだけです。

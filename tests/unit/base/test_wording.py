@@ -1,0 +1,48 @@
+"""Stored messages and claims keep working after their text is reworded."""
+
+import pytest
+
+from swarmdrill.base.languages import translated
+from swarmdrill.base.messages import from_record, placeholders, said
+from swarmdrill.base.wording import rewordings
+from swarmdrill.demo.narration import by_key
+from swarmdrill.results import store
+from swarmdrill.results.claims import all_claims
+from swarmdrill.results.ledger import Digests, Standing
+from swarmdrill.results.records import read
+
+
+def test_a_rewording_is_final_and_keeps_the_placeholders():
+    table = rewordings()
+    assert not table.keys() & table.values()
+    assert [old for old, new in table.items() if placeholders(old) != placeholders(new)] == []
+
+
+@pytest.mark.parametrize("language", ["en", "ja"])
+def test_a_stored_message_is_shown_in_the_current_wording(language):
+    record = {"key": "wait until {what}", "args": {"what": {"key": "every machine vouches for itself", "args": {}}}}
+    stored, current = from_record(record), said("wait until {what}", what=said("every node passes its health check"))
+    assert translated(stored, language) == translated(current, language)
+    assert stored.record() == record
+
+
+def test_plain_text_is_not_reworded():
+    text = "every machine vouches for itself"
+    assert translated(said("wait until {what}", what=text), "en") == f"wait until {text}"
+
+
+def test_a_recorded_step_keeps_its_narration():
+    assert "Volume data" in by_key("beside the document: remove the volume").why
+
+
+def test_a_trial_survives_a_rewording_but_not_a_change_of_its_claim():
+    stored = read(store.KEPT / "20261226T024834Z-docker-26.1.5-ae068d.json")
+    record = next(each for each in stored.scenarios if each.name == "restore-one[leader]")
+    text = all_claims()["D6"].text
+    assert next(each.text for each in record.verdicts if each.claim == "D6") not in ("", text)
+
+    def standing(claim):
+        return Digests({"restore-one": record.source}, {}, {"D6": claim}).standing(stored.run, record)
+
+    assert standing(text) is Standing.TODAY
+    assert standing("Restoring one manager is enough.") is Standing.OUTDATED
