@@ -36,7 +36,7 @@ def test_a_recorded_step_keeps_its_narration():
 
 
 def test_a_trial_survives_a_rewording_but_not_a_change_of_its_claim():
-    stored = read(store.KEPT / "20261226T024834Z-docker-26.1.5-ae068d.json")
+    stored = read(store.KEPT / "20261225T214015Z-docker-26.1.5-c26427.json")
     record = next(each for each in stored.scenarios if each.name == "restore-one[leader]")
     text = all_claims()["D6"].text
     assert next(each.text for each in record.verdicts if each.claim == "D6") not in ("", text)

@@ -37,7 +37,7 @@ def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys
     assert "missing: wiki, from shard 2/2" in capsys.readouterr().err
     assert not batch.documents(Path("reports/jobs/wiki"))
     assert main(["merge", "1", "2", "1"]) == 2
-    assert "duplicate key shop" in capsys.readouterr().err
+    assert "shop appears twice" in capsys.readouterr().err
     assert main(["merge", "1/jobs/shop"]) == 2
     assert "is not a shard" in capsys.readouterr().err
     Path("1/jobs/shop/certificate.json").write_text("{}")
@@ -104,7 +104,7 @@ def test_another_stack_or_commit_is_refused_by_name(monkeypatch: pytest.MonkeyPa
     assert "their wiki differs" in capsys.readouterr().err
     monkeypatch.setattr(facts, "source", lambda _: {"commit": "decade", "clean": True})
     assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
-    assert "decade and c0ffee" in capsys.readouterr().err
+    assert "decade versus c0ffee" in capsys.readouterr().err
     assert not Path("reports").exists()
 
 

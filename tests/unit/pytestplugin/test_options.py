@@ -42,4 +42,4 @@ def test_it_is_named_as_it_was_given(
 def test_a_remedy_is_no_option_of_somebody_else(tmp_path: Path) -> None:
     (tmp_path / "foreign.py").write_text(FOREIGN)
     assert "or set --even-managers\n" in drill(tmp_path, "--managers=2").text
-    assert "or say --swarmdrill-even-managers\n" in drill(tmp_path, "-p", "foreign", "--managers=2").text
+    assert "or set --swarmdrill-even-managers\n" in drill(tmp_path, "-p", "foreign", "--managers=2").text

@@ -256,7 +256,7 @@ def test_the_provider_chosen_is_the_one_that_is_set_up(monkeypatch: pytest.Monke
     for provider in ("", "docker", "libvirt"):
         monkeypatch.setenv("SWARMDRILL_PROVIDER", provider)
         assert command.main([]) == 0
-    libvirt = ("libvirt", "make drill PROVIDER=libvirt")
+    libvirt = ("libvirt", "make quickstart PROVIDER=libvirt")
     assert asked == [("Docker Engine", "make quickstart"), ("Docker Engine", "make quickstart"), libvirt]
 
 

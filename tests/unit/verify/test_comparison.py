@@ -76,7 +76,7 @@ def test_the_same_is_the_same() -> None:
             "changed",
             "service web was restored with changes: image is old, and was shop",
         ),
-        ("service", WEB | {"Replicas": "1"}, "changed", "changed: replicas is 1, and was 2"),
+        ("service", WEB | {"Replicas": "1"}, "changed", "with changes: replicas is 1, and was 2"),
     ],
 )
 def test_what_differs_on_one_manager_is_found(listed: str, row: dict[str, str], state: str, problem: str) -> None:

@@ -77,7 +77,7 @@ def test_each_manager_has_room_of_its_own(tmp_path: Path, monkeypatch: pytest.Mo
     with pytest.raises(UsageProblem, match="contains more than 3 MB of several managers: inspect one"):
         read_backup(tmp_path / "all")
     (tmp_path / "all" / "manager1" / "state.json").write_bytes(b"x" * 2 * MEGABYTE)
-    with pytest.raises(UsageProblem, match="holds a state directory of more than 2 MB"):
+    with pytest.raises(UsageProblem, match="contains a state directory of more than 2 MB"):
         read_backup(tmp_path / "all" / "manager1")
 
 

@@ -127,7 +127,7 @@ def test_those_of_two_swarms_are_refused(verify: Verify, given: Path, monkeypatc
     ("policy", "status", "words"),
     [
         ("cold = ", ExitStatus.BAD_REQUEST, "policy.toml: invalid TOML"),
-        ("warm = true", ExitStatus.BAD_REQUEST, "policy.toml invalid policy: warm"),
+        ("warm = true", ExitStatus.BAD_REQUEST, "policy.toml: invalid policy: warm"),
         (None, ExitStatus.BAD_REQUEST, "policy.toml cannot be read"),
         ('[contains]\nsecrets = ["tls"]', ExitStatus.FAILED, "it has no secret tls"),
     ],

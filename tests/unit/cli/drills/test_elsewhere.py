@@ -72,7 +72,7 @@ def test_only_a_failing_verdict_stays_with_a_full_disk(
 ) -> None:
     status, text = hosts.drill("-k", f"disk-fills-late and {holds}")
     assert (status, [each["status"] for each in hosts.stored()["scenarios"]]) == (ends, [outcome]), text
-    assert ("[True] begins again" in text, "cannot continue" in text) == (holds, True), text
+    assert (bool(re.search(r"restarting .*\[True\]", text)), "cannot continue" in text) == (holds, True), text
 
 
 @pytest.mark.nightly

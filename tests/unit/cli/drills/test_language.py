@@ -37,5 +37,5 @@ def test_people_read_japanese_and_programs_english(project: Path) -> None:
 
     assert japanese in text("*-result.json")
     for pattern in ("results/*.json", "*.xml", "*.jsonl"):
-        assert "engine does not run" in text(pattern)
+        assert "Docker is not running" in text(pattern)
         assert text(pattern).isascii()
