@@ -49,6 +49,10 @@ _ZIP_UNIX_TIME = 0x5455
 class TooLarge(ValueError):
     """An archive exceeds the limit on members or unpacked size."""
 
+    def __init__(self, text: str, member: str = "") -> None:
+        super().__init__(text)
+        self.member = member
+
 
 def _zstandard(file: BinaryIO) -> AbstractContextManager[Any]:
     # The window of `zstd --long=31`.
@@ -231,7 +235,9 @@ def members(archive: Archive | BufferedReader) -> Iterator[PackedFile | ZipMembe
             unpacked += member.size
             if number > _MOST_MEMBERS or unpacked > _MOST_UNPACKED_BYTES:
                 limit = f"{_MOST_UNPACKED_BYTES >> 30} GiB and {_MOST_MEMBERS:,} files"
-                raise TooLarge(f"larger than any state directory at {member.path} (the limits are {limit})")
+                raise TooLarge(
+                    f"larger than any state directory at {member.path} (the limits are {limit})", member.path
+                )
             yield member
 
 

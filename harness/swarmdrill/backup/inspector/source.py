@@ -276,7 +276,9 @@ def _read_members(
 
 def _damaged(name: str, problem: Exception) -> UsageProblem:
     if isinstance(problem, archives.TooLarge):
-        return UsageProblem(
+        # No real state is this large. Anything else, such as a volume, only keeps the state from being checked.
+        is_state = re.search(r"(^|/)(raft/(wal|snap)|certificates/swarm-)", problem.member)
+        return (UsageProblem if is_state else formats.UnsupportedFormat)(
             said("{file}: {problem}. Extract swarm/ and check that directory.", file=name, problem=problem)
         )
     if part := _FIRST_PART.fullmatch(name):

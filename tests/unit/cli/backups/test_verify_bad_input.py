@@ -152,3 +152,11 @@ def test_a_good_one_stays_as_it_is(capsys: pytest.CaptureFixture[str], given: Pa
     before = files_below(given)
     assert main(["verify", "--offline", "--json", str(archive)]) == ExitStatus.GOOD
     assert (json.loads(capsys.readouterr().out)["verdict"], files_below(given)) == ("good", before)
+
+
+def test_a_large_volume_is_a_limit_and_not_a_failed_backup(verify: Verify, given: Path) -> None:
+    member = tarfile.TarInfo("docker/volumes/db/_data/table")
+    member.size = 17 << 30
+    (archive := given / "root.tar.gz").write_bytes(gzip.compress(member.tobuf() + bytes(1 << 20)))
+    status, line = verify(archive)
+    assert (status, "16 GiB" in line) == (ExitStatus.BAD_REQUEST, True), line
