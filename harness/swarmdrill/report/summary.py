@@ -7,6 +7,7 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import variables
 from swarmdrill.base.text import columns, cut, oneline, padded
+from swarmdrill.report.markdown import escape
 from swarmdrill.results.cases import STATUS_WORDS, ScenarioTrials, cases, counted, recalled_title
 from swarmdrill.results.records import ScenarioRecord, ScenarioStatus, overhead
 
@@ -79,23 +80,23 @@ def line(record: ScenarioRecord) -> str:
 
 def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None, problems: Sequence[str] = ()) -> str:
     """The same for `GITHUB_STEP_SUMMARY`; links to nothing, since the report is an artifact there."""
-    lines = ["## swarmdrill", "", *(f"✗ {_cell(localized(each))}\n" for each in problems), _count(records), ""]
+    lines = ["## swarmdrill", "", *(f"✗ {escape(localized(each))}\n" for each in problems), _count(records), ""]
     if told := _overhead(records):
         lines[-1:] = ["", f"{told[0].upper()}{told[1:]}", ""]
     if records:
         lines += [localized(said("| | scenario | seconds | claims |")), "|---|---|---:|---|"]
     for case in cases(records):
         told = "<br>".join(
-            _cell(text) for text in [*case.outcomes(), *case.times(), *case.verdicts(), *case.left_out()]
+            escape(text) for text in [*case.outcomes(), *case.times(), *case.verdicts(), *case.left_out()]
         )
         mark = f"{_MARKS[case.status]} {localized(STATUS_WORDS[case.status])}"
-        trials = f"<br>{_cell(case.trials_text())}" if case.repeated else ""
-        lines.append(f"| {mark} | {_cell(_title(case))}{trials} | {case.mean_seconds:.1f} | {told} |")
+        trials = f"<br>{escape(case.trials_text())}" if case.repeated else ""
+        lines.append(f"| {mark} | {escape(_title(case))}{trials} | {case.mean_seconds:.1f} | {told} |")
     for case in cases(records):
         if table := case.table():
             lines += [
                 "",
-                f"**{_cell(_title(case))}**",
+                f"**{escape(_title(case))}**",
                 "",
                 "```text",
                 *(row.replace("```", "'''") for row in table),
@@ -109,7 +110,7 @@ def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None, pr
             ),
         ]
     elif report:
-        lines += ["", localized(said("No HTML report: {report}", report=_cell(localized(report))))]
+        lines += ["", localized(said("No HTML report: {report}", report=escape(localized(report))))]
     return "\n".join(lines) + "\n"
 
 
@@ -162,8 +163,3 @@ def _overhead(records: Sequence[ScenarioRecord]) -> str:
 
 def _seconds(duration: float) -> str:
     return f"{duration:.1f} s"
-
-
-def _cell(text: str) -> str:
-    """`text` for a cell of a Markdown table, which a bar or a line break would end; tags would vanish."""
-    return oneline(text.replace("&", "&amp;").replace("<", "&lt;").replace("|", "\\|"))

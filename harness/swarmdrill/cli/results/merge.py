@@ -12,7 +12,7 @@ from swarmdrill.base.settings import Settings
 from swarmdrill.cli.ages import read_age
 from swarmdrill.cli.procedures.dropped import with_dropped
 from swarmdrill.fleet import batch, merged_batch, merged_files, merging
-from swarmdrill.report import attempts, summary
+from swarmdrill.report import attempts, markdown, summary
 from swarmdrill.report.allure import page as allure_page
 
 
@@ -68,7 +68,7 @@ def _of_batch(merged: merged_batch.MergedBatch, settings: Settings) -> ExitStatu
     lines = [localized(batch.line(place.name, job.status)) for place, job in merged.jobs.items()]
     missing = [*map(localized, (*merged.reasons.values(), *merged.missing, *merged.lacking))]
     print(*lines, localized(said("  report: {report}", report=report)), sep="\n")
-    summary.add_to_page("".join(f"- {line}\n" for line in (*lines, *missing)))
+    summary.add_to_page("".join(f"- {markdown.escape(line)}\n" for line in (*lines, *missing)))
     for problem in missing:
         print(f"  {problem}", file=sys.stderr)
     return merged.status

@@ -9,7 +9,7 @@ from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import said
 from swarmdrill.drill import signature
 from swarmdrill.judge.wording import advice_lines, not_checked_lines
-from swarmdrill.report import last_run, templates
+from swarmdrill.report import last_run, markdown, templates
 from swarmdrill.upgrade.outcome import STORED, Decision, RollbackMethod, StoredCheck, UpgradeOutcome, UpgradeStep
 from swarmdrill.upgrade.preflight.checks import CheckResult
 from swarmdrill.upgrade.report.checks import MARKS
@@ -231,8 +231,8 @@ def lines(found: UpgradeOutcome, directory: Path) -> Iterator[str]:
 
 def _markdown(found: UpgradeOutcome) -> Iterator[str]:
     yield "<!-- made by swarmdrill -->"
-    yield f"# {localized(SIGNS[found.verdict])}: {localized(found.name)}\n"
-    yield from (f"- **{localized(each)}**" for each in found.reasons)
+    yield f"# {localized(SIGNS[found.verdict])}: {markdown.escape(localized(found.name))}\n"
+    yield from (f"- **{markdown.escape(localized(each))}**" for each in found.reasons)
     yield from (f"- {localized(line)}" for line in advice_lines(found.advice))
     lab = ", ".join(f"{name} {value}" for name, value in found.lab.items())
     yield said(
@@ -253,5 +253,5 @@ def _markdown(found: UpgradeOutcome) -> Iterator[str]:
     }
     for title, texts in parts.items():
         yield f"\n## {localized(title)}\n"
-        yield from [f"- {localized(each)}" for each in texts] or [said("Not tested.")]
-    yield said("\nRepeat it: `{repeat}`", repeat=found.repeat)
+        yield from [f"- {markdown.escape(localized(each))}" for each in texts] or [said("Not tested.")]
+    yield said("\nRepeat it: {repeat}", repeat=markdown.code(found.repeat))
