@@ -13,6 +13,8 @@ from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.drill.stage.background import install, start_watcher, written
+from swarmdrill.machines import registry
+from swarmdrill.machines.isolation import Isolating
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.verify.plan import BackedUpManager
@@ -62,7 +64,17 @@ def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> Non
         start_watcher(machine, "watch-packets", json.dumps(told))
 
     with trace.phase("take every way out from {machines:,}", machines=list(members)):
+        _isolate_from_outside(cluster)
         cluster.on_each(prepare, list(members))
+
+
+def _isolate_from_outside(cluster: Cluster) -> None:
+    """Add the provider's isolation, which a privileged task cannot undo. The nodes' own rules apply in any case."""
+    if isinstance(provider := registry.of_lab(cluster.lab), Isolating):
+        try:
+            provider.isolate(cluster.lab.plan(), cluster.lab.directory, ())
+        except LabBroken as problem:
+            trace.observe(said("only the nodes' own rules isolate this lab"), problem.message)
 
 
 def traffic(cluster: Cluster) -> Traffic:

@@ -28,7 +28,9 @@ from swarmdrill.machines.capabilities import (
     ProviderReport,
     abilities as all_of,
 )
-from swarmdrill.machines.containers import abilities, built_images, image, limits
+from swarmdrill.machines.containers import abilities, built_images, firewall, image, limits
+from swarmdrill.machines.isolation import BlockedAttempt, Destination
+from swarmdrill.machines.plan import Plan
 from swarmdrill.machines.provider import Hypervisor, Label
 
 LABEL = "swarmdrill.lab"
@@ -59,6 +61,7 @@ class Containers:
     name: ClassVar = "docker"
     definition: ClassVar = Path(__file__).with_name("machines.rb")
     hypervisor: Hypervisor | None = None
+    has_firewall: ClassVar = True
 
     def __init__(self, host: Host) -> None:
         self.host = host
@@ -175,6 +178,15 @@ class Containers:
 
         return name, subnets.claim(subnet, create, self.host, taken="overlap")
 
+    def isolate(self, plan: Plan, directory: Path, allowed: Sequence[Destination]) -> None:
+        """Confine the lab's bridge in the host's firewall. Raises LabBroken."""
+        labels = (f"--label={LABEL}={plan.id}", f"--label={DIRECTORY_LABEL}={directory}")
+        firewall.start(self.host, plan, labels, allowed)
+
+    def blocked(self, plan: Plan) -> Sequence[BlockedAttempt]:
+        """Return what the firewall has dropped. Raises LabBroken if it is no longer in place."""
+        return firewall.blocked(self.host, plan)
+
     def machine_options(self, lab: str, directory: Path, made_from: str) -> dict[str, object]:
         """Image, arguments of `docker run` as the host allows them, volume and bytes of disk of the lab's machines.
 
@@ -249,11 +261,15 @@ class Containers:
         if directory is not None:
             chosen += ["--filter", f"label={DIRECTORY_LABEL}={directory}"]
         names = self.host.docker("ps", "--all", "--format", "{{.Names}}", *chosen).split()
+        if is_isolated := firewall.container_name(lab) in names:
+            names.remove(firewall.container_name(lab))
         # What is made of a machine's image has its labels: only a command that names the lab removes that.
         if containers := [name for name in names if directory is None or name.startswith(_begins(lab))]:
             self.host.docker("rm", "--force", "--volumes", *containers)
         if networks := self.host.docker("network", "ls", "--quiet", "--no-trunc", *chosen).split():
             self.host.docker("network", "rm", *networks)
+        if is_isolated:
+            firewall.stop(self.host, lab)
         if volumes := self.host.docker("volume", "ls", "--quiet", *chosen).split():
             self.host.docker("volume", "rm", "--force", *volumes)
 

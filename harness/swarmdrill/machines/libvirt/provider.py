@@ -20,10 +20,12 @@ from swarmdrill.machines import subnets
 from swarmdrill.machines.build import box
 from swarmdrill.machines.build.releases import EngineRelease, releases
 from swarmdrill.machines.capabilities import ProviderReport, abilities, of_virtual_machines
+from swarmdrill.machines.isolation import BlockedAttempt, Destination
 from swarmdrill.machines.libvirt import definitions, volumes
 from swarmdrill.machines.libvirt.domains import Domains
 from swarmdrill.machines.libvirt.virsh import LONG_SECONDS, URI, Virsh
 from swarmdrill.machines.names import MACHINE, PREFIX
+from swarmdrill.machines.plan import Plan
 from swarmdrill.machines.provider import Label
 
 POOL = "swarmdrill"
@@ -39,6 +41,7 @@ class Libvirt:
     """Virtual machines of the host's libvirt. Their names and their network say to which lab they belong."""
 
     name: ClassVar = "libvirt"
+    has_firewall: ClassVar = False
     definition: ClassVar = Path(__file__).with_name("machines.rb")
 
     def __init__(self, host: Host) -> None:
@@ -202,6 +205,13 @@ class Libvirt:
                 raise
 
         return name, subnets.claim(subnet, create, self.host, taken="in use")
+
+    def isolate(self, plan: Plan, directory: Path, allowed: Sequence[Destination]) -> None:
+        """Do nothing: libvirt forwards no traffic from a network that is defined without `<forward>`."""
+
+    def blocked(self, plan: Plan) -> Sequence[BlockedAttempt]:  # noqa: ARG002
+        """Return nothing: libvirt keeps no record."""
+        return ()
 
     def machine_options(self, lab: str, directory: Path, made_from: str) -> dict[str, object]:  # noqa: ARG002
         """Box, processor, kernel and network of every machine of the lab."""
