@@ -75,6 +75,8 @@ nav:
       - runbook.md
   - Test:
       - certify.md
+      - stacks.md
+      - isolation.md
       - inspect.md
       - verify.md
       - upgrade.md

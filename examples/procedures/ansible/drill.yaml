@@ -4,6 +4,7 @@
 version: 1
 name: an Ansible playbook
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 client: {packages: [ansible-core]}
 carry: [swarm.yaml]
 backup:

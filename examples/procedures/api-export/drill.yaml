@@ -5,6 +5,7 @@
 version: 1
 name: exported through the API, and created again
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 carry: [export.sh, create.py, vault]
 backup:
   - run: ./export.sh

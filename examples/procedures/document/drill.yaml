@@ -4,6 +4,7 @@
 version: 1
 name: the document's procedure
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 backup:
   - run: systemctl stop docker.socket docker
   - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup

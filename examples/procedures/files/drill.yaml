@@ -4,6 +4,7 @@
 version: 1
 name: deployed again from its files
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 backup:
   - run: mkdir -p /srv/backup && cp -a /opt/stacks/. /srv/backup/ && date > /srv/backup/made
     on: client

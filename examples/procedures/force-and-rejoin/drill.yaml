@@ -5,6 +5,7 @@
 version: 1
 name: one backup, a new cluster forced from it
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 carry: [../stack/rejoin.sh]
 backup:
   - run: systemctl stop docker.socket docker

@@ -5,6 +5,7 @@
 version: 1
 name: ssh from outside, one manager after another
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 carry: [fetch.sh, put.sh, ../stack/rejoin.sh]
 backup:
   - run: ./fetch.sh

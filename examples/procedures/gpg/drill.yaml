@@ -4,6 +4,7 @@
 version: 1
 name: a stream through gpg
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 variables: {PASSPHRASE: correct horse battery staple}
 carry: [backup.sh, restore.sh]
 backup:

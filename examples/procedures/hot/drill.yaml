@@ -5,6 +5,7 @@
 version: 1
 name: copied again until it stays the same
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 carry: [backup.sh, ../stack/rejoin.sh]
 backup:
   - run: ./backup.sh

@@ -4,7 +4,7 @@
 version: 1
 name: a locked swarm
 stack: ../stack/compose.yaml
-lab: {autolock: true}
+lab: {network: isolated, autolock: true}
 carry: [locked.sh]
 backup:
   - run: DOCKER_HOST=ssh://manager1 docker swarm unlock-key --quiet > /srv/unlock-key

@@ -4,6 +4,7 @@
 version: 1
 name: new machines with the old addresses
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 carry: [take-address.sh]
 backup:
   - run: systemctl stop docker.socket docker

@@ -4,6 +4,7 @@
 version: 1
 name: a restic repository
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 client: {packages: [restic]}
 variables: {RESTIC_REPOSITORY: /srv/restic, RESTIC_PASSWORD: of an example}
 carry: [save.sh, load.sh]

@@ -5,6 +5,7 @@
 version: 1
 name: a rolling backup, the newest copy forced
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 carry: [../stack/rejoin.sh]
 backup:
   - run: systemctl stop docker.socket docker && rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup && systemctl start docker

@@ -4,6 +4,7 @@
 version: 1
 name: service and sudo, with a prompt
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 carry: [swarm-backup]
 backup:
   - run: sudo service docker stop

@@ -5,6 +5,7 @@
 version: 1
 name: snapshots of the machines
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 procedure: snapshots.py:Snapshots
 disasters: [stack-removed]
 probes:

@@ -5,6 +5,7 @@
 version: 1
 name: tar with checksums
 stack: ../stack/compose.yaml
+lab: {network: isolated}
 carry: [backup.sh, restore.sh]
 backup:
   - run: systemctl stop docker.socket docker

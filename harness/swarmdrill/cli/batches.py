@@ -14,12 +14,12 @@ from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import said
 from swarmdrill.base.redaction import redact
-from swarmdrill.base.settings import Settings, Shard
+from swarmdrill.base.settings import Settings, Shard, variables
 from swarmdrill.certify.certificate.document import drilled_files
 from swarmdrill.cli.help_page import argparse_translated
 from swarmdrill.drill.request.coded import coded_in, files_of
-from swarmdrill.drill.request.compose_file import read_compose
 from swarmdrill.drill.request.drill_file import ReadDrill
+from swarmdrill.drill.stacks.loading import load_stack
 from swarmdrill.fleet import batch, merged_batch, merging
 from swarmdrill.host import facts
 from swarmdrill.procedures import loading
@@ -61,7 +61,7 @@ def request_of(read: ReadDrill, settings: Settings, arguments: argparse.Namespac
 
     `meant` replaces arguments by what they come to for this job, such as an engine's name for the path of its files.
     """
-    stacks = {each.name: read_compose(read.path(each.file), read.drill.variables) for each in read.drill.all_stacks}
+    stacks = {each.name: load_stack(read, each, variables()) for each in read.drill.all_stacks}
     files = drilled_files(read, stacks, files_of(read, coded_in(read, loading.named)))
     asked = vars(arguments) | vars(settings) | meant
     # The drill that is made of --stack has this machine's paths in it.

@@ -88,6 +88,7 @@ NAMES: dict[str, dict[str, str]] = {
         "of_lab": "upgrade.preflight.sources.lab:read_lab",
         "cluster_volumes": "upgrade.preflight.sources.lab:cluster_volumes",
     },
+    "cli.procedures.init": {"NAMES": "certify.scaffold.discovery:NAMES"},
     "certify.doubts": {
         "DOCKER_FAILED": "judge.attribution:DOCKER_FAILED",
         "BY_WAITING": "judge.attribution:BY_WAITING",
@@ -105,6 +106,7 @@ NAMES: dict[str, dict[str, str]] = {
         "lost_nodes": "compat.judging:lost_nodes",
     },
     "certify.judging.way_back": {"last_change": "drill.measuring:last_change"},
+    "certify.stage.furnishing": {"LOAD_SECONDS": "drill.stage.supplies:LOAD_SECONDS"},
     "certify.taking": {"SETTLED_SECONDS": "compat.judging:SETTLED_SECONDS"},
     "certify.upgrades.comparing": {
         "Harm": "upgrade.comparison:Regression",
@@ -152,6 +154,8 @@ NAMES: dict[str, dict[str, str]] = {
         "WAYS": "upgrade.report.page:ROLLBACK_METHODS",
     },
     "certify.watch.serving": {
+        "require_images": "compat.serving:require_images",
+        "require_reachable": "compat.serving:require_reachable",
         "all_run": "compat.serving:all_run",
         "none_idle": "compat.serving:none_idle",
         "TIMETABLE_SECONDS": "compat.serving:TIMETABLE_SECONDS",

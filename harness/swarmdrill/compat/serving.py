@@ -1,8 +1,15 @@
-"""The released conditions on running services. `judge.checks.check_services` supersedes them."""
+"""Released checks of services. `judge.checks.check_services` and `drill.preflight` supersede them."""
+
+from collections.abc import Mapping, Sequence
 
 from swarmdrill.base import trace
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.drill.request.compose_file import ComposeFile
+from swarmdrill.drill.request.drill_file import ReadDrill
+from swarmdrill.drill.request.image_archives import require_loadable
+from swarmdrill.drill.watch.serving import unreachable
 from swarmdrill.judge.observation import OWN
 from swarmdrill.swarm.api.lists import SERVICES
 from swarmdrill.swarm.cluster import Cluster
@@ -74,3 +81,30 @@ def _why_idle(cluster: Cluster, service: str) -> Message:
     return (
         said("{service} does not run: {why}", service=service, why=why) if why else said("{s} is starting", s=service)
     )
+
+
+def require_images(drill: ReadDrill, stacks: Mapping[str, ComposeFile], known: Sequence[str]) -> None:
+    """Raise UsageProblem for a service without an image, or with one that no machine can have."""
+    require_loadable(map(drill.path, drill.drill.images))
+    for compose in stacks.values():
+        for name, service in compose.services.items():
+            where = ("services", name, "image")
+            if not service.get("image"):
+                raise compose.file.problem(where, said("service {name} has no image", name=name))
+            image = compose.filled(service["image"])
+            if known and not drill.drill.images and not drill.drill.prepare and image not in known:
+                raise compose.file.problem(
+                    where,
+                    said(
+                        "no registry is asked, and machines bring {known:,} alone: give {image} as an archive under "
+                        "images: in the drill, or say --registry",
+                        known=known,
+                        image=image,
+                    ),
+                )
+
+
+def require_reachable(drill: ReadDrill, stacks: Mapping[str, ComposeFile], *, mesh: str) -> None:
+    """Raise UsageProblem for the first probe that cannot pass."""
+    for problem in unreachable(drill, stacks, mesh=mesh):
+        raise UsageProblem(problem)

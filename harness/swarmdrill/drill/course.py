@@ -13,7 +13,7 @@ from swarmdrill.drill.request.drill_file import Drill, ReadDrill
 from swarmdrill.drill.stage.cast import Cast
 from swarmdrill.drill.stage.procedure import DrilledProcedure, drilled
 from swarmdrill.drill.stage.steps import StepRunner
-from swarmdrill.drill.watch import serving
+from swarmdrill.drill.watch import probes, serving
 from swarmdrill.drill.watch.canary import DrawnCanaries
 from swarmdrill.drill.watch.pulse import Pulse
 from swarmdrill.judge.observation import PROBE_SERVICE, Observation
@@ -86,7 +86,9 @@ class Course:
         def full_names(service: str) -> tuple[str, ...]:
             return (service, *(f"{stack}_{service}" for stack in order.stacks))
 
-        pulse = Pulse(cluster, client, drill.probes, full_names, cluster.lab.directory / "mark")
+        pulse = Pulse(
+            cluster, client, probes.runnable(drill.probes, order.stacks), full_names, cluster.lab.directory / "mark"
+        )
         steps = StepRunner(drill.variables)
         return cls(order, client, Cast.now(cluster, client), steps, drilled(drill, order.coded, steps), pulse)
 

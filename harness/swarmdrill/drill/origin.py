@@ -1,21 +1,33 @@
 """The beginning of every drill of a user's swarm: his stacks run, serve, and are watched from then on."""
 
+import re
 from functools import partial
 
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
+from swarmdrill.base.errors import ConditionNotMet, UsageProblem
 from swarmdrill.base.messages import first_line_of, said
-from swarmdrill.drill.backups import flaws
 from swarmdrill.drill.course import RUNNING_SECONDS, Course
 from swarmdrill.drill.health import require_healthy_lab
 from swarmdrill.drill.recovery import observer_of, record_baseline, wait_deployed
-from swarmdrill.drill.stage import furnishing, logins
-from swarmdrill.drill.watch import serving
+from swarmdrill.drill.stage import furnishing, logins, network, supplies
+from swarmdrill.drill.stage.steps import require_done
+from swarmdrill.drill.watch import probes, serving
 from swarmdrill.drill.watch.canary import CANARY, DrawnCanaries
 from swarmdrill.drill.watch.pulse import LABEL
 from swarmdrill.swarm.formation import form_anew
 from swarmdrill.workload import services
 from swarmdrill.workload.objects import create_network
+
+_ON_ANY_NODE = re.compile(
+    r"no suitable node \((?!.*(not available|in use)).*(constraints|insufficient|unsupported|max replicas)|"
+    r"executable file not found|exec: .*no such file|unable to find (user|group)"
+)
+_ON_THIS_NODE = re.compile("No such image|invalid mount config|missing plugin|error mounting")
+
+
+def is_permanent(error: str, *, nodes_differ: bool) -> bool:
+    """Whether retrying cannot fix a task error. If the nodes differ, Swarm may still find one that works."""
+    return bool(_ON_ANY_NODE.search(error) or (not nodes_differ and _ON_THIS_NODE.search(error)))
 
 
 def begin(course: Course) -> None:
@@ -28,12 +40,10 @@ def begin(course: Course) -> None:
         form_anew(cast.cluster, drill.lab.at_init)
     if drill.lab.autolock:
         cast.cluster.client.typed("swarm update --autolock=true", why=said("the drill asks for it")).or_raise()
-    furnishing.furnish(order.drill, cast, cast.everybody)
-    prepared = course.steps.run("prepare", drill.prepare, cast)
-    if cut_off := [run.machine for run in prepared if run.result.cut_off]:
-        raise LabBroken(said("{machines:,} cannot be reached", machines=cut_off))
-    if failed := [run for run in prepared if not run.done and not run.step.allow_failure]:
-        raise UsageProblem(next(flaws.of_steps(failed)).text)
+    network.isolate(drill.lab, cast.cluster.lab)
+    furnishing.furnish(order.drill, cast, cast.everybody, stacks=order.stacks)
+    supplies.create_objects(drill, order.stacks, cast.cluster.managers[0])
+    require_done(course.steps.run("prepare", drill.prepare, cast))
     logins.log_in(order.drill, cast, order.environment)
     _create_own(course)
     furnishing.deploy(drill, order.stacks, cast, as_host=order.as_host)
@@ -41,7 +51,7 @@ def begin(course: Course) -> None:
     observer = observer_of(course, since=0)
     with trace.phase("wait until the stack serves"):
         try:
-            wait_deployed(observer)
+            wait_deployed(observer, partial(is_permanent, nodes_differ=drill.has_setup_steps))
             listed = partial(services.what_runs, cast.cluster, cast.cluster.managers[0])
             running = cast.cluster.wait(said("every machine says what it runs"), listed, seconds=RUNNING_SECONDS)
             course.expected = serving.expected_good(
@@ -50,6 +60,9 @@ def begin(course: Course) -> None:
             course.images = serving.images(cast.cluster, running)
             course.wait_good()
             course.expected = serving.at_least(course.pulse.samples(), course.expected)
+            if pinned := probes.pin_statuses(course.pulse):
+                course.steps.remarks += pinned
+                course.wait_good()
         except ConditionNotMet as problem:
             require_healthy_lab(cast.cluster)
             raise UsageProblem(

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import Message, first_line_of, in_turn, said
-from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill.drill.course import Course
 from swarmdrill.drill.watch import serving
 from swarmdrill.judge.checks import (
@@ -43,7 +43,7 @@ def observer_of(course: Course, since: float) -> Observer:
     )
 
 
-def wait_deployed(observer: Observer) -> None:
+def wait_deployed(observer: Observer, is_permanent: Callable[[str], bool] = lambda _: False) -> None:
     """Wait until every service is stable or has finished. Raises ConditionNotMet if one cannot start."""
 
     def deployed() -> Answer[None]:
@@ -56,6 +56,12 @@ def wait_deployed(observer: Observer) -> None:
             # One that crashes from the start is reported as not checked.
             if not is_deployed(each) and not is_crash_looping(each)
         ]
+        if any(
+            is_permanent(each.error) and len(each.running) < each.wanted
+            for each in seen.services.values()
+            if not is_deployed(each)
+        ):
+            return Never(in_turn(pending))
         return NotYet(in_turn(pending)) if pending else Done(None)
 
     observer.cluster.wait(said("every service runs"), deployed, seconds=RECOVERY_SECONDS)

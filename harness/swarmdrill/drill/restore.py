@@ -126,7 +126,7 @@ def _lay(course: Course) -> None:
     cast, copies = course.cast, course.backups[-1].copies
     rebuilt = [machine for machine in cast.cluster.machines if machine.name in cast.rebuilt]
     if rebuilt:
-        furnishing.furnish(course.order.drill, cast, rebuilt)
+        furnishing.furnish(course.order.drill, cast, rebuilt, stacks=course.order.stacks)
     if cast.former:
         course.pulse.ask_pages()
 

@@ -220,7 +220,7 @@ class EngineInstaller:
         finally:
             self.cluster.on_each(lambda each: kept.lay(each, copies[each.name], KEPT), machines)
             # Its images are below /var/lib/docker, and its engine may not run.
-            furnishing.furnish(course.order.drill, course.cast, machines, images=False)
+            furnishing.furnish(course.order.drill, course.cast, machines, images=False, stacks=course.order.stacks)
         if self.daemon_json:
             self.configure(machines)
             self.cluster.stop_docker(machines)

@@ -125,7 +125,7 @@ def test_on_new_machines_it_finds_the_backup_by_their_names(with_deed: Callable[
     ("steps", "wrong"),
     [
         ("procedure: nightly", ""),
-        ("procedure: nightly\nrestore: [{run: 'true'}]", "say procedure or restore, not both"),
+        ("procedure: nightly\nrestore: [{run: 'true'}]", "set procedure or restore, not both"),
         ("restore: [{run: 'true'}]", "backup is missing"),
         ("backup: [{run: 'true'}]", "restore is missing"),
     ],

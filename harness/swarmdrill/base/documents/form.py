@@ -1,4 +1,4 @@
-"""A file that a person wrote, held against its form: the first thing that is wrong, with file, line and column."""
+"""A file that a person wrote, held against its form: everything that is wrong, with file, line and column."""
 
 from collections.abc import Callable, Sequence
 from difflib import get_close_matches
@@ -7,6 +7,7 @@ from typing import Any, TypeVar
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
 from swarmdrill.base.documents.yaml_file import YamlFile
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, quoted, said
 
 M = TypeVar("M", bound=BaseModel)
@@ -27,10 +28,12 @@ def as_form(
     try:
         return TypeAdapter(form).validate_python(_as_written(file.data, file, is_text))
     except ValidationError as wrong:
-        first = wrong.errors(include_url=False)[0]
-        # Of a union or a key, pydantic adds words of its own.
-        where = tuple(part for part in first["loc"] if part != "[key]")
-        raise file.problem(where, _problem(dict(first), where, (form, *parts))) from None
+        problems: dict[Where, Message] = {}
+        for error in wrong.errors(include_url=False):
+            # For an invalid key, pydantic adds a marker to the path.
+            where = tuple(part for part in error["loc"] if part != "[key]")
+            problems.setdefault(where, file.problem(where, _problem(dict(error), where, (form, *parts))).message)
+        raise UsageProblem(said("{lines:lines}", lines=problems.values())) from None
 
 
 def _as_written(value: Any, file: YamlFile, is_text: Callable[[Where], bool], where: Where = ()) -> Any:

@@ -27,6 +27,7 @@ PROVES = (
     said("Swarm objects, nodes, tasks and networks match the baseline, except for items listed as not checked."),
 )
 PROBED = said("Your probes pass on as many nodes as before.")
+STOOD_IN = said("Whether your own programs work after the restore. Stand-ins ran in their place.")
 UNSEEN = (
     said("The contents of recreated secrets that no container uses."),
     said("Network subnets, service addresses and join tokens, which are allocated again."),
@@ -103,6 +104,7 @@ class Certificate:
         previous: the SHA-256 of the certificate before this one, empty for the first.
         repeat: the command that drills it again.
         left_out: the disasters of the drill that were not drilled this time.
+        substitutions: how the stacks in the lab differed from their files.
     """
 
     format: str
@@ -119,6 +121,7 @@ class Certificate:
     repeat: Text
     previous: str = ""
     left_out: Sequence[Disaster] = ()
+    substitutions: Sequence[Text] = ()
 
 
 STORED: TypeAdapter[Certificate] = TypeAdapter(Certificate)
@@ -135,6 +138,8 @@ def certificate(
     repeat: str,
     previous: str = "",
     errors: Sequence[JobError] = (),
+    substitutions: Sequence[Message] = (),
+    has_stand_ins: bool = False,
 ) -> Certificate:
     """Put together what the drills found; one of `disasters` without an outcome is unknown.
 
@@ -142,7 +147,11 @@ def certificate(
     """
     results = [_result(disaster, outcomes, trials, errors) for disaster in disasters]
     verdict = worst(each.verdict for each in results)
-    proven = (*PROVES, *([PROBED] if drill.drill.probes else [])) if verdict is DrillVerdict.RESTORES else ()
+    proven = (
+        (*PROVES, *([PROBED] if drill.drill.probes and not has_stand_ins else []))
+        if verdict is DrillVerdict.RESTORES
+        else ()
+    )
     unseen = () if drill.drill.judge.ids == "same" else UNSEEN
     return Certificate(
         FORMAT,
@@ -155,10 +164,11 @@ def certificate(
         tuple(results),
         tuple(_reasons(outcomes)),
         tuple(proven),
-        (*DOES_NOT_PROVE, *unseen),
+        (*DOES_NOT_PROVE, *unseen, *([STOOD_IN] if has_stand_ins else [])),
         repeat,
         previous,
         tuple(each for each in drill.drill.disasters if each not in disasters),
+        tuple(substitutions),
     )
 
 

@@ -2,14 +2,14 @@
 
 import argparse
 import os
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 
 from swarmdrill.base import languages, places
 from swarmdrill.base.errors import ExitStatus, UsageProblem
-from swarmdrill.base.messages import quoted, said
+from swarmdrill.base.messages import Message, quoted, said
 from swarmdrill.base.released import released_names
-from swarmdrill.base.settings import Settings
+from swarmdrill.base.settings import Settings, variables
 from swarmdrill.certify.certificate import files
 from swarmdrill.certify.certificate.document import Certificate, certificate
 from swarmdrill.certify.job import CertifyRequest
@@ -17,16 +17,18 @@ from swarmdrill.cli import batches, launcher
 from swarmdrill.cli.engine_choice import with_engine
 from swarmdrill.cli.procedures import words
 from swarmdrill.cli.procedures.dropped import report_dropped
-from swarmdrill.cli.procedures.inputs import check_inputs
-from swarmdrill.cli.procedures.shape import settings_of, stacks_of
+from swarmdrill.cli.procedures.inputs import InputDigests, procedure_files, pull_images
+from swarmdrill.cli.procedures.shape import settings_of
 from swarmdrill.drill.job import Job
 from swarmdrill.drill.outcome import DrillOutcome
+from swarmdrill.drill.preflight import Preflight, check_drill, steps_without_nodes
 from swarmdrill.drill.request.compose_file import ComposeFile
-from swarmdrill.drill.request.drill_file import Disaster, ReadDrill, read_drill
-from swarmdrill.drill.request.fields import MACHINE_NAME, On
+from swarmdrill.drill.request.drill_file import Disaster, LabWanted, ReadDrill, read_drill
+from swarmdrill.drill.stage.logins import require_passwords
 from swarmdrill.fleet import batch, job_seconds
 from swarmdrill.judge.reasons import DrillVerdict
 from swarmdrill.judge.recording import write_recordings
+from swarmdrill.machines.build import releases
 from swarmdrill.report import summary
 
 __getattr__ = released_names(__name__)
@@ -66,7 +68,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help=said("publish all ports in host mode, for labs without an ingress mesh"),
     )
-
+    parser.add_argument(
+        "--stand-in", action="store_true", help=said("run a stand-in for every service whose image is not in `images`")
+    )
+    parser.add_argument(
+        "--check", action="store_true", help=said("only validate the drill and its stacks; boot no lab")
+    )
     parser.add_argument("--key", metavar="FILE", type=places.at_home, help=said("private signing key (see `keygen`)"))
     # A batch gives its own reports directory to each job: single runs of the same drill kept their certificates there.
     parser.add_argument("--batch-dir", type=Path, action="append", default=[], help=argparse.SUPPRESS)
@@ -74,11 +81,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, given: Settings) -> ExitStatus:
     """Drill each disaster on machines of its own, write the certificate, and say the verdict."""
+    named = arguments.drills or [DRILL]
+    if getattr(arguments, "check", False):
+        return _check_only(named, arguments)
     # Whatever comes now: nobody may take the last certificate for this run's.
     files.remove(given.reports_dir)
     batch.forget(given.reports_dir)
-    named = arguments.drills or [DRILL]
-    drills = {word: read_drill(places.at_home(word)) for word in named}
+    drills = {word: read_drill(places.at_home(word), check_files=False) for word in named}
     if len(named) > 1 or given.shard or given.profile:
         _require_own_names(drills)
         return batches.run([_job(word, drills[word], arguments, given) for word in named], given)
@@ -95,6 +104,7 @@ def _require_own_names(drills: Mapping[str, ReadDrill]) -> None:
 
 def _job(word: str, drill: ReadDrill, arguments: argparse.Namespace, given: Settings) -> batch.BatchJob:
     """The job that certifies one of the named files."""
+    drill.require_files()
     lab = settings_of(drill, argparse.Namespace(**vars(arguments) | batches.WHOLE), repeat=arguments.trials)
     chosen = _chosen(arguments, drill)
     others = [each for each in batches.words_without(arguments.command_line)[1:] if each not in arguments.drills]
@@ -106,11 +116,49 @@ def _job(word: str, drill: ReadDrill, arguments: argparse.Namespace, given: Sett
     return batch.BatchJob(title, command, seconds, request, drill.drill.name)
 
 
+def _check_only(named: Sequence[str], arguments: argparse.Namespace) -> ExitStatus:
+    """Check each drill, and leave the reports alone. Raises UsageProblem with the problems of all of them."""
+    total, drills = Preflight(), {}
+    for word in named:
+        with total.collecting():
+            drill = drills[word] = read_drill(places.at_home(word), check_files=False)
+            settings = settings_of(
+                drill, argparse.Namespace(**vars(arguments) | batches.WHOLE), repeat=arguments.trials
+            )
+            checked, _ = _check(drill, arguments, settings)
+            lines = [said("✓ {file}: no problems found", file=word), *words.substituted(checked.substitutions)]
+            print(*map(languages.localized, lines), sep="\n  ")
+    with total.collecting():
+        _require_own_names(drills)
+    total.require_ok()
+    return ExitStatus.GOOD
+
+
+def _check(drill: ReadDrill, arguments: argparse.Namespace, settings: Settings) -> tuple[Preflight, Mapping[str, Path]]:
+    """Return the checked drill and its Python procedure's files. Raises UsageProblem with every problem."""
+    stand_in = getattr(arguments, "stand_in", False)
+    checked = check_drill(drill, settings, variables(), as_host=arguments.publish_as_host, stand_in=stand_in)
+    checked.problems += steps_without_nodes(drill, settings)
+    with checked.collecting():
+        releases.release(settings.engine)
+    with checked.collecting():
+        require_passwords(drill, variables())
+    with checked.collecting():
+        procedure = procedure_files(drill, settings)
+    with checked.collecting():
+        impossible = _impossible_disasters(drill, _chosen(arguments, drill), checked.stacks, settings)
+        checked.problems += (drill.file.problem(("disasters",), each).message for each in impossible)
+    words.warn(checked.warnings)
+    checked.require_ok()
+    return checked, procedure
+
+
 def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
     settings = with_engine(settings_of(drill, arguments, repeat=arguments.trials), arguments)
-    stacks = stacks_of(drill, settings, as_host=arguments.publish_as_host)
-    inputs, chosen = check_inputs(drill, stacks, settings), _chosen(arguments, drill)
-    _require_possible(drill, chosen, stacks, settings)
+    checked, procedure = _check(drill, arguments, settings)
+    stacks, chosen = checked.stacks, _chosen(arguments, drill)
+    pull_images(drill, stacks, settings)
+    inputs = InputDigests(drill, stacks, procedure)
     key = files.signing_key(arguments.key, settings.state_dir)
     previous = files.digest_of_last(settings.reports_dir)
     job = Job[CertifyRequest, DrillOutcome](CertifyRequest(drill, stacks, chosen, arguments.publish_as_host))
@@ -127,11 +175,13 @@ def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
         inputs.signed,
         chosen,
         job.results,
-        _lab(settings, as_host=arguments.publish_as_host),
+        _lab(settings, drill.drill.lab, as_host=arguments.publish_as_host),
         trials=arguments.trials,
         repeat=batches.shown(arguments.command_line),
         previous=previous,
         errors=job.errors,
+        substitutions=checked.substitutions,
+        has_stand_ins=any(each.adaptation.stand_ins for each in stacks.values()),
     )
     write_recordings(settings.reports_dir, (each.recording for each in job.results))
     dropped = files.dropped([found], settings.reports_dir, *arguments.batch_dir).get(found.name, ())
@@ -160,27 +210,24 @@ def _chosen(arguments: argparse.Namespace, drill: ReadDrill) -> list[Disaster]:
     return [known[name] for name in dict.fromkeys(arguments.disaster)] or list(drill.drill.disasters)
 
 
-def _require_possible(
+def _impossible_disasters(
     drill: ReadDrill, chosen: Sequence[Disaster], stacks: Mapping[str, ComposeFile], settings: Settings
-) -> None:
-    """Raise UsageProblem for a disaster that cannot happen to such a swarm, and for a step that has no machine."""
-    there = {f"manager{number}" for number in range(1, settings.managers + 1)}
-    there |= {f"worker{number}" for number in range(1, settings.workers + 1)}
-    for phase in ("prepare", "backup", "restore"):
-        for number, step in enumerate(getattr(drill.drill, phase)):
-            is_lacking = step.on not in there if MACHINE_NAME.fullmatch(step.on) else step.on == On.WORKERS
-            if is_lacking and (step.on != On.WORKERS or not settings.workers):
-                raise drill.file.problem((phase, number, "on"), said("the lab has no {machine}", machine=step.on))
-    losing = [each for each in chosen if each in (Disaster.ONE_MANAGER_LOST, Disaster.QUORUM_LOST)]
-    if losing and settings.managers < LEAST_MANAGERS:
-        what = said("{disaster} needs three managers or more", disaster=losing[0].value)
-        raise drill.file.problem(("disasters",), what)
-    secrets = any(compose.file.data.get("secrets") for compose in stacks.values())
-    if Disaster.SECRETS_REMOVED in chosen and not secrets and not drill.drill.prepare:
-        raise drill.file.problem(("disasters",), said("secrets-removed needs a stack with secrets"))
+) -> Iterator[Message]:
+    for each in chosen:
+        if each in (Disaster.ONE_MANAGER_LOST, Disaster.QUORUM_LOST) and settings.managers < LEAST_MANAGERS:
+            yield said("{disaster} needs three managers or more", disaster=each.value)
+    secrets = drill.drill.external.secrets or any(compose.file.data.get("secrets") for compose in stacks.values())
+    if Disaster.SECRETS_REMOVED in chosen and not secrets and not drill.drill.has_setup_steps:
+        yield said("secrets-removed needs a stack with secrets")
 
 
-def _lab(settings: Settings, *, as_host: bool) -> dict[str, str]:
+def _lab(settings: Settings, wanted: LabWanted, *, as_host: bool) -> dict[str, str]:
     names = ("provider", "engine", "managers", "workers")
-    rewritten = {"ports": "rewritten to mode: host (--publish-as-host)"} if as_host else {}
-    return {name: str(getattr(settings, name)) for name in names} | rewritten
+    optional = {
+        "network": wanted.network,
+        "allow": " ".join(wanted.allow),
+        "ports": "rewritten to mode: host (--publish-as-host)" if as_host else "",
+    }
+    return {name: str(getattr(settings, name)) for name in names} | {
+        key: each for key, each in optional.items() if each
+    }

@@ -1,15 +1,19 @@
 """Validates a drill's inputs before `certify` or `upgrade` boots a lab, and records their digests."""
 
+import sys
 from collections.abc import Mapping
 from pathlib import Path
 
-from swarmdrill.base.errors import LabBroken
+from swarmdrill.base.errors import LabBroken, UsageProblem
+from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings, variables
 from swarmdrill.certify.certificate.document import drilled_files, private_files
+from swarmdrill.cli.procedures import words
 from swarmdrill.drill.request.coded import coded_in, files_of, needs_of
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import ReadDrill
+from swarmdrill.drill.stacks import images
 from swarmdrill.drill.stage.logins import require_passwords
 from swarmdrill.machines import registry
 from swarmdrill.machines.capabilities import lacking
@@ -33,9 +37,29 @@ class InputDigests:
 
 
 def check_inputs(drill: ReadDrill, stacks: Mapping[str, ComposeFile], settings: Settings) -> InputDigests:
-    """Return the digests. Raises UsageProblem if a password is missing or the procedure cannot run on this lab."""
+    """Pull the images and return the digests. Raises UsageProblem if a password, image or capability is missing."""
     require_passwords(drill, variables())
+    procedure = procedure_files(drill, settings)
+    pull_images(drill, stacks, settings)
+    return InputDigests(drill, stacks, procedure)
+
+
+def procedure_files(drill: ReadDrill, settings: Settings) -> Mapping[str, Path]:
+    """Load the Python procedure, if any, and return its files. Raises UsageProblem if it cannot run on this lab."""
     procedure = coded_in(drill, loading.named)
     if why := lacking(registry.asked_for(settings), needs_of(procedure)):
         raise drill.file.problem(("procedure",), said("it needs {what}", what=why))
-    return InputDigests(drill, stacks, files_of(drill, procedure))
+    return files_of(drill, procedure)
+
+
+def pull_images(drill: ReadDrill, stacks: Mapping[str, ComposeFile], settings: Settings) -> None:
+    """With `--registry`, pull each image once for all labs. A failure only warns if the nodes can pull too."""
+    wanted = sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})
+    if not settings.registry or not wanted:
+        return
+    print(localized(said("Pulling {images:,}", images=wanted)), file=sys.stderr, flush=True)
+    errors = images.pull(wanted, registry.asked_for(settings).host, drill.drill.logins, variables())
+    lines = [said("This host cannot pull {image}: {why}", image=image, why=why) for image, why in errors.items()]
+    if lines and drill.drill.lab.is_isolated:
+        raise UsageProblem(said("{lines:lines}", lines=lines))
+    words.warn(lines)

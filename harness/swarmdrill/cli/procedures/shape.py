@@ -7,14 +7,12 @@ from typing import Any
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
-from swarmdrill.base.settings import OPTIONS, Settings, ini_file
-from swarmdrill.drill.request.compose_file import ComposeFile, read_compose
+from swarmdrill.base.settings import OPTIONS, Settings, ini_file, variables
+from swarmdrill.cli.procedures import words
+from swarmdrill.drill.preflight import check_drill
+from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import ReadDrill
-from swarmdrill.drill.watch import serving
-from swarmdrill.machines import registry
 from swarmdrill.machines.build import releases
-from swarmdrill.machines.capabilities import SERVICE_VIPS
-from swarmdrill.swarm.cluster import WORKLOAD
 
 
 def settings_of(drill: ReadDrill, arguments: argparse.Namespace, **wanted: object) -> Settings:
@@ -42,12 +40,11 @@ def settings_of(drill: ReadDrill, arguments: argparse.Namespace, **wanted: objec
 
 
 def stacks_of(drill: ReadDrill, settings: Settings, *, as_host: bool) -> Mapping[str, ComposeFile]:
-    """The drill's compose files by stack. Raises UsageProblem where they cannot run or be asked on such machines."""
-    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
-    able, why = registry.asked_for(settings).can(SERVICE_VIPS)
-    serving.require_reachable(drill, stacks, mesh="" if able or as_host else why)
-    serving.require_images(drill, stacks, () if settings.registry else (WORKLOAD, WORKLOAD.partition(":")[0]))
-    return stacks
+    """Return the stacks as the lab deploys them, and print warnings. Raises UsageProblem with every problem."""
+    checked = check_drill(drill, settings, variables(), as_host=as_host)
+    words.warn(checked.warnings)
+    checked.require_ok()
+    return checked.stacks
 
 
 def require_whole(settings: Settings) -> None:

@@ -1,9 +1,10 @@
 """A certificate in words, for a terminal and for the summary of a job on GitHub."""
 
+import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from swarmdrill.base.languages import translated
+from swarmdrill.base.languages import localized, translated
 from swarmdrill.base.messages import Message, quoted, said
 from swarmdrill.certify.certificate import files, sentences
 from swarmdrill.certify.certificate.document import Certificate, DisasterResult
@@ -33,11 +34,23 @@ def of_certificate(found: Certificate, directory: Path, language: str = "en") ->
         lines += [f"      {shown(line)}" for line in _details(found, result)]
     left_out = [said("{disaster}: not drilled this time", disaster=each.value) for each in found.left_out]
     lines += [f"  - {shown(each)}" for each in left_out]
+    lines += [f"  {shown(each)}" for each in substituted(found.substitutions)]
     signed = said("signed: {file}", file=directory / files.ENVELOPE)
     page = said("certificate: {file}", file=directory / files.PAGE)
     return "\n".join(
         [*lines, f"{_MARKS[found.verdict]} {found.verdict.value}", f"  {shown(signed)}", f"  {shown(page)}"]
     )
+
+
+def substituted(substitutions: Sequence[str]) -> list[Message]:
+    """Return one line for each substitution."""
+    return [said("substituted: {what}", what=each) for each in substitutions]
+
+
+def warn(warnings: Sequence[Message]) -> None:
+    """Print warnings on stderr."""
+    for each in warnings:
+        print(localized(said("warning: {reason}", reason=each)), file=sys.stderr, flush=True)
 
 
 def why_dropped(disasters: Sequence[Disaster]) -> Message:

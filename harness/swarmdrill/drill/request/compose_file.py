@@ -3,15 +3,15 @@
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 
 from swarmdrill.base.documents.yaml_file import YamlFile, read_yaml
 from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, said
+from swarmdrill.drill.request.variables import interpolate
 
-# What `docker stack deploy` fills in: `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME:?error}`. `$$` is a dollar.
-_VARIABLE = re.compile(r"\$(?:\$|\{(\w+)(?:(:?[-?])([^}]*))?\}|(\w+))")
 _SHORT_PORT = re.compile(r"(?:[\d.]+:|\[.*\]:)?(\d+)(?:-(\d+))?:(\d+)(?:-\d+)?(?:/(\w+))?")
 
 
@@ -26,16 +26,34 @@ class PublishedPort:
     udp: bool = False
 
 
+@dataclass(frozen=True)
+class Adaptation:
+    """How a lab deploys a stack.
+
+    Args:
+        model: the resolved stack after the substitutions; None if it has not been adapted.
+        stand_ins: the services whose image is replaced.
+        host_images: the images that the nodes get from the host's Docker.
+    """
+
+    model: Mapping[str, Any] | None = None
+    substitutions: tuple[Message, ...] = ()
+    stand_ins: frozenset[str] = frozenset()
+    host_images: frozenset[str] = frozenset()
+
+
 class ComposeFile:
     """A compose file as a stack is deployed from it."""
 
     def __init__(self, file: YamlFile, variables: Mapping[str, str]) -> None:
-        self.file, self._variables = file, variables
+        self.file, self.variables = file, variables
+        self.sources: tuple[YamlFile, ...] = (file,)
+        self.adaptation = Adaptation()
 
     @property
     def services(self) -> Mapping[str, Any]:
         """What the file says of each service."""
-        found: Mapping[str, Any] = self.file.data["services"]
+        found: Mapping[str, Any] = self.file.data.get("services") or {}
         return found
 
     def ports(self) -> tuple[PublishedPort, ...]:
@@ -61,20 +79,11 @@ class ComposeFile:
 
     def filled(self, value: object) -> str:
         """A text of the file with its variables in it."""
-
-        def fill(found: re.Match[str]) -> str:
-            if found[0] == "$$":
-                return "$"
-            name, operator, default = found[1] or found[4], found[2], found[3]
-            if operator == ":-":
-                return self._variables.get(name) or default
-            return self._variables.get(name, default if operator == "-" else "")
-
-        return _VARIABLE.sub(fill, str(value))
+        return interpolate(str(value), self.variables)
 
     def named_files(self) -> Iterator[Path]:
         """The files that the client reads to deploy it: itself, configs, secrets and environments."""
-        yield self.file.path
+        yield from (each.path for each in self.sources)
         yield from (self.file.path.parent / named for named in self._names())
 
     def absolute_files(self) -> Iterator[Path]:
@@ -107,23 +116,36 @@ class ComposeFile:
         )
 
     def _in_host_mode(self, port: object) -> Iterator[object]:
-        if isinstance(port, Mapping):
-            yield {**port, "mode": "host"}
-        elif match := _SHORT_PORT.fullmatch(self.filled(port)):
-            first, last, target = int(match[1]), int(match[2] or match[1]), int(match[3])
-            for number in range(last - first + 1):
-                protocol = match[4] or "tcp"
-                yield {"published": first + number, "target": target + number, "protocol": protocol, "mode": "host"}
-        else:
+        try:
+            yield from [
+                {**each, "mode": "host"}
+                for each in long_ports(port if isinstance(port, Mapping) else self.filled(port))
+            ]
+        except ValueError:
             yield port
 
 
-def read_compose(path: Path, variables: Mapping[str, str]) -> ComposeFile:
-    """Read a compose file; `variables` are those of its deployment.
+def long_ports(port: object) -> list[dict[str, Any]]:
+    """Convert an entry of `ports` to the long syntax. Raises ValueError if it is malformed."""
+    if isinstance(port, Mapping):
+        return [dict(port)]
 
-    Raises:
-        UsageProblem: it is no YAML, has no services, or names a file that is not there; with line and column.
-    """
+    def numbers(text: str) -> range:
+        first, _, last = text.partition("-")
+        if not 0 <= int(first) <= int(last or first) < 2**16:
+            raise ValueError(f"invalid port {text}")
+        return range(int(first), int(last or first) + 1)
+
+    mapping, _, protocol = str(port).partition("/")
+    *_, published, target = f":{mapping}".split(":")
+    targets = [{"target": each, "protocol": protocol or "tcp"} for each in numbers(target)]
+    if not published:
+        return targets
+    return [{"published": number, **each} for number, each in zip(numbers(published), cycle(targets))]
+
+
+def read_services(path: Path) -> YamlFile:
+    """Read a Compose file without interpreting it. Raises UsageProblem if it is not YAML or has no services."""
     file = read_yaml(path)
     if not isinstance(file.data, dict) or not isinstance(file.data.get("services"), dict) or not file.data["services"]:
         raise file.problem(("services",), said("a compose file has services"))
@@ -133,6 +155,12 @@ def read_compose(path: Path, variables: Mapping[str, str]) -> ComposeFile:
         if not isinstance(service.get("ports") or [], list):
             problem = said("{field}: expected a list, such as [a, b] or []", field="ports")
             raise file.problem(("services", name, "ports"), problem)
+    return file
+
+
+def read_compose(path: Path, variables: Mapping[str, str]) -> ComposeFile:
+    """Read a Compose file as written. Raises UsageProblem if it is invalid or names a missing file."""
+    file = read_services(path)
     found = ComposeFile(file, variables)
     try:
         missing = next((each for each in found.named_files() if not each.is_file()), None)

@@ -3,20 +3,25 @@
 The format is a public interface (docs/certify.md, `drill.schema.json`): a field keeps its meaning.
 """
 
+import re
 from collections.abc import Iterator
 from enum import StrEnum
 from ipaddress import IPv4Network
 from pathlib import Path
 from typing import Annotated, Literal
 
-from pydantic import BaseModel, ConfigDict, Field, model_validator
+from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
 from swarmdrill.base.documents.form import as_form
 from swarmdrill.base.documents.yaml_file import YamlFile, read_yaml
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
-from swarmdrill.drill.request.fields import Duration, On, Seconds, Text, Where, is_address
+from swarmdrill.drill.request.fields import MACHINE_NAME, Duration, On, Seconds, Status, Text, Where, is_address
+from swarmdrill.machines.isolation import Destination
 
 _NAME = r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?"
+_Variables = dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w*$")], Text]
+_ATTRIBUTE = r"^(engine\.labels\..+|node\.(id|ip|platform\.(os|arch)))$"
 
 
 class Disaster(StrEnum):
@@ -38,6 +43,31 @@ class _Part(BaseModel):
     model_config = ConfigDict(strict=True, extra="forbid", frozen=True, use_attribute_docstrings=True)
 
 
+class NodeWanted(_Part):
+    """What placement constraints see of a node."""
+
+    hostname: Text | None = None
+    """The production host that this node represents."""
+    labels: dict[str, Text] = {}
+    attributes: dict[Annotated[str, Field(pattern=_ATTRIBUTE)], Text] = {}
+    """Other constraint keys, such as `engine.labels.zone`. They are emulated with node labels."""
+
+
+class External(_Part):
+    """What the stacks expect to exist. The lab creates a substitute for each entry."""
+
+    networks: list[Text] = []
+    volumes: list[Text] = []
+    secrets: list[Text] = []
+    configs: list[Text] = []
+    binds: list[Text] = []
+    """Source paths of bind mounts; directories end in `/`. Relative paths are copied with their content."""
+    files: list[Text] = []
+    """Secret and config files that get placeholder content if they are missing."""
+    variables: _Variables = {}
+    """Placeholders for Compose variables that are not exported."""
+
+
 class LabWanted(_Part):
     """The machines; the command line wins."""
 
@@ -51,6 +81,31 @@ class LabWanted(_Part):
     """What overlay networks get their subnets from: `docker swarm init --default-addr-pool`."""
     data_path_port: int | None = Field(default=None, ge=1024, le=49151)
     """The UDP port of overlay networks: `docker swarm init --data-path-port`."""
+    network: Literal["isolated", "open"] | None = None
+    """`isolated` blocks traffic from the lab to anything but `allow`."""
+    allow: list[str] = []
+    """Host names, IPv4 addresses or CIDR blocks, each with an optional `:PORT`."""
+    packages: list[Annotated[str, Field(pattern=r"^[a-z0-9][a-z0-9+.-]*[a-z0-9+]$")]] = []
+    """Debian packages to install on every node."""
+    nodes: dict[Annotated[str, Field(pattern=f"^{MACHINE_NAME.pattern}$")], NodeWanted] = {}
+
+    @field_validator("allow")
+    @classmethod
+    def _has_destinations(cls, entries: list[str]) -> list[str]:
+        for each in entries:
+            Destination.parse(each)
+        return entries
+
+    @model_validator(mode="after")
+    def _allows_only_if_isolated(self) -> "LabWanted":
+        if self.allow and not self.is_isolated:
+            raise ValueError("allow needs network: isolated")
+        return self
+
+    @property
+    def is_isolated(self) -> bool:
+        """Whether outbound traffic is blocked."""
+        return self.network == "isolated"
 
     @property
     def at_init(self) -> list[str]:
@@ -71,6 +126,8 @@ class StackFile(_Part):
 
     name: str = Field(pattern=f"^{_NAME}$")
     file: str
+    overrides: list[str] = []
+    """Files that are merged into it in order, as with `docker stack deploy -c a.yml -c b.yml`."""
 
 
 class Login(_Part):
@@ -102,23 +159,45 @@ class Probe(_Part):
     service: str | None = None
     contains: Text | None = None
     equals: Text | None = None
+    tcp: str | None = None
+    """An address such as {node}:5432 that has to accept a connection."""
+    status: Status = None
+    """The required HTTP status. `baseline` is the one seen before the first backup, which must be below 500."""
+    headers: dict[Annotated[str, Field(pattern=r"^[A-Za-z0-9_-]+$")], Text] = {}
+
+    def __hash__(self) -> int:
+        return hash(self.name)
 
     @model_validator(mode="after")
     def _is_one(self) -> "Probe":
-        if (self.http is None) == (self.exec is None):
-            raise ValueError("a probe has either http or exec")
+        if sum(each is not None for each in (self.http, self.tcp, self.exec)) != 1:
+            raise ValueError("a probe needs exactly one of http, tcp and exec")
+        if self.tcp is not None and not (re.fullmatch(r"[^/]+:\d+", self.tcp) and is_address(f"http://{self.tcp}")):
+            raise ValueError("tcp must be an address such as {node}:5432")
+        if self.tcp and (self.contains, self.equals) != (None, None):
+            raise ValueError("a tcp probe reads no content; remove contains and equals")
+        if self.http is None and (self.status or self.headers):
+            raise ValueError("status and headers need http")
+        if not all(value.isascii() and value.isprintable() for value in self.headers.values()):
+            raise ValueError("header values must be printable ASCII")
         if (self.exec is None) != (self.service is None):
-            raise ValueError("exec needs the service in whose container it runs, and http has none")
+            raise ValueError("exec and service must be set together")
         if self.http is not None and not is_address(self.http):
-            raise ValueError("http is an address such as http://{node}:8080/")
+            raise ValueError("http must be a URL such as http://{node}:8080/")
         if self.contains is not None and self.equals is not None:
-            raise ValueError("say contains or equals, not both")
+            raise ValueError("set contains or equals, not both")
         return self
 
     @property
     def name(self) -> str:
         """What it is called in reports."""
-        return self.http or f"{self.service}: {self.exec}"
+        hosts = [f"({value})" for key, value in self.headers.items() if key.lower() == "host"]
+        return " ".join([self.url, *hosts]) or f"{self.service}: {self.exec}"
+
+    @property
+    def url(self) -> str:
+        """What the client connects to; empty for a command."""
+        return f"tcp://{self.tcp}" if self.tcp else self.http or ""
 
     def is_good(self, answer: str) -> bool:
         """Whether an answer is the right one; a line break at its end does not count."""
@@ -148,7 +227,10 @@ class Drill(_Part):
     """The whole file."""
 
     model_config = ConfigDict(
-        json_schema_extra={"oneOf": [{"required": ["backup", "restore"]}, {"required": ["procedure"]}]}
+        json_schema_extra={
+            "patternProperties": {"^x-": {}},
+            "oneOf": [{"required": ["backup", "restore"]}, {"required": ["procedure"]}],
+        }
     )
 
     version: Literal[1]
@@ -160,7 +242,10 @@ class Drill(_Part):
     images: list[str] = []
     logins: list[Login] = []
     carry: list[str] = []
-    variables: dict[Annotated[str, Field(pattern=r"^[A-Za-z_]\w*$")], Text] = {}
+    variables: _Variables = {}
+    external: External = External()
+    provision: list[Step] = []
+    """Steps that set up a machine. They run before `prepare`, and again on every replacement machine."""
     prepare: list[Step] = []
     procedure: str | None = None
     """A Python class instead of the steps `backup` and `restore`: `file.py:Class`, or its name among the entry points
@@ -173,15 +258,23 @@ class Drill(_Part):
     judge: JudgedBy = JudgedBy()
     targets: Targets = Targets()
 
+    @model_validator(mode="before")
+    @classmethod
+    def _without_extensions(cls, data: object) -> object:
+        """Ignore top-level `x-` keys, which hold YAML anchors as they do in Compose."""
+        if isinstance(data, dict):
+            return {key: each for key, each in data.items() if not str(key).startswith("x-")}
+        return data
+
     @model_validator(mode="after")
     def _has_stacks(self) -> "Drill":
         if self.stack is not None and self.stacks:
-            raise ValueError("say stack or stacks, not both")
+            raise ValueError("set stack or stacks, not both")
         if self.stack is None and not self.stacks:
-            raise ValueError("there is no stack to bring back: say stack: compose.yaml")
+            raise ValueError("no stack is named; add stack: compose.yaml")
         for what, names in (("stacks", [each.name for each in self.stacks]), ("disasters", list(self.disasters))):
             if len(set(names)) < len(names):
-                raise ValueError(f"{what} names one twice")
+                raise ValueError(f"{what} has a duplicate entry")
         return self
 
     @model_validator(mode="after")
@@ -190,7 +283,7 @@ class Drill(_Part):
             if self.procedure is None and not steps:
                 raise ValueError(f"{name} is missing")
             if self.procedure is not None and steps:
-                raise ValueError(f"say procedure or {name}, not both")
+                raise ValueError(f"set procedure or {name}, not both")
         return self
 
     @model_validator(mode="after")
@@ -198,6 +291,11 @@ class Drill(_Part):
         if self.targets.service_outage is not None and not self.probes:
             raise ValueError("the target service_outage needs probes")
         return self
+
+    @property
+    def has_setup_steps(self) -> bool:
+        """Whether its own steps may create what the stacks need."""
+        return bool(self.provision or self.prepare)
 
     @property
     def all_stacks(self) -> tuple[StackFile, ...]:
@@ -218,20 +316,26 @@ class ReadDrill:
 
     def require_files(self) -> None:
         """Raise UsageProblem where a file that it names is not there."""
-        for where, named in self._named():
-            if not self.path(named).exists():
-                raise self.file.problem(where, said("there is no {file}", file=self.path(named)))
+        problems = [
+            self.file.problem(where, said("there is no {file}", file=self.path(named))).message
+            for where, named in self._named()
+            if not self.path(named).exists()
+        ]
+        if problems:
+            raise UsageProblem(said("{lines:lines}", lines=problems))
 
     def _named(self) -> Iterator[tuple[tuple[str | int, ...], str]]:
         drill = self.drill
         if drill.stack is not None:
             yield ("stack",), drill.stack
         yield from ((("stacks", number, "file"), each.file) for number, each in enumerate(drill.stacks))
+        for number, stack in enumerate(drill.stacks):
+            yield from ((("stacks", number, "overrides", at), each) for at, each in enumerate(stack.overrides))
         for name, paths in (("images", drill.images), ("carry", drill.carry)):
             yield from (((name, number), each) for number, each in enumerate(paths))
 
 
-def read_drill(path: Path) -> ReadDrill:
+def read_drill(path: Path, *, check_files: bool = True) -> ReadDrill:
     """Read a drill and look whether the files are there that it names.
 
     Raises:
@@ -241,14 +345,17 @@ def read_drill(path: Path) -> ReadDrill:
     if not isinstance(file.data, dict):
         raise file.problem((), said("a drill is a mapping that begins with `version: 1`"))
     found = ReadDrill(file, as_form(file, Drill, _PARTS, _is_text))
-    found.require_files()
+    if check_files:
+        found.require_files()
     return found
 
 
-_PARTS = (LabWanted, ClientWanted, StackFile, Login, Step, Probe, JudgedBy, Targets)
+_PARTS = (LabWanted, NodeWanted, External, ClientWanted, StackFile, Login, Step, Probe, JudgedBy, Targets)
 # What is handed on as text, wherever it stands.
 _TEXTS = {"stdin", "contains", "equals", "engine"}
 
 
 def _is_text(where: tuple[str | int, ...]) -> bool:
-    return bool(where) and (where[0] == "variables" or where[-1] in _TEXTS)
+    return bool(where) and (
+        where[0] in ("variables", "external") or bool({"nodes", "headers"} & {*where}) or where[-1] in _TEXTS
+    )

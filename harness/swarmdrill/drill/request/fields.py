@@ -2,7 +2,7 @@
 
 import re
 from enum import StrEnum
-from typing import Annotated
+from typing import Annotated, Literal
 from urllib.parse import urlsplit
 
 from pydantic import BeforeValidator, WithJsonSchema
@@ -39,7 +39,7 @@ def _duration(value: object) -> float:
     text = str(value).strip()
     found = parse_seconds(f"{text}s" if re.fullmatch(r"[0-9.]+", text) else text)
     if found is None:
-        raise ValueError("a time is written as 90s, 2m or 1h30m")
+        raise ValueError("expected a duration such as 90s, 2m or 1h30m")
     return found
 
 
@@ -47,7 +47,7 @@ def _seconds(value: object) -> float:
     """Return the seconds of a timeout."""
     found = _duration(value)
     if not 0 < found <= 86400:
-        raise ValueError("a time is more than nothing and at most a day")
+        raise ValueError("a timeout must be above zero and at most one day")
     return found
 
 
@@ -65,6 +65,13 @@ def _text(value: object) -> object:
     return str(value) if isinstance(value, int | float) else value
 
 
+def _status(value: object) -> object:
+    if value not in (None, "baseline") and not (isinstance(value, int) and value in range(200, 600)):
+        raise ValueError("expected an HTTP status from 200 to 599, or baseline")
+    return value
+
+
+Status = Annotated[int | Literal["baseline"] | None, BeforeValidator(_status)]
 _TIME = {"type": ["string", "number"], "examples": ["120s", "2m", "1h30m"]}
 Seconds = Annotated[float, BeforeValidator(_seconds), WithJsonSchema(_TIME)]
 Duration = Annotated[float, BeforeValidator(_duration), WithJsonSchema(_TIME)]

@@ -127,6 +127,11 @@ def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
     )
 
 
+def run_watcher_once(machine: Machine, name: str, stdin: str) -> str:
+    """Run the program of a started watcher with another input, and return its output."""
+    return machine.shell.quietly(f"python3 -I {_WATCHED}/{name}.py", stdin)
+
+
 def written(machine: Machine, name: str, known: int = 0) -> list[str]:
     """The whole lines that a watcher has written so far, after the first `known` ones; none where it never ran."""
     text = machine.shell.quietly(f"tail --lines=+{known + 1} {_WATCHED}/{name}.output 2>/dev/null || true")

@@ -1,10 +1,7 @@
 """The machines as a user's procedure finds them: with its files, each other's names, and a client with keys to all."""
 
-import io
 import os
 import shlex
-import tarfile
-from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from pathlib import Path, PurePosixPath
 
@@ -13,18 +10,21 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import Drill, ReadDrill
+from swarmdrill.drill.stacks.substitutes import render
+from swarmdrill.drill.stage import network, supplies
 from swarmdrill.drill.stage.background import WATCHERS, install, start_watcher
 from swarmdrill.drill.stage.cast import Cast
-from swarmdrill.drill.stage.steps import DIRECTORY, run_line
+from swarmdrill.drill.stage.steps import DIRECTORY, StepRunner, require_done, run_line
+from swarmdrill.drill.stage.supplies import pack, unpack
 from swarmdrill.swarm import clock
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.stack import as_option
 
 # Where the client has the compose files, each at the path that it has on this host, so that they find each other.
 FILES = "/opt/stacks"
-LOAD_SECONDS = 300
 DEPLOY_SECONDS = 120
-_UNPACK = "base64 --decode | tar --extract --no-same-owner --directory="
+# The client keeps its own values of these. The resolved model has the user's.
+_OF_THE_SHELL = {"HOME", "PATH", "PWD", "UID", "EUID"}
 _SSH = """Host *
     StrictHostKeyChecking no
     UserKnownHostsFile /dev/null
@@ -32,13 +32,21 @@ _SSH = """Host *
 """
 
 
-def furnish(drill: ReadDrill, cast: Cast, machines: Sequence[Machine], *, images: bool = True) -> None:
-    """Lay the procedure's files on these machines, load its images there, and let each find the others by name.
+def furnish(
+    drill: ReadDrill,
+    cast: Cast,
+    machines: Sequence[Machine],
+    *,
+    images: bool = True,
+    stacks: Mapping[str, ComposeFile] | None = None,
+) -> None:
+    """Set up machines: host names, carried files, packages, bind paths, images and the `provision` steps.
 
-    Called again for machines that stand for others, without `images` where they have them. Raises CommandFailed.
+    Called again for replacement machines, without `images` if they kept their data root.
+    Raises UsageProblem if the drill is at fault, and LabBroken otherwise.
     """
     with trace.phase("prepare {machines:,} for the procedure", machines=machines):
-        carried = _packed([(drill.path(each), _name_there(each)) for each in drill.drill.carry])
+        carried = pack([(drill.path(each), _name_there(each)) for each in drill.drill.carry])
         hosts = "".join(f"{machine.address} {machine.name}\\n" for machine in cast.everybody)
 
         def prepare(machine: Machine) -> None:
@@ -46,16 +54,12 @@ def furnish(drill: ReadDrill, cast: Cast, machines: Sequence[Machine], *, images
             if cast.cluster.hypervisor.there:
                 # Watchers tell times by it, and it stood still while the machine's golden state was kept.
                 clock.set_right(machine)
-            machine.shell.quietly(f"mkdir -p {DIRECTORY}; {_UNPACK}{DIRECTORY}", carried)
+            unpack(machine, carried, DIRECTORY)
+            network.configure_names(cast.cluster.lab, machine)
             if machine == cast.client:
                 return
             for watcher in WATCHERS:
                 start_watcher(machine, watcher)
-            for image in drill.drill.images if images else ():
-                words = ("load", "--quiet", "--input", str(drill.path(image)))
-                reply = machine.engine.docker(*words, why=said("an image of the user's"), timeout=LOAD_SECONDS)
-                if not reply.done:
-                    raise UsageProblem(said("{file} cannot be loaded: {why}", file=image, why=reply.text))
 
         cast.cluster.on_each(prepare, machines)
         cast.cluster.on_each(
@@ -65,6 +69,13 @@ def furnish(drill: ReadDrill, cast: Cast, machines: Sequence[Machine], *, images
             cast.everybody,
         )
         _equip(cast)
+        wanted, nodes = drill.drill, [each for each in machines if each != cast.client]
+        if wanted.lab.packages:
+            supplies.install_packages(wanted.lab.packages, cast.cluster, nodes)
+        supplies.create_binds(drill, stacks or {}, cast.cluster, nodes)
+        if images:
+            supplies.stock_engines(drill, stacks or {}, cast.cluster, nodes)
+        require_done(StepRunner(wanted.variables).run("provision", wanted.provision, cast, only=machines))
 
 
 def _name_there(named: str) -> str:
@@ -98,21 +109,6 @@ def _whole(path: Path) -> str:
     return os.path.normpath(path.absolute())
 
 
-def _packed(files: Sequence[tuple[Path, str]]) -> str:
-    """A tar of files under other names, in base64; modes and times are kept, owners are root."""
-
-    def of_root(about: tarfile.TarInfo) -> tarfile.TarInfo:
-        about.uid = about.gid = 0
-        about.uname = about.gname = "root"
-        return about
-
-    packed = io.BytesIO()
-    with tarfile.open(fileobj=packed, mode="w", dereference=True) as archive:
-        for path, name in files:
-            archive.add(path, arcname=name.lstrip("/"), filter=of_root)
-    return b64encode(packed.getvalue()).decode()
-
-
 def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], cast: Cast, *, as_host: bool) -> None:
     """Deploy the user's stacks from the client, as a person there would.
 
@@ -121,19 +117,36 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], cast: Cast, *, as_ho
     """
     for name, compose in stacks.items():
         with trace.phase("deploy stack {name} from the client", name=name):
-            # By the names that they have, also where those are links.
-            named = [(path, _whole(path)) for path in dict.fromkeys(compose.named_files())]
-            cast.client.shell.quietly(f"mkdir -p {FILES}; {_UNPACK}{FILES}", _packed(named))
-            elsewhere = [(path, _whole(path)) for path in compose.absolute_files()]
-            cast.client.shell.quietly(f"{_UNPACK}/", _packed(elsewhere))
-            file = f"{FILES}{_whole(compose.file.path)}"
-            if as_host:
-                cast.client.shell.quietly(f"cat > {shlex.quote(file)}", compose.in_host_mode())
-            option = shlex.quote(as_option(Path(file)))
-            line = f"docker stack deploy --resolve-image never --with-registry-auth --compose-file {option} {name}"
-            told = {**drill.variables, "DOCKER_HOST": f"ssh://{cast.cluster.managers[0].name}"}
+            files = _copy_stack(drill, compose, cast.client, as_host=as_host)
+            options = " --compose-file ".join(shlex.quote(as_option(Path(each))) for each in files)
+            line = f"docker stack deploy --resolve-image never --with-registry-auth --compose-file {options} {name}"
+            exported = {key: each for key, each in compose.variables.items() if key not in _OF_THE_SHELL}
+            told = {**exported, **drill.variables, "DOCKER_HOST": f"ssh://{cast.cluster.managers[0].name}"}
             ended = run_line(cast.client, line, told, timeout=DEPLOY_SECONDS)
             if ended.status != 0:
                 raise UsageProblem(
                     said("stack {name} cannot be deployed: {why}", name=name, why=ended.problem or ended.output.strip())
                 )
+
+
+def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, as_host: bool) -> list[str]:
+    """Copy a stack's files to the client, and return the Compose files to deploy there."""
+    named = {path: _whole(path) for path in compose.named_files()}
+    unpack(client, pack((path, name) for path, name in named.items() if path.is_file()), FILES)
+    unpack(client, pack((path, _whole(path)) for path in compose.absolute_files() if path.is_file()), "/")
+    written = {
+        FILES + name: f"{supplies.PLACEHOLDER}-{path.name}" for path, name in named.items() if not path.is_file()
+    }
+    files, model = [FILES + _whole(each.path) for each in compose.sources], compose.adaptation.model
+    # Bind paths and placeholder files are where the resolved model has them.
+    if model and (
+        model != compose.file.data or drill.external.binds or written or _OF_THE_SHELL & {*compose.variables}
+    ):
+        files, written[files[0]] = files[:1], render(model, FILES)
+    elif as_host and not model:
+        written[files[0]] = compose.in_host_mode()
+    for name, text in written.items():
+        client.shell.quietly(
+            f"mkdir -p {shlex.quote(str(PurePosixPath(name).parent))}; cat > {shlex.quote(name)}", text
+        )
+    return files

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from swarmdrill.base import trace
 from swarmdrill.base.messages import said
 from swarmdrill.drill.request.drill_file import ReadDrill
+from swarmdrill.drill.stacks.images import is_in_lab
 from swarmdrill.drill.stage.cast import Cast
 from swarmdrill.drill.stage.steps import run_line
 
@@ -28,6 +29,9 @@ def log_in(drill: ReadDrill, cast: Cast, environment: Mapping[str, str]) -> None
     require_passwords(drill, environment)
     told = {"DOCKER_HOST": f"ssh://{cast.cluster.managers[0].name}"}
     for number, login in enumerate(drill.drill.logins):
+        # An isolated lab gets its images from the host, and needs no outside credentials.
+        if drill.drill.lab.is_isolated and not is_in_lab(login.registry):
+            continue
         with trace.phase("log in at {registry}", registry=login.registry):
             line = shlex.join(["docker", "login", f"--username={login.username}", "--password-stdin", login.registry])
             ended = run_line(cast.client, line, told, timeout=LOGIN_SECONDS, stdin=environment[login.password_env])

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from swarmdrill.base import trace
-from swarmdrill.base.errors import ConditionNotMet
+from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.drill.request.drill_file import Step
 from swarmdrill.drill.stage.background import lay_script, next_name, run_script
@@ -19,6 +19,7 @@ from swarmdrill.swarm.machine import Machine
 DIRECTORY = "/opt/procedure"
 # Of a rolling step, how long the next machine waits for the swarm.
 READY_SECONDS = 180
+_NOT_FOUND = 127
 # Variables whose values no report has, also where a script prints them (`set -x`).
 _PRIVATE = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)
 
@@ -48,15 +49,20 @@ class StepRunner:
         self.remarks: list[Message] = []
         self._variables = variables
 
-    def run(self, phase: str, steps: Sequence[Step], cast: Cast) -> tuple[StepRun, ...]:
+    def run(
+        self, phase: str, steps: Sequence[Step], cast: Cast, only: Sequence[Machine] | None = None
+    ) -> tuple[StepRun, ...]:
         """Run the steps of a `phase`: backup, restore, prepare. A machine on which one fails is left out of the others.
 
-        Raises nothing for what the procedure does wrong: the state that it leaves is judged.
+        Raises nothing for what the procedure does wrong: the state that it leaves is judged. `only` limits the
+        steps to some machines.
         """
         before = len(self.runs)
         given_up: set[str] = set()
         for step in steps:
             machines = [machine for machine in cast.on(step.on) if machine.name not in given_up]
+            if only is not None and not (machines := [each for each in machines if each in only]):
+                continue
             if not machines:
                 self.note(
                     said("nobody runs `{line}`: no machine is left for `on: {part}`", line=step.run, part=step.on)
@@ -65,6 +71,13 @@ class StepRunner:
             with trace.phase("{machines:,}: {line}", machines=machines, line=_first_line(step.run)):
                 ended = self._on(phase, step, machines, cast)
             self.runs += ended
+            if any(each.machine in cast.rebuilt and _lacks_a_tool(each.result) for each in ended):
+                self.note(
+                    said(
+                        "A replacement machine lacks a command or unit. "
+                        "Install it with `provision` or `lab.packages`: `prepare` does not run there."
+                    )
+                )
             given_up |= {each.machine for each in ended if not each.done and not step.allow_failure}
         return tuple(self.runs[before:])
 
@@ -142,6 +155,28 @@ def run_line(machine: Machine, line: str, told: Mapping[str, str], *, timeout: f
     return LineEnd(status, problem, output, cut_off)
 
 
+def _lacks_a_tool(ended: LineEnd) -> bool:
+    return ended.status == _NOT_FOUND or bool(ended.status and re.search(r"(command|Unit \S+) not found", ended.output))
+
+
 def _first_line(line: str) -> str:
     first, *others = line.strip().splitlines()
     return f"{first} ..." if others else first
+
+
+def require_done(runs: Sequence[StepRun]) -> None:
+    """Raise UsageProblem if a setup step failed, or LabBroken if its machine was lost."""
+    if cut_off := [run.machine for run in runs if run.result.cut_off]:
+        raise LabBroken(said("{machines:,} cannot be reached", machines=cut_off))
+    for run in runs:
+        if not run.done and not run.step.allow_failure:
+            why = run.result.problem or run.result.output.strip() or f"exit {run.result.status}"
+            raise UsageProblem(
+                said(
+                    "The {phase} step `{line}` failed on {machine}: {why}",
+                    phase=run.phase,
+                    line=_first_line(run.step.run),
+                    machine=run.machine,
+                    why=why,
+                )
+            )

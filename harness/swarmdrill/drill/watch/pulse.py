@@ -138,6 +138,8 @@ class Pulse:
     # Whether all nodes were ready, and after `watch_tasks` the ids of the user's running tasks.
     readiness: list[Sample] = field(default_factory=list)
     tasks: list[tuple[float, frozenset[str]]] = field(default_factory=list)
+    # What each `status: baseline` probe answered in the baseline.
+    statuses: dict[Probe, list[int]] = field(default_factory=dict)
 
     def begin(self) -> None:
         """Ask from now on."""
@@ -192,16 +194,19 @@ class Pulse:
         """Have the client ask for the pages, at the addresses that the machines have now."""
         self._earlier = self.samples()
         pages = [
-            (f"{self.names[probe]}{ON}{machine.name}", probe, str(probe.http).replace("{node}", machine.address))
+            (f"{self.names[probe]}{ON}{machine.name}", probe, probe.url.replace("{node}", machine.address))
             for probe in self.probes
-            if probe.http
-            for machine in (self.cluster.machines if "{node}" in probe.http else self.cluster.machines[:1])
+            if probe.url
+            for machine in (self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1])
         ]
         self._pages = [name for name, _, _ in pages]
         self._answers = {name: [] for name in self._pages}
         if pages:
             interval = min(len(pages) / self.rate, LONGEST_INTERVAL) * self.rarer
-            asked = [[address, probe.contains, probe.equals] for _, probe, address in pages]
+            asked = [
+                [address, probe.contains, probe.equals, self.statuses.get(probe, probe.status), probe.headers]
+                for _, probe, address in pages
+            ]
             self._asked_since = time.time()
             start_watcher(self.client, "ask-pages", json.dumps({"interval": interval, "pages": asked}))
 
@@ -219,10 +224,12 @@ class Pulse:
     def names(self) -> Mapping[Probe, str]:
         """What each probe is called; two that ask for the same are told apart by what they want."""
         twice = Counter(probe.name for probe in self.probes)
-        return {
-            probe: f"{probe.name} ({probe.equals or probe.contains})" if twice[probe.name] > 1 else probe.name
-            for probe in self.probes
-        }
+        names: dict[Probe, str] = {}
+        for number, probe in enumerate(dict.fromkeys(self.probes), 1):
+            wanted = probe.equals or probe.contains or probe.status
+            name = f"{probe.name} ({wanted})" if twice[probe.name] > 1 and wanted else probe.name
+            names[probe] = f"{name} #{number}" if name in names.values() else name
+        return names
 
     def fresh(self) -> Samples:
         """Every answer. Raises LabBroken where a probe is no longer asked: the last answers say nothing of now."""

@@ -1,15 +1,15 @@
 """How many probes have to be good, and when they were: what a user of the stack would notice."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from urllib.parse import urlsplit
 
-from swarmdrill.base.messages import in_turn, said
+from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.drill.request.compose_file import ComposeFile, PublishedPort
 from swarmdrill.drill.request.drill_file import Probe, ReadDrill
 from swarmdrill.drill.request.fields import MACHINE_NAME
-from swarmdrill.drill.request.image_archives import require_loadable
+from swarmdrill.drill.stacks.substitutes import SSH_PORT
 from swarmdrill.drill.watch.pulse import ON, OWN, Sample, Samples
 from swarmdrill.judge.observation import ProbeResult
 from swarmdrill.swarm.cluster import Cluster
@@ -20,7 +20,7 @@ _PORTS = {"http": 80, "https": 443}
 
 def port_of(probe: Probe) -> int:
     """The port that a page is asked for at."""
-    parts = urlsplit(str(probe.http).replace("{node}", "node"))
+    parts = urlsplit(probe.url.replace("{node}", "node"))
     return parts.port or _PORTS[parts.scheme]
 
 
@@ -28,34 +28,47 @@ def published(probe: Probe, stacks: Mapping[str, ComposeFile]) -> PublishedPort 
     """The port that a service publishes and a page is asked for at, its service by its full name; None without one."""
     for stack, compose in stacks.items():
         for port in compose.ports():
-            if port.first <= port_of(probe) <= port.last:
+            if port.first <= port_of(probe) <= port.last and not port.udp:
                 return PublishedPort(f"{stack}_{port.service}", port.first, port.last, port.mesh)
     return None
 
 
-def _is_of_the_lab(address: str) -> bool:
-    """Whether a page is asked for at a machine of the lab, and not at somebody else's."""
-    return "{node}" in address or bool(MACHINE_NAME.fullmatch(urlsplit(address).hostname or ""))
+def host_of(probe: Probe) -> str:
+    """Return the host name in a probe's address."""
+    return urlsplit(probe.url).hostname or ""
 
 
-def require_reachable(drill: ReadDrill, stacks: Mapping[str, ComposeFile], *, mesh: str) -> None:
-    """Raise UsageProblem for a page that nobody can get here; `mesh` says why there is no ingress mesh, if so."""
+def is_in_lab(probe: Probe) -> bool:
+    """Whether a probe connects to a node of the lab."""
+    return "{node}" in probe.url or bool(MACHINE_NAME.fullmatch(host_of(probe)))
+
+
+def unreachable(drill: ReadDrill, stacks: Mapping[str, ComposeFile], *, mesh: str) -> Iterator[Message]:
+    """Yield a problem for each probe that cannot pass. `mesh` says why there is no ingress mesh, if so."""
+    services = {each for name, stack in stacks.items() for key in stack.services for each in (key, f"{name}_{key}")}
+    is_known = not drill.drill.has_setup_steps and not drill.drill.lab.packages
     for number, probe in enumerate(drill.drill.probes):
-        if probe.http is None or not _is_of_the_lab(probe.http):
-            continue
-        port, where = published(probe, stacks), ("probes", number, "http")
-        if port is None and "{node}" in probe.http and not drill.drill.prepare:
-            raise drill.file.problem(where, said("no service of the stack publishes port {port}", port=port_of(probe)))
-        if mesh and port is not None and port.mesh:
-            raise drill.file.problem(
-                where,
-                said(
-                    "port {port} is published through the ingress mesh, which does not work on these machines ({why}): "
-                    "publish it with `mode: host`, or say --publish-as-host, or --provider=libvirt",
-                    port=port_of(probe),
-                    why=mesh,
-                ),
+        port = published(probe, stacks) if is_in_lab(probe) else None
+        if probe.service and probe.service not in services and is_known:
+            text = said(
+                "There is no service {name}. Choose from {names:,}.", name=probe.service, names=sorted(services)
             )
+        elif port is None and "{node}" in probe.url and is_known:
+            text = said(
+                "no service of the stack publishes port {port} over TCP. Correct the probe.", port=port_of(probe)
+            )
+        elif port is not None and port_of(probe) == SSH_PORT:
+            text = said("Port 22 of a lab node is its own SSH server. Use an exec probe.")
+        elif mesh and port is not None and port.mesh:
+            text = said(
+                "port {port} is published through the ingress mesh, which does not work in this lab ({why}). "
+                "Use `mode: host`, --publish-as-host or --provider=libvirt.",
+                port=port_of(probe),
+                why=mesh,
+            )
+        else:
+            continue
+        yield drill.file.problem(("probes", number, "http"), text).message
 
 
 def images(cluster: Cluster, running: Running) -> dict[str, str]:
@@ -80,7 +93,7 @@ def expected_good(
     """
     found = {}
     for probe, name in probes.items():
-        port = published(probe, stacks) if probe.http and "{node}" in probe.http else None
+        port = published(probe, stacks) if "{node}" in probe.url else None
         if port is None:
             found[name] = 1
         else:
@@ -131,24 +144,3 @@ def together(samples: Samples, expected: Mapping[str, int]) -> list[Sample]:
         good = all(number >= expected[probe] for probe, number in _good(latest, expected).items())
         row.append(replace(sample, problem="" if good else sample.problem or "others are not good"))
     return row
-
-
-def require_images(drill: ReadDrill, stacks: Mapping[str, ComposeFile], known: Sequence[str]) -> None:
-    """Raise UsageProblem for a service without an image, or with one that no machine can have."""
-    require_loadable(map(drill.path, drill.drill.images))
-    for compose in stacks.values():
-        for name, service in compose.services.items():
-            where = ("services", name, "image")
-            if not service.get("image"):
-                raise compose.file.problem(where, said("service {name} has no image", name=name))
-            image = compose.filled(service["image"])
-            if known and not drill.drill.images and not drill.drill.prepare and image not in known:
-                raise compose.file.problem(
-                    where,
-                    said(
-                        "no registry is asked, and machines bring {known:,} alone: give {image} as an archive under "
-                        "images: in the drill, or say --registry",
-                        known=known,
-                        image=image,
-                    ),
-                )

@@ -1,12 +1,15 @@
-"""The Debian packages of an engine as files, to install them on a machine that runs."""
+"""The Debian packages of an engine or of extra tools as files, to install them on a machine that runs."""
 
 import hashlib
 import re
 import shutil
 import tempfile
+from collections.abc import Sequence
 from pathlib import Path
 
 from swarmdrill.base import trace
+from swarmdrill.base.errors import LabBroken, UsageProblem
+from swarmdrill.base.messages import said
 from swarmdrill.machines.build import releases, rootfs, sandbox
 from swarmdrill.machines.build.apt import Apt
 from swarmdrill.machines.build.releases import EngineRelease
@@ -42,4 +45,41 @@ def _download(release: EngineRelease, archive: str, scratch: Path) -> Path:
     apt.update()
     parts = () if release.repository else _PARTS.findall(apt.run("apt-cache", "depends", *release.packages))
     apt.run("apt-get", "download", *release.packages, *parts, cwd=files)
+    return files
+
+
+def require_archive() -> str:
+    """Return the Debian archive that this host's apt uses. Raises UsageProblem if there is none."""
+    if not shutil.which("apt-get") or not (archive := rootfs.archive()):
+        raise UsageProblem(said("lab.packages needs a Debian archive in this host's apt. Use carry and provision."))
+    return archive[0]
+
+
+def tools(release: EngineRelease, names: Sequence[str], installed: str) -> tuple[Path, ...]:
+    """Return the files that add `names` to a node whose dpkg status is `installed`. They are downloaded once.
+
+    Raises UsageProblem if apt cannot resolve the names, and LabBroken if the download fails.
+    """
+    key = hashlib.sha256(repr((release.suite, sorted(names), installed)).encode()).hexdigest()[:12]
+    kept = releases.adopted() / f"packages-{key}"
+    if not kept.exists():
+        with sandbox.turn() as scratch:
+            if not kept.exists():
+                kept.parent.mkdir(exist_ok=True)
+                _download_tools(release, names, installed, scratch).rename(kept)
+    return tuple(sorted(kept.glob("*.deb")))
+
+
+def _download_tools(release: EngineRelease, names: Sequence[str], installed: str, scratch: Path) -> Path:
+    apt = Apt(release, f"deb [signed-by={rootfs.trusted_keys()}] {require_archive()} {release.suite} main", scratch)
+    apt.update()
+    (status := scratch / "status").write_text(installed, encoding="utf-8")
+    options = (f"--option=Dir::State::Status={status}", "--simulate", "--no-install-recommends", "--no-upgrade")
+    try:
+        planned = apt.run("apt-get", *options, "install", *names)
+    except LabBroken as error:
+        raise UsageProblem(said("{name}: {why}", name="lab.packages", why=error.details)) from None
+    files = Path(tempfile.mkdtemp(dir=scratch))
+    if needed := re.findall(r"^Inst (\S+)", planned, re.MULTILINE):
+        apt.run("apt-get", "download", *needed, cwd=files)
     return files

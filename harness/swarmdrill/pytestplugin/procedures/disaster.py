@@ -14,15 +14,18 @@ from swarmdrill.certify.job import CertifyRequest
 from swarmdrill.certify.run import carry_out
 from swarmdrill.drill.course import Order
 from swarmdrill.drill.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome, StoredPhase, StoredTimeline
+from swarmdrill.drill.preflight import check_drill
 from swarmdrill.drill.request.coded import coded_in
-from swarmdrill.drill.request.compose_file import read_compose
 from swarmdrill.drill.request.drill_file import Disaster, read_drill
+from swarmdrill.drill.stage import network
+from swarmdrill.drill.watch import probes
 from swarmdrill.judge.reasons import DrillVerdict, Severity
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.pytestplugin.options import AS_HOST, DRILL_FILE
 from swarmdrill.pytestplugin.procedures.channel import job_of
 from swarmdrill.pytestplugin.record.onlooker import ONLOOKER, Onlooker
+from swarmdrill.pytestplugin.session import settings_of
 from swarmdrill.swarm.cluster import Cluster
 
 
@@ -38,14 +41,30 @@ def _request(config: pytest.Config) -> CertifyRequest:
         request: CertifyRequest = job.request
         return request
     drill = read_drill(Path(config.getini(DRILL_FILE)))
-    stacks = {each.name: read_compose(drill.path(each.file), drill.drill.variables) for each in drill.drill.all_stacks}
-    return CertifyRequest(drill, stacks, drill.drill.disasters, as_host=config.getini(AS_HOST) == "yes")
+    as_host = config.getini(AS_HOST) == "yes"
+    checked = check_drill(drill, settings_of(config), variables(), as_host=as_host)
+    checked.require_ok()
+    return CertifyRequest(drill, checked.stacks, drill.drill.disasters, as_host)
 
 
 def _timeline(onlooker: Onlooker) -> StoredTimeline:
     onlooker.look()
     steps = [StoredPhase(each.what, each.began, each.ended) for each in onlooker.chronicle.steps]
     return StoredTimeline(onlooker.began, onlooker.chronicle.looks, steps)
+
+
+def _with_lab_notes(outcome: DrillOutcome, asked: CertifyRequest, cluster: Cluster) -> DrillOutcome:
+    """Add the blocked connections, and the probes that stand-ins could not answer."""
+    try:
+        blocked = network.blocked_attempts(cluster.lab, asked.stacks)
+    except LabBroken as problem:
+        return replace(outcome, verdict=DrillVerdict.UNKNOWN, unknown_causes=(*outcome.unknown_causes, problem.message))
+    return replace(
+        outcome,
+        remarks=(*outcome.remarks, *blocked),
+        not_checked=(*outcome.not_checked, *probes.not_checked(asked.drill.drill.probes, asked.stacks)),
+        bad_request=outcome.bad_request and "\n".join([outcome.bad_request, *blocked]),
+    )
 
 
 @scenario(id="procedure", title=said("The procedure brings the swarm back after"), restarts=4)
@@ -63,7 +82,7 @@ def test_disaster(
         outcome = carry_out(order, disaster, cluster, cluster.outside)
     except UsageProblem as problem:
         outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, unknown_causes=(str(problem),), bad_request=str(problem))
-    outcome = replace(outcome, timeline=_timeline(request.node.stash[ONLOOKER]))
+    outcome = replace(_with_lab_notes(outcome, asked, cluster), timeline=_timeline(request.node.stash[ONLOOKER]))
     if job := job_of(pytestconfig):
         job.results.append(outcome)
     else:

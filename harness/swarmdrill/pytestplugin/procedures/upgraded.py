@@ -2,12 +2,14 @@
 
 import pytest
 
+from swarmdrill.base import places
 from swarmdrill.base.errors import ClaimRefuted, LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import variables
 from swarmdrill.drill.course import Order
 from swarmdrill.drill.job import Job
 from swarmdrill.drill.request.coded import coded_in
+from swarmdrill.drill.stage import network
 from swarmdrill.procedures import loading
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.pytestplugin.procedures.channel import job_of
@@ -34,7 +36,16 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     )
     # Returned first, so that the findings so far survive a lab failure.
     job.results.append(asked.done)
-    asked.done.execute(order, cluster, cluster.outside)
+    try:
+        asked.done.execute(order, cluster, cluster.outside)
+    finally:
+        blocked = network.blocked_attempts(cluster.lab, asked.stacks)
+        asked.done.untried += blocked
+        if asked.done.refused and blocked:
+            asked.done.refused = said("{lines:lines}", lines=[asked.done.refused, *blocked])
+    changes = (each for stack in asked.stacks.values() for each in stack.adaptation.substitutions)
+    if not asked.drill.file.path.is_relative_to(places.PACKAGE):
+        asked.done.untried += [said("substituted: {what}", what=each) for each in changes]
     decision = decide(asked.done)
     if decision.verdict is not Decision.GO:
         told = said("{verdict}: {reasons:;}", verdict=decision.verdict.value, reasons=decision.reasons)

@@ -181,4 +181,4 @@ def test_a_drill_is_written_for_the_compose_file_that_is_there(capsys: pytest.Ca
     assert main(["init"]) == ExitStatus.GOOD
     assert "http://{node}:8080/" in Path("drill.yaml").read_text(encoding="utf-8")
     assert main(["init"]) == ExitStatus.BAD_REQUEST
-    assert "drill.yaml is there already" in capsys.readouterr().err
+    assert "drill.yaml already exists" in capsys.readouterr().err

@@ -92,7 +92,7 @@ esac""",
 
 def test_a_lab_gets_the_shape_of_a_live_swarm(asked: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["init", "--from-context=live"]) == ExitStatus.GOOD
-    assert "put the compose files of your stacks there: shop.yaml" in capsys.readouterr().out
+    assert "Add the missing stack files: shop.yaml" in capsys.readouterr().out
     Path("shop.yaml").touch()
     drill = read_drill(Path("drill.yaml")).drill
     assert (drill.lab.managers, drill.lab.workers, drill.lab.engine, drill.lab.autolock) == (3, 1, "20.10.24", True)

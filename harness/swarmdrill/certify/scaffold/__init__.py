@@ -1,0 +1,1 @@
+"""Writes a first drill.yaml for `swarmdrill init`."""

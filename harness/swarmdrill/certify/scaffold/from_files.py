@@ -1,0 +1,132 @@
+"""Derives a drill from stack files."""
+
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from swarmdrill.base.documents.yaml_file import read_yaml
+from swarmdrill.base.messages import said
+from swarmdrill.certify.scaffold.discovery import NAMES
+from swarmdrill.certify.scaffold.draft import Draft, probe_for
+from swarmdrill.drill.request.compose_file import read_services
+from swarmdrill.drill.request.variables import Use, placeholders, uses
+from swarmdrill.drill.stacks import binds, placement
+from swarmdrill.drill.stacks.needs import created_by, needs_of
+from swarmdrill.drill.stacks.resolved import ResolvedStack, resolve, section
+from swarmdrill.drill.stacks.substitutes import SSH_PORT
+
+_MANAGERS = 3
+# A service with more ports than this publishes a range, most of which has no listener until it is needed.
+_MAX_PORTS = 5
+_MAX_NAME = 24
+
+
+def draft(groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> Draft:
+    """Return a drill for the working directory. Each group is a stack file with its overrides. Raises UsageProblem."""
+    sources = [[read_services(first), *map(read_yaml, overrides)] for first, *overrides in groups]
+    files = [file for group in sources for file in group]
+    exported = {use.name: environment[use.name] for use in uses(files) if use.name in environment}
+    unset = placeholders(files, exported)
+    resolved = (resolve(group, exported | unset) for group in sources)
+    stacks = _in_deployment_order(dict(zip(_names([each[0] for each in groups]), resolved, strict=True)))
+    templates = _Templates(list(uses(files)), exported | unset)
+    external: dict[str, Any] = {}
+    for need in needs_of(stacks):
+        entry = binds.as_entry(need.name, Path()) if need.kind == "files" else need.name
+        entry = binds.bind_entry(entry, need.mounted_at, Path()) if need.kind == "binds" else entry
+        external.setdefault(need.kind, []).append(templates.of(entry, need.where[:3]))
+    found = Draft({**_stacks(stacks), "lab": _lab(stacks, templates), "external": external, "probes": []})
+    external.update({"variables": unset} if unset else {})
+    for stack in stacks.values():
+        _add_probes(found, stack, templates)
+    return found
+
+
+class _Templates:
+    """Turns interpolated text back into `${NAME}`, so that the drill follows a variable and never holds its value."""
+
+    def __init__(self, used: Sequence[Use], values: Mapping[str, str]) -> None:
+        self._used, self._values = [each for each in used if values.get(each.name)], values
+
+    def names(self, keys: Sequence[str | int]) -> list[str]:
+        """Return the variables with a value that are used below these keys."""
+        return sorted({each.name for each in self._used if {*keys} <= {*each.where}})
+
+    def of(self, text: str, keys: Sequence[str | int]) -> str:
+        """Return a template that interpolates to `text`, which came from below `keys`."""
+        templates = {"$": "$$"} | {self._values[name]: f"${{{name}}}" for name in self.names(keys)}
+        pattern = "|".join(map(re.escape, sorted(templates, key=len, reverse=True)))
+        return re.sub(pattern, lambda found: templates[found[0]], text)
+
+
+def _names(files: Sequence[Path]) -> Iterator[str]:
+    taken = set()
+    for number, file in enumerate(files, 1):
+        words = re.findall("[a-z0-9]+", (file.parent.name if file.name in NAMES else file.stem).lower())
+        name = "-".join(each for each in words if each not in ("docker", "compose", "stack"))[:_MAX_NAME].strip("-")
+        name = name if name and len(files) > 1 else "app"
+        while name in taken:
+            name += f"-{number}"
+        taken.add(name)
+        yield name
+
+
+def _in_deployment_order(stacks: Mapping[str, ResolvedStack]) -> dict[str, ResolvedStack]:
+    """Put each stack after those that create its external objects."""
+    creates = {name: created_by(name, stack) for name, stack in stacks.items()}
+    needs = {name: {(each.kind, each.name) for each in needs_of({name: stack})} for name, stack in stacks.items()}
+    ordered: dict[str, ResolvedStack] = {}
+    while left := [name for name in stacks if name not in ordered]:
+        name = next((name for name in left if not any(needs[name] & creates[other] for other in left)), left[0])
+        ordered[name] = stacks[name]
+    return ordered
+
+
+def _stacks(stacks: Mapping[str, ResolvedStack]) -> dict[str, Any]:
+    entries = []
+    for name, stack in stacks.items():
+        file, *overrides = (str(each.path) for each in stack.sources)
+        if len(stacks) == 1 and not overrides:
+            return {"stack": file}
+        entries.append({"name": name, "file": file, **({"overrides": overrides} if overrides else {})})
+    return {"stacks": entries}
+
+
+def _lab(stacks: Mapping[str, ResolvedStack], templates: _Templates) -> dict[str, Any]:
+    nodes = placement.design_lab((each for stack in stacks.values() for each in stack.services.values()), _MANAGERS, 0)
+    managers, workers = (
+        max((int(name[-1]) for name in nodes if name.startswith(role)), default=0) for role in ("manager", "worker")
+    )
+
+    def templated(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {templated(key): templated(each) for key, each in value.items()}
+        return templates.of(value, ["constraints"])
+
+    declared = {name: placement.as_declared(node).model_dump(exclude_defaults=True) for name, node in nodes.items()}
+    lab = {
+        "network": "isolated",
+        # The next odd number.
+        "managers": managers | 1 if managers > _MANAGERS else None,
+        "workers": workers,
+        "nodes": {
+            name: {key: templated(each) for key, each in node.items()} for name, node in declared.items() if node
+        },
+    }
+    return {key: value for key, value in lab.items() if value}
+
+
+def _add_probes(found: Draft, stack: ResolvedStack, templates: _Templates) -> None:
+    for name, service in stack.services.items():
+        ports = [each for each in service.get("ports") or () if each.get("published") not in (None, 0, SSH_PORT)]
+        ports = [each for each in ports if each.get("protocol", "tcp") == "tcp"]
+        is_job = str(section(service, "deploy").get("mode")).endswith("-job")
+        if not ports or is_job or not placement.nodes_needed(service):
+            continue
+        if names := templates.names(("services", name, "ports")):
+            found.notes.append(said("{name} has no probe: its ports depend on {names:,}.", name=name, names=names))
+            continue
+        for port in ports if len(ports) <= _MAX_PORTS else [min(ports, key=lambda each: each["target"])]:
+            if (probe := probe_for(port["published"], port["target"])) not in found.keys["probes"]:
+                found.keys["probes"].append(probe)

@@ -1,0 +1,70 @@
+"""Derives a drill from a running swarm."""
+
+import shlex
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.certify.scaffold.discovery import find_stack
+from swarmdrill.certify.scaffold.draft import Draft, probe_for
+from swarmdrill.drill.live import LiveNode, LiveSwarm
+from swarmdrill.drill.stacks.placement import MAX_MANAGERS, MAX_WORKERS, lab_nodes
+from swarmdrill.drill.stacks.substitutes import SSH_PORT
+
+
+def draft(live: LiveSwarm, engine: str, named: Sequence[Path]) -> Draft:
+    """Return a drill whose lab resembles the swarm. `named` are the files of its only stack. Raises UsageProblem."""
+    if not live.stacks:
+        raise UsageProblem(said("no stack runs on that swarm"))
+    managers, workers = min(len(live.managers), MAX_MANAGERS), min(len(live.workers), MAX_WORKERS)
+    managers -= managers % 2 == 0
+    members = list(zip(lab_nodes(managers, workers, {}), (*live.managers[:managers], *live.workers), strict=False))
+    lab = {
+        "network": "isolated",
+        "managers": managers,
+        "workers": workers,
+        "engine": engine,
+        "autolock": live.autolock,
+        "nodes": {name: {"hostname": node.name} for name, node in members},
+    }
+    files = {name: list(map(str, _files(name, live, named))) for name in live.stacks}
+    found = Draft(
+        {
+            "stacks": [
+                {"name": name, "file": file, **({"overrides": overrides} if overrides else {})}
+                for name, (file, *overrides) in files.items()
+            ],
+            "lab": lab,
+            "prepare": [{"run": line, "on": "manager1"} for line in _prepared(live, members)],
+            "probes": [probe_for(port, port) for port in live.ports if port != SSH_PORT],
+        }
+    )
+    if len(members) < (count := len(live.managers) + len(live.workers)):
+        found.notes.append(
+            said("The lab represents {some} of the swarm's {count} nodes.", some=len(members), count=count)
+        )
+    return found
+
+
+def _files(stack: str, live: LiveSwarm, named: Sequence[Path]) -> Sequence[Path]:
+    if len(live.stacks) == 1:
+        with suppress(UsageProblem):
+            return named or find_stack(Path())
+    stems = (stack, f"stacks/{stack}", f"stack-{stack}", f"{stack}/compose", f"{stack}/docker-compose")
+    paths = [Path(f"{stem}.{suffix}") for stem in stems for suffix in ("yaml", "yml")]
+    return [next(filter(Path.exists, paths), paths[0])]
+
+
+def _prepared(live: LiveSwarm, members: Sequence[tuple[str, LiveNode]]) -> Iterator[str]:
+    """Yield commands that create node labels, networks, and placeholder secrets and configs."""
+    for name, node in members:
+        if labels := [f"--label-add={key}={value}" for key, value in node.labels.items()]:
+            yield shlex.join(["docker", "node", "update", *labels, name])
+    for name, attachable in live.networks.items():
+        options = ["--attachable"] if attachable else []
+        yield shlex.join(["docker", "network", "create", "--driver=overlay", *options, name])
+    for kind, names in (("secret", live.secrets), ("config", live.configs)):
+        for name in names:
+            yield f"echo a stand-in | {shlex.join(['docker', kind, 'create', name, '-'])}"

@@ -1,0 +1,174 @@
+"""Checks everything about a drill that can be known without a lab, and collects all problems."""
+
+import codecs
+import os
+import re
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from swarmdrill.base import places
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.settings import Settings
+from swarmdrill.drill.request.drill_file import ReadDrill
+from swarmdrill.drill.request.fields import MACHINE_NAME, On
+from swarmdrill.drill.request.image_archives import require_loadable
+from swarmdrill.drill.stacks import binds, checks, placement
+from swarmdrill.drill.stacks.images import ImageSources, archived_names
+from swarmdrill.drill.stacks.loading import externals_of, load_stack, nodes_of
+from swarmdrill.drill.stacks.resolved import ResolvedStack
+from swarmdrill.drill.stacks.substitutes import LabTraits, adapt
+from swarmdrill.drill.stage import network
+from swarmdrill.drill.watch import serving
+from swarmdrill.machines import registry
+from swarmdrill.machines.build import packages
+from swarmdrill.machines.capabilities import SERVICE_VIPS
+from swarmdrill.machines.isolation import Isolating
+from swarmdrill.machines.provider import Provider
+
+PHASES = ("provision", "prepare", "backup", "restore")
+
+
+@dataclass
+class Preflight:
+    """The stacks as the lab will deploy them, and what the user should know first."""
+
+    stacks: dict[str, ResolvedStack] = field(default_factory=dict)
+    problems: list[Message] = field(default_factory=list)
+    warnings: list[Message] = field(default_factory=list)
+    substitutions: list[Message] = field(default_factory=list)
+
+    @contextmanager
+    def collecting(self) -> Iterator[None]:
+        """Record a UsageProblem instead of raising it."""
+        try:
+            yield
+        except UsageProblem as problem:
+            self.problems.append(problem.message)
+
+    def require_ok(self) -> None:
+        """Raise one UsageProblem that lists every problem."""
+        if self.problems:
+            raise UsageProblem(said("{lines:lines}", lines=dict.fromkeys(self.problems)))
+
+
+def check_drill(
+    drill: ReadDrill, settings: Settings, environment: Mapping[str, str], *, as_host: bool, stand_in: bool = False
+) -> Preflight:
+    """Load the stacks, adapt them to the lab and check them. Nothing is started, pulled or written."""
+    found, wanted, provider = Preflight(), drill.drill, registry.asked_for(settings)
+    with found.collecting():
+        drill.require_files()
+    for entry in wanted.all_stacks:
+        if all(drill.path(each).exists() for each in (entry.file, *entry.overrides)):
+            with found.collecting():
+                found.stacks[entry.name] = load_stack(drill, entry, environment)
+    archives = []
+    for archive in filter(Path.exists, map(drill.path, wanted.images)):
+        with found.collecting():
+            require_loadable([archive])
+            archives.append(archived_names(archive))
+    has_vips, why = provider.can(SERVICE_VIPS)
+    lab = LabTraits(
+        placement.lab_nodes(settings.managers, settings.workers, nodes_of(wanted, found.stacks)),
+        ImageSources({name for each in archives for name in each or ()}, provider.host, settings.registry, stand_in),
+        as_host,
+        has_vips,
+        wanted.lab.is_isolated,
+        is_sealed=wanted.lab.is_isolated and not wanted.lab.allow,
+        labels_known=not wanted.has_setup_steps,
+    )
+    for name, stack in found.stacks.items():
+        stack.adaptation = adapt(name, stack, lab)
+        found.substitutions += stack.adaptation.substitutions
+        found.problems += checks.invalid(name, stack)
+        # The drill's own steps may provide anything, and so may an archive that cannot be listed.
+        if not wanted.has_setup_steps:
+            found.problems += checks.unschedulable(stack, lab)
+            found.problems += checks.missing_images(stack, lab.images) if None not in archives else ()
+    found.problems += checks.port_conflicts(found.stacks)
+    found.problems += checks.unmet_needs(drill, found.stacks)
+    if len(found.stacks) == len(wanted.all_stacks):
+        found.problems += serving.unreachable(drill, found.stacks, mesh="" if has_vips or as_host else why)
+    if unsupported := network.why_unsupported(wanted.lab, provider):
+        found.problems.append(drill.file.problem(("lab", "network"), unsupported).message)
+    for name in sorted(wanted.lab.nodes.keys() - lab.nodes.keys()):
+        found.problems.append(drill.file.problem(("lab", "nodes", name), _no_node(name)).message)
+    if wanted.lab.packages:
+        with found.collecting():
+            packages.require_archive()
+    found.substitutions += _placeholders(drill, found.stacks, environment)
+    found.warnings += [*_exposure(drill, provider), *_script_warnings(drill)]
+    used = {name for stack in found.stacks.values() for name in stack.variables if environment.get(name)}
+    if names := sorted(used - wanted.variables.keys()):
+        found.warnings.append(said("The lab gets these variables from your environment: {names:,}", names=names))
+    return found
+
+
+def steps_without_nodes(drill: ReadDrill, settings: Settings) -> Iterator[Message]:
+    """Yield a problem for each step that names a node which the lab does not have."""
+    nodes = placement.lab_nodes(settings.managers, settings.workers, {})
+    for phase in PHASES:
+        for number, step in enumerate(getattr(drill.drill, phase)):
+            name = "worker1" if step.on == On.WORKERS else step.on
+            if MACHINE_NAME.fullmatch(name) and name not in nodes:
+                yield drill.file.problem((phase, number, "on"), _no_node(step.on)).message
+
+
+def _no_node(name: str) -> Message:
+    return said("the lab has no {machine}. Raise lab.managers or lab.workers, or name another node.", machine=name)
+
+
+def _placeholders(
+    drill: ReadDrill, stacks: Mapping[str, ResolvedStack], environment: Mapping[str, str]
+) -> Iterator[Message]:
+    external = externals_of(drill.drill, stacks)
+    variables = [name for name in external.variables if not environment.get(name) and name not in drill.drill.variables]
+    files = [each for each in external.files if not drill.path(each).is_file()]
+    for names, text in (
+        (variables, said("placeholder variables")),
+        (external.secrets, said("placeholder secrets")),
+        (external.configs, said("placeholder configs")),
+        (files, said("placeholder files")),
+        (external.networks, said("external networks, created as attachable overlays")),
+        (external.volumes, said("external volumes, created empty")),
+    ):
+        if names:
+            yield said("{kind}: {names:,}", kind=text, names=names)
+    yield from filter(None, (binds.read_bind(each, drill.directory).substitution for each in external.binds))
+
+
+def _exposure(drill: ReadDrill, provider: Provider) -> Iterator[Message]:
+    lab = drill.drill.lab
+    if lab.network is None and not drill.file.path.is_relative_to(places.PACKAGE):
+        yield said(
+            "The lab is not isolated, so your scripts and services can reach production. "
+            "Set lab.network in a drill file to isolated, or to open to accept that."
+        )
+    if lab.is_isolated and isinstance(provider, Isolating) and not provider.has_firewall:
+        yield said("{name} labs can still reach this host, and blocked attempts are not listed.", name=provider.name)
+    if lab.is_isolated and drill.drill.procedure:
+        yield said("The Python procedure runs on this host, so the lab's isolation does not confine it.")
+
+
+def _script_warnings(drill: ReadDrill) -> Iterator[Message]:
+    commands = "\n".join(step.run for phase in PHASES for step in getattr(drill.drill, phase))
+    carried = map(drill.path, drill.drill.carry)
+    for file in (file for path in carried for file in (sorted(path.rglob("*")) if path.is_dir() else [path])):
+        if not file.is_file() or not os.access(file, os.R_OK):
+            continue
+        with file.open("rb") as stream:
+            start = stream.readline(4096)
+        if file.suffix != ".sh" and not start.removeprefix(codecs.BOM_UTF8).startswith(b"#!"):
+            continue
+        if start.startswith((codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
+            yield said("{file} starts with a byte order mark, which hides its #! line. Save it without one.", file=file)
+        if start.endswith(b"\r\n"):
+            yield said("{file} has CRLF line endings, which break scripts on Linux. Convert them to LF.", file=file)
+        as_command = (
+            rf"(?m)(?:^|[;&|(]|\b(?:sudo|exec|then|do) )\s*(?:\w+=\S* +)*[\w./-]*/{re.escape(file.name)}(?![\w.])"
+        )
+        if not file.stat().st_mode & 0o111 and re.search(as_command, commands):
+            yield said("{file} is not executable, but a step runs it. Run `chmod +x` on it.", file=file)

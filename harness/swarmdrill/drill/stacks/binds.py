@@ -1,0 +1,82 @@
+"""Decides what the nodes get at the source path of a bind mount."""
+
+import os
+import re
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from swarmdrill.base import places
+from swarmdrill.base.messages import UNSAID, Message, said
+
+MAX_MEGABYTES, MAX_FILES = 20, 5000
+_SKIPPED = (".git", places.STATE_NAME)
+_FILE_NAME = re.compile(r".+\.[A-Za-z]\w+|\.env|\.ht\w+|.*file|localtime|timezone|machine-id|os-release")
+
+
+@dataclass(frozen=True)
+class Bind:
+    """A path on every node, the project's files to copy there, and how that differs from the original."""
+
+    path: Path
+    is_directory: bool
+    content: tuple[Path, ...] = ()
+    substitution: Message = UNSAID
+
+
+def absolute(entry: str, project: Path) -> Path:
+    """Return the path that an entry of drill.yaml names, without resolving links."""
+    return Path(os.path.normpath(project.absolute() / entry))
+
+
+def as_entry(path: str, project: Path) -> str:
+    """Return a path as drill.yaml names it: relative if it is inside the project."""
+    root = absolute(".", project)
+    return f"./{Path(path).relative_to(root)}".removesuffix("/.") if Path(path).is_relative_to(root) else path
+
+
+def bind_entry(path: str, target: str, project: Path) -> str:
+    """Return the `external.binds` entry for a mount. Outside the project, names decide whether it is a directory."""
+    entry = as_entry(path, project)
+    if entry.startswith(".") and Path(path).exists():
+        return f"{entry}/" if Path(path).is_dir() else entry
+    return entry if all(_FILE_NAME.fullmatch(Path(each).name) for each in (path, target)) else f"{entry}/"
+
+
+def read_bind(entry: str, project: Path) -> Bind:
+    """List the content of a bind. Only relative paths inside the project have any, and links are never followed."""
+    root, path = absolute(".", project), absolute(entry, project)
+    is_inside = not entry.startswith("/") and path.is_relative_to(root)
+    if not is_inside or Path(os.path.realpath(path)) != root.resolve() / path.relative_to(root) or not path.exists():
+        return Bind(path, entry.endswith("/"), (), said("bind mount {path}: created empty", path=entry))
+    content, size, unread = list[Path](), 0, list[str]()
+    for each in _walk(path):
+        if not each.is_symlink() and not (os.access(each, os.R_OK) and (each.is_file() or each.is_dir())):
+            unread.append(each.name)
+            continue
+        content.append(each)
+        size += each.lstat().st_size
+        if size > MAX_MEGABYTES * 1_000_000 or len(content) > MAX_FILES:
+            text = said(
+                "bind mount {path}: created empty, because it exceeds {megabytes} MB or {files} files",
+                path=entry,
+                megabytes=MAX_MEGABYTES,
+                files=MAX_FILES,
+            )
+            return Bind(path, path.is_dir(), (), text)
+    text = said("bind mount {path}: copied without {names:,}", path=entry, names=unread) if unread else UNSAID
+    return Bind(path, path.is_dir(), tuple(content), text)
+
+
+def _walk(path: Path) -> Iterator[Path]:
+    yield path
+    if not path.is_symlink() and path.is_dir() and os.access(path, os.R_OK | os.X_OK):
+        for each in sorted(path.iterdir()):
+            if each.name not in _SKIPPED:
+                yield from _walk(each)
+
+
+def may_exist_on_nodes(entry: str) -> bool:
+    """Whether a path may be part of a node's operating system, so that only a lab can tell if it is missing."""
+    system = r"/(bin|boot|dev|etc|lib|opt/procedure|run|sbin|usr|var/(backups|cache|lib|log|run|tmp))/.*|/(mnt|media)/"
+    return re.fullmatch(system, entry) is not None

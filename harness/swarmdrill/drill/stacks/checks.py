@@ -1,0 +1,123 @@
+"""Finds what would stop a stack from running in a lab. Each problem has its file, line and fix."""
+
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from swarmdrill.base.messages import Message, said
+from swarmdrill.drill.request.drill_file import ReadDrill
+from swarmdrill.drill.stacks import binds, placement
+from swarmdrill.drill.stacks.images import ImageSources, Source
+from swarmdrill.drill.stacks.loading import externals_of
+from swarmdrill.drill.stacks.needs import needs_of, references
+from swarmdrill.drill.stacks.resolved import OBJECT_KINDS, ResolvedStack, section
+from swarmdrill.drill.stacks.substitutes import LabTraits, needs_remote_storage
+
+_MAX_NAME = 63
+_LOCAL_LOGS = ("json-file", "local", "none", "journald", "syslog")
+_REMOTE_LOGS = ("awslogs", "fluentd", "gcplogs", "gelf", "logentries", "splunk")
+
+
+def invalid(name: str, stack: ResolvedStack) -> Iterator[Message]:
+    """Yield what `docker stack deploy` rejects on any swarm."""
+    yield from stack.errors
+    defined = {kind: stack.objects(kind) for kind in OBJECT_KINDS}
+    defined["networks"].setdefault("default", {})
+    for key, service in stack.services.items():
+        where = ("services", key)
+        if not service.get("image"):
+            yield stack.at(where, said("service {name} has no image. Add one: Swarm does not build images.", name=key))
+        if len(f"{name}_{key}") > _MAX_NAME:
+            yield stack.at(where, said("{name} is longer than 63 characters. Shorten it.", name=f"{name}_{key}"))
+        for file in service.get("env_file") or ():
+            if not Path(file).is_file():
+                text = said("{file} does not exist. Create it with test values.", file=file)
+                yield stack.at((*where, "env_file"), text)
+        for kind, used in ((each, one) for each in OBJECT_KINDS for one in references(service, each)):
+            if used not in defined[kind]:
+                text = said("{name} is not defined. Add it to the top-level {key}.", name=used, key=kind)
+                yield stack.at((*where, kind), text)
+            elif kind == "networks" and defined[kind][used].get("driver") == "bridge":
+                text = said("Services cannot use the bridge network {name}. Set its driver to overlay.", name=used)
+                yield stack.at((kind, used, "driver"), text)
+    for kind in ("secrets", "configs"):
+        for key, each in defined[kind].items():
+            if (file := Path(each.get("file", ""))).is_file() and not file.stat().st_size:
+                yield stack.at((kind, key), said("{file} is empty, which Swarm rejects. Give it content.", file=file))
+
+
+def missing_images(stack: ResolvedStack, images: ImageSources) -> Iterator[Message]:
+    """Yield the images that no source has."""
+    for name, service in stack.services.items():
+        if (image := str(service.get("image") or "")) and images.of(image) is Source.MISSING:
+            text = said(
+                "The image {image} is not available. Pull it, list an archive under images, "
+                "or use --registry or --stand-in.",
+                image=image,
+            )
+            yield stack.at(("services", name, "image"), text)
+
+
+def unschedulable(stack: ResolvedStack, lab: LabTraits) -> Iterator[Message]:
+    """Yield the services that lack nodes or drivers in this lab."""
+    for name, service in stack.services.items():
+        needed, count = placement.nodes_needed(service), len(placement.eligible(service, lab.nodes))
+        # Addresses are assigned when the lab boots.
+        is_known = all(each.key != "node.ip" for each in placement.constraints_of(service))
+        if count < needed and is_known and not placement.is_global(service):
+            text = said(
+                "Only {count} of the {needed} nodes that {name} needs are eligible (constraints: {constraints}). "
+                "Add labels or host names under lab.nodes, or raise lab.workers.",
+                count=count,
+                needed=needed,
+                name=name,
+                constraints=section(service, "deploy", "placement").get("constraints") or (),
+            )
+            yield stack.at(("services", name, "deploy", "placement"), text)
+        if lab.images.stand_in or not needed:
+            continue
+        if (driver := section(service, "logging").get("driver")) and driver not in (*_LOCAL_LOGS, *_REMOTE_LOGS):
+            yield stack.at(("services", name, "logging"), _no_plugin(driver))
+        for key in references(service, "volumes"):
+            volume = section(stack.file.data, "volumes", key)
+            if (driver := volume.get("driver") or "local") != "local":
+                yield stack.at(("volumes", key), _no_plugin(driver))
+            elif lab.is_sealed and needs_remote_storage(volume):
+                text = said("The lab cannot reach the storage of {name}. Use --stand-in or lab.allow.", name=key)
+                yield stack.at(("volumes", key), text)
+
+
+def _no_plugin(driver: object) -> Message:
+    return said("Lab nodes lack the plugin {name}. Use --stand-in, or install it under provision.", name=str(driver))
+
+
+def port_conflicts(stacks: Mapping[str, ResolvedStack]) -> Iterator[Message]:
+    """Yield the ingress ports that two services publish."""
+    owners: dict[tuple[int, bool], str] = {}
+    for name, stack in stacks.items():
+        for port in (each for each in stack.ports() if each.mesh):
+            service = f"{name}_{port.service}"
+            if (owner := owners.setdefault((port.first, port.udp), service)) != service:
+                text = said("{service} already publishes port {port}. Choose another.", service=owner, port=port.first)
+                yield stack.at(("services", port.service, "ports"), text)
+
+
+def unmet_needs(drill: ReadDrill, stacks: Mapping[str, ResolvedStack]) -> Iterator[Message]:
+    """Yield what the stacks expect and the drill does not provide."""
+    provided, project = externals_of(drill.drill, stacks).model_dump(), drill.directory
+    for kind in ("binds", "files"):
+        provided[kind] = [str(binds.absolute(each, project)) for each in provided[kind]]
+    for need in needs_of(stacks):
+        # Docker creates a missing volume by itself, and setup steps can create anything but a file on this host.
+        if need.name in provided[need.kind] or need.kind == "volumes":
+            continue
+        if need.kind != "files" and drill.drill.has_setup_steps:
+            continue
+        entry = binds.as_entry(need.name, project) if need.kind == "files" else need.name
+        if need.kind == "binds":
+            entry = binds.bind_entry(need.name, need.mounted_at, project)
+            if binds.may_exist_on_nodes(entry):
+                continue
+        text = said(
+            "{name} does not exist in the lab. Add it to external.{key} in the drill.", name=entry, key=need.kind
+        )
+        yield need.stack.at(need.where, text)

@@ -1,0 +1,122 @@
+"""Finds the source of each image, and pulls images on the host."""
+
+import json
+import tarfile
+from base64 import b64encode
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from enum import Enum, auto
+from functools import cached_property
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from swarmdrill.base.programs import ClientFailed
+from swarmdrill.drill.request.drill_file import Login
+from swarmdrill.drill.stacks.placement import MAX_MANAGERS, MAX_WORKERS, lab_nodes
+from swarmdrill.host.host import Host
+from swarmdrill.swarm.cluster import WORKLOAD
+
+TRANSFER_SECONDS = 1800
+_LAB_MACHINES = {"client", *lab_nodes(MAX_MANAGERS, MAX_WORKERS, {})}
+_HUB = "docker.io"
+_MAX_MANIFEST_BYTES = 10_000_000
+
+
+class Source(Enum):
+    """Where an image comes from, in order of precedence."""
+
+    ARCHIVE = auto()
+    STAND_IN = auto()
+    # A registry that the drill itself runs on a lab machine.
+    LAB = auto()
+    REGISTRY = auto()
+    BUILT_IN = auto()
+    HOST = auto()
+    MISSING = auto()
+
+
+@dataclass
+class ImageSources:
+    """What is available. `archived` holds the canonical names in the drill's archives."""
+
+    archived: Collection[str]
+    host: Host
+    registry: bool = False
+    stand_in: bool = False
+
+    def of(self, image: str) -> Source:
+        """Return the first source that has the image."""
+        if {image, canonical(image), canonical(image.partition("@")[0])} & {*self.archived}:
+            return Source.ARCHIVE
+        if self.stand_in:
+            return Source.STAND_IN
+        if is_in_lab(registry_of(image)):
+            return Source.LAB
+        if self.registry:
+            return Source.REGISTRY
+        if canonical(image) == WORKLOAD:
+            return Source.BUILT_IN
+        return Source.HOST if canonical(image) in self._on_host else Source.MISSING
+
+    @cached_property
+    def _on_host(self) -> set[str]:
+        with suppress(ClientFailed):  # a host that runs virtual machines needs no engine
+            names = "--format={{.Repository}}:{{.Tag}} {{.Repository}}@{{.Digest}}"
+            return set(self.host.docker("images", "--digests", names).split())
+        return set()
+
+
+def canonical(image: str) -> str:
+    """Return `name:tag` or `name@digest`, as `docker images` prints it."""
+    name, _, digest = image.removeprefix("index.docker.io/").removeprefix(f"{_HUB}/").partition("@")
+    path, slash, last = name.removeprefix("library/").rpartition("/")
+    repository, _, tag = last.partition(":")
+    return f"{path}{slash}{repository}" + (f"@{digest}" if digest else f":{tag or 'latest'}")
+
+
+def registry_of(image: str) -> str:
+    """Return the registry's host, with its port."""
+    first, slash, _ = canonical(image).partition("/")
+    return first if slash and ({".", ":"} & {*first} or first == "localhost") else _HUB
+
+
+def is_in_lab(registry: str) -> bool:
+    """Whether a registry's host is a lab machine."""
+    return registry.partition(":")[0] in _LAB_MACHINES
+
+
+def pinned_tag(image: str) -> str:
+    """Return the tag under which nodes get an image that is named by digest: `docker load` drops digests."""
+    return f"swarmdrill/pinned:{image.rpartition(':')[2]}"
+
+
+def archived_names(archive: Path) -> set[str] | None:
+    """Return the names and ids in a `docker save` archive, or None if they cannot be listed."""
+    with (
+        suppress(tarfile.TarError, OSError, EOFError, ValueError, LookupError, TypeError),
+        tarfile.open(archive) as tar,
+    ):
+        for member in tar:
+            if member.name.removeprefix("./") == "manifest.json" and (file := tar.extractfile(member)):
+                manifest = json.loads(file.read(_MAX_MANIFEST_BYTES))
+                ids = {f"sha256:{Path(each['Config']).stem}" for each in manifest}
+                return ids | {canonical(str(tag)) for each in manifest for tag in each["RepoTags"] or ()}
+    return None
+
+
+def pull(images: Iterable[str], host: Host, logins: Sequence[Login], environment: Mapping[str, str]) -> dict[str, str]:
+    """Pull each image on the host, and return Docker's errors by image. The user's Docker config is not changed."""
+    errors, by_registry = {}, {registry_of(f"{each.registry.split('://')[-1]}/image"): each for each in logins}
+    for image in images:
+        with TemporaryDirectory() as config:
+            if login := by_registry.get(server := registry_of(image)):
+                auth = b64encode(f"{login.username}:{environment[login.password_env]}".encode()).decode()
+                auths = {f"https://index.{_HUB}/v1/" if server == _HUB else server: {"auth": auth}}
+                Path(config, "config.json").write_text(json.dumps({"auths": auths}), encoding="utf-8")
+            options = [f"--config={config}"] if login else []
+            try:
+                host.docker(*options, "pull", "--quiet", "--", image, timeout=TRANSFER_SECONDS)
+            except ClientFailed as error:
+                errors[image] = error.words
+    return errors

@@ -1,0 +1,208 @@
+"""A stack as Docker sees it: files merged, variables interpolated, long syntax and absolute paths throughout."""
+
+import json
+import os
+import re
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from tempfile import TemporaryDirectory
+from typing import Any
+
+import yaml
+
+from swarmdrill.base import programs
+from swarmdrill.base.documents.yaml_file import YamlFile
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import Message, said
+from swarmdrill.drill.request.compose_file import ComposeFile, long_ports
+from swarmdrill.drill.request.variables import FREE_TEXT, interpolate, placeholders, uses
+from swarmdrill.host import client
+from swarmdrill.workload.stack import as_option
+
+Model = dict[str, Any]
+KeyPath = tuple[str | int, ...]
+OBJECT_KINDS = ("networks", "volumes", "secrets", "configs")
+# `~` is the home directory of the user who deploys in the lab.
+_HOME = "/root"
+# Docker converts these to a number or a boolean after interpolation.
+_TYPED = re.compile(
+    "replicas|parallelism|max_(attempts|failure_ratio|replicas_per_node)|retries|published|target|mode|soft|hard|"
+    "nofile|nproc|external|internal|attachable|read_only|nocopy|disable|privileged|tty|stdin_open"
+)
+
+
+class ResolvedStack(ComposeFile):
+    """`file.data` holds the resolved model, `sources` the files as written, and `errors` why Docker rejects them."""
+
+    def __init__(
+        self, sources: Sequence[YamlFile], variables: Mapping[str, str], model: Model, errors: Sequence[Message] = ()
+    ) -> None:
+        super().__init__(replace(sources[0], data=model, root=None), variables)
+        self.sources, self.errors = tuple(sources), errors
+
+    def filled(self, value: object) -> str:
+        """Return the value as text: the model is already interpolated."""
+        return str(value)
+
+    def absolute_files(self) -> Iterator[Path]:
+        """Yield the files that the sources name by an absolute path."""
+        for source in self.sources:
+            yield from ComposeFile(source, self.variables).absolute_files()
+
+    def at(self, where: KeyPath, what: Message) -> Message:
+        """Prefix a message with the file and line that define `where`."""
+        return _locate(self.sources, where, what)
+
+    def objects(self, kind: str) -> Model:
+        """Return the top-level networks, volumes, secrets or configs."""
+        return {name: each or {} for name, each in (self.file.data.get(kind) or {}).items()}
+
+
+def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> ResolvedStack:
+    """Interpret a Compose file and its overrides with `docker stack config`.
+
+    If the client is older than 23.0 or rejects the files, the first file is interpreted here, so that other problems
+    can still be reported. Raises UsageProblem if it is too malformed for that.
+    """
+    unset = {use.name: use for use in uses(sources) if use.fails(variables)}
+    errors = [
+        use.file.problem(use.where, said("{name} is not set. Export it, or add it to variables.", name=name)).message
+        for name, use in unset.items()
+    ]
+    values = {**variables, **(placeholders(sources, variables) if unset else {})}
+    try:
+        model = _ask_docker(sources, values)
+    except UsageProblem as problem:
+        model, errors = None, [*errors, problem.message]
+    try:
+        return ResolvedStack(sources, variables, model or _interpret(sources[0], values), errors)
+    except (AttributeError, LookupError, TypeError, ValueError):
+        malformed = _locate(sources, (), said("This is not a valid stack file. Check it with `docker stack config`."))
+        raise UsageProblem(said("{lines:lines}", lines=errors or [malformed])) from None
+
+
+def section(mapping: Mapping[str, Any], *keys: str) -> Model:
+    """Return a nested mapping, or an empty one if it is absent."""
+    found: Any = mapping
+    for key in keys:
+        found = found.get(key) if isinstance(found, dict) else None
+    return found if isinstance(found, dict) else {}
+
+
+def _locate(sources: Sequence[YamlFile], where: KeyPath, what: Message) -> Message:
+    paths = (where[:length] for length in range(len(where), 0, -1))
+    source = next((each for path in paths for each in reversed(sources) if path in each.places), sources[0])
+    return source.problem(where, what).message
+
+
+def _ask_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Model | None:
+    """Return None if the client has no `stack config`. Raises UsageProblem if it rejects the files."""
+
+    def run(*options: str) -> programs.Ended:
+        # No engine is needed, and the user's current context may be production.
+        with TemporaryDirectory() as empty:
+            command = [client.path(), f"--config={empty}", "--host=unix:///dev/null", "stack", "config", *options]
+            return programs.run(command, timeout=programs.CALL_SECONDS, environment={"HOME": _HOME, **variables})
+
+    if Path(client.path()).is_absolute():
+        ended = run(*(f"--compose-file={as_option(each.path.absolute())}" for each in sources))
+        if ended.ok and "services:" in ended.stdout:
+            return _from_docker(ended.stdout, sources[0].path.parent)
+        if "--skip-interpolation" in run("--help").stdout:
+            why = " ".join(line for line in ended.stderr.splitlines() if line and "level=warning" not in line)
+            text = said("Docker rejects this stack: {why}", why=why)
+            raise UsageProblem(_locate(sources, _mentioned(sources, why), text))
+    if len(sources) > 1:
+        raise sources[1].problem((), said("Override files need Docker CLI 23.0 or later. Upgrade it, or merge them."))
+    return None
+
+
+def _mentioned(sources: Sequence[YamlFile], error: str) -> KeyPath:
+    """Return the deepest key that Docker's error names."""
+    error = error.replace("(root) Additional property ", "").replace(" Additional property ", ".")
+    words = {word.strip(":'\"") for word in error.split()}
+    named = (where for each in sources for where in each.places if ".".join(map(str, where)) in words)
+    return max(named, key=len, default=())
+
+
+class _DockerLoader(getattr(yaml, "CSafeLoader", yaml.SafeLoader)):  # type: ignore[misc]
+    """Reads as text what Docker leaves unquoted but YAML 1.1 gives a type."""
+
+
+for _tag in ("value", "timestamp", "merge"):
+    _DockerLoader.add_constructor(f"tag:yaml.org,2002:{_tag}", yaml.SafeLoader.construct_yaml_str)
+
+
+def _from_docker(text: str, directory: Path) -> Model:
+    model: Model = yaml.load(text, _DockerLoader)
+    for service in model["services"].values():
+        if "env_file" in service:
+            service["env_file"] = [_absolute(each, directory) for each in service["env_file"]]
+    return model
+
+
+def _interpret(file: YamlFile, variables: Mapping[str, str]) -> Model:
+    def convert(value: Any, where: KeyPath) -> Any:
+        if isinstance(value, dict):
+            return {str(key): convert(each, (*where, str(key))) for key, each in value.items()}
+        if isinstance(value, list):
+            return [convert(each, (*where, number)) for number, each in enumerate(value)]
+        if not isinstance(value, str):
+            return int(file.texts[where], 8) if re.fullmatch("0[0-7]+", file.texts.get(where, "")) else value
+        text = interpolate(value, variables)
+        is_typed = text != value and _TYPED.fullmatch(str(where[-1])) and not FREE_TEXT & {*where[2:]}
+        return json.loads(text) if is_typed and re.fullmatch(r"true|false|-?(0|[1-9]\d*)(\.\d+)?", text) else text
+
+    model: Model = convert(file.data, ())
+    directory = file.path.parent
+    for service in model["services"].values():
+        _expand_service(service, directory)
+    for each in (each for kind in OBJECT_KINDS for each in (model.get(kind) or {}).values() if each):
+        if isinstance(each.get("external"), dict):
+            each.update(each["external"], external=True)
+        if "file" in each:
+            each["file"] = _absolute(each["file"], directory)
+    return model
+
+
+def _expand_service(service: Model, directory: Path) -> None:
+    """Convert a service to the long syntax. Raises the errors of a value that has the wrong type."""
+    if ports := service.get("ports"):
+        service["ports"] = [{**each, "target": int(each["target"])} for port in ports for each in long_ports(port)]
+    if mounts := service.get("volumes"):
+        service["volumes"] = [_long_mount(each, directory) for each in mounts]
+    if files := service.get("env_file"):
+        service["env_file"] = [_absolute(each, directory) for each in ([files] if isinstance(files, str) else files)]
+    if (networks := service.get("networks")) and not isinstance(networks, dict):
+        service["networks"] = dict.fromkeys(networks)
+    for kind in {"secrets", "configs"} & service.keys():
+        service[kind] = [{"source": each} if isinstance(each, str) else {**each} for each in service[kind]]
+    deploy = service.get("deploy", {})
+    placement = deploy.get("placement", {})
+    if min(deploy.get("replicas", 0), placement.get("max_replicas_per_node", 0)) < 0:
+        raise ValueError("a negative number of replicas")
+    if "constraints" in placement:
+        placement["constraints"] = list(map(str, placement["constraints"]))
+
+
+def _long_mount(mount: Any, directory: Path) -> Model:
+    if isinstance(mount, str):
+        if ":" not in mount:
+            return {"type": "volume", "target": mount}
+        source, target, *rest = mount.split(":")
+        mount = {"type": "bind" if source.startswith((".", "/", "~")) else "volume", "source": source, "target": target}
+        for option in ",".join(rest).split(","):
+            if option == "ro":
+                mount["read_only"] = True
+            elif option == "nocopy":
+                mount["volume"] = {"nocopy": True}
+            elif option.endswith(("shared", "slave", "private")):
+                mount["bind"] = {"propagation": option}
+    if mount["type"] == "bind":
+        return {**mount, "source": _absolute(re.sub("^~", _HOME, mount["source"]), directory)}
+    return dict(mount)
+
+
+def _absolute(path: str, directory: Path) -> str:
+    return path if path.startswith("/") else os.path.normpath(directory.absolute() / path)

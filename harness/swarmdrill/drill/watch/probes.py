@@ -1,0 +1,64 @@
+"""Adjusts probes to the lab: to stand-ins, and to the statuses that the baseline answers with."""
+
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from http import HTTPStatus
+
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.drill.request.compose_file import ComposeFile
+from swarmdrill.drill.request.drill_file import Probe
+from swarmdrill.drill.stage.background import run_watcher_once
+from swarmdrill.drill.watch import serving
+from swarmdrill.drill.watch.pulse import Pulse
+from swarmdrill.judge.results import NotChecked
+
+_BASELINE_SECONDS = 30
+
+
+def _reaches_stand_in(probe: Probe, stacks: Mapping[str, ComposeFile]) -> bool:
+    names = {f"{stack}_{name}": name for stack, each in stacks.items() for name in each.adaptation.stand_ins}
+    if probe.exec:
+        return probe.service in {*names, *names.values()}
+    port = serving.published(probe, stacks) if serving.is_in_lab(probe) else None
+    return port is not None and port.service in names
+
+
+def runnable(probes: Sequence[Probe], stacks: Mapping[str, ComposeFile]) -> list[Probe]:
+    """Return the probes to run. A stand-in only has to answer on its port, in plain HTTP."""
+    found = []
+    for probe in probes:
+        if probe.tcp or not _reaches_stand_in(probe, stacks):
+            found.append(probe)
+        elif probe.http:
+            host = "{node}" if "{node}" in probe.url else serving.host_of(probe)
+            found.append(Probe(http=f"http://{host}:{serving.port_of(probe)}/"))
+    return list(dict.fromkeys(found))
+
+
+def not_checked(probes: Sequence[Probe], stacks: Mapping[str, ComposeFile]) -> Iterator[NotChecked]:
+    """Yield the probes whose content only the real service could provide."""
+    for probe in probes:
+        if not probe.tcp and _reaches_stand_in(probe, stacks):
+            yield NotChecked(f"probe/{probe.name}", said("A stand-in does not serve the real content"))
+
+
+def pin_statuses(pulse: Pulse) -> list[Message]:
+    """From now on, require the current status of each `status: baseline` probe. Returns a note for each."""
+
+    def statuses(probe: Probe) -> Answer[list[int]]:
+        urls = sorted({probe.url.replace("{node}", each.address) for each in pulse.cluster.machines})
+        answered = run_watcher_once(pulse.client, "ask-pages", json.dumps({"once": urls, "headers": probe.headers}))
+        good = sorted({each for each in map(int, answered.split()) if each < HTTPStatus.INTERNAL_SERVER_ERROR})
+        return Done(good) if good else NotYet(said("no probe was answered"))
+
+    for probe in (each for each in pulse.probes if each.status == "baseline"):
+        what = said("{probe} answers without a server error", probe=probe.name)
+        pulse.statuses[probe] = pulse.cluster.wait(what, partial(statuses, probe), seconds=_BASELINE_SECONDS)
+    if pulse.statuses:
+        pulse.ask_pages()
+    return [
+        said("{probe} answered with status {statuses:,} in the baseline", probe=probe.name, statuses=each)
+        for probe, each in pulse.statuses.items()
+    ]

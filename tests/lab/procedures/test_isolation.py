@@ -1,0 +1,42 @@
+"""An isolated lab reaches only what it is allowed to. The targets are listeners that the test starts."""
+
+import json
+import select
+import socket
+
+import pytest
+
+from product.checkout import PROVIDER
+from swarmdrill.host.host import this_host
+from swarmdrill.machines import subnets
+
+pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="needs the containers' firewall")]
+IP_FREEBIND = 15
+
+
+def test_a_node_without_rules_of_its_own_reaches_only_the_allowed_port(product):
+    *_, subnet = subnets.free(this_host())
+    gateway = str(subnet[1])
+    with socket.socket() as allowed, socket.socket() as forbidden:
+        for listener in (allowed, forbidden):
+            # The host gets this address when the lab boots.
+            listener.setsockopt(socket.IPPROTO_IP, IP_FREEBIND, 1)
+            listener.bind((gateway, 0))
+            listener.listen()
+        ports = [each.getsockname()[1] for each in (allowed, forbidden)]
+        connect = [{"run": f"echo > /dev/tcp/{gateway}/{port}"} for port in ports]
+        drill = {
+            "version": 1,
+            "stack": "stack.yml",
+            "lab": {"managers": 1, "network": "isolated", "allow": [f"host:{ports[0]}"]},
+            "prepare": [{"run": "iptables -F && iptables -t mangle -F"}, *connect],
+            "backup": [{"run": "true"}],
+            "restore": [{"run": "true"}],
+        }
+        (product.tmp_path / "stack.yml").write_text("services: {web: {image: nginx}}")
+        (file := product.tmp_path / "drill.yaml").write_text(json.dumps(drill))
+        options = (f"--subnet={subnet}", f"--reports-dir={product.tmp_path / 'reports'}")
+        done = product.swarmdrill("certify", str(file), *options, seconds=600)
+        assert select.select([allowed, forbidden], [], [], 0)[0] == [allowed], done.stdout + done.stderr
+    assert done.returncode == 2
+    assert f"blocked: {gateway}:{ports[1]} (tcp) from manager1" in done.stderr

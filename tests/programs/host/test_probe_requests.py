@@ -1,0 +1,68 @@
+"""The program that runs HTTP and TCP probes, against a server on loopback."""
+
+import runpy
+import socket
+import ssl
+import subprocess
+import threading
+from contextlib import contextmanager
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
+import pytest
+
+from swarmdrill.base import places
+
+ask = runpy.run_path(str(places.PACKAGE / "drill" / "on_machines" / "ask-pages"))["ask"]
+
+
+class Proxy(BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response({"shop.test": 200, "down.test": 502}.get(self.headers["Host"], 404))
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+
+@contextmanager
+def serving(tls=None):
+    with HTTPServer(("127.0.0.1", 0), Proxy) as server:
+        if tls:
+            server.socket = tls.wrap_socket(server.socket, server_side=True)
+        threading.Thread(target=server.handle_request, daemon=True).start()
+        yield f"127.0.0.1:{server.server_port}"
+
+
+@pytest.mark.parametrize(
+    ("host", "status", "answer"),
+    [
+        ("shop.test", None, "good"),
+        ("other", None, "status 404"),
+        ("other", 404, "good"),
+        ("other", "baseline", "good"),
+        ("other", [200], "status 404"),
+        ("down.test", "baseline", "status 502"),
+    ],
+)
+def test_status_and_host(host, status, answer):
+    with serving() as address:
+        assert ask(f"http://{address}/", None, None, status, {"host": host}) == answer
+
+
+def test_https_sends_the_host_as_its_server_name(tmp_path):
+    line = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=x -keyout key -out cert"
+    subprocess.run(line.split(), cwd=tmp_path, capture_output=True, check=True)
+    tls, names = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), []
+    tls.load_cert_chain(tmp_path / "cert", tmp_path / "key")
+    tls.sni_callback = lambda _socket, name, _context: names.append(name)
+    with serving(tls) as address:
+        assert ask(f"https://{address}/", None, None, 200, {"Host": "shop.test"}) == "good"
+    assert names == ["shop.test"]
+
+
+def test_a_refused_connection_never_passes():
+    with socket.socket() as port:
+        port.bind(("127.0.0.1", 0))
+        address = f"127.0.0.1:{port.getsockname()[1]}"
+        assert "refused" in ask(f"tcp://{address}", None, None)
+        assert "refused" in ask(f"http://{address}/", None, None, "baseline")
+        port.listen()
+        assert ask(f"tcp://{address}", None, None) == "good"

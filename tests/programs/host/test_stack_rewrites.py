@@ -1,0 +1,92 @@
+"""A rewrite changes only what it reports. The oracle is `docker stack config`, which needs no engine."""
+
+import subprocess
+
+import pytest
+import yaml
+
+from swarmdrill.base.documents.yaml_file import read_yaml
+from swarmdrill.drill.stacks import resolved
+from swarmdrill.drill.stacks.images import ImageSources
+from swarmdrill.drill.stacks.substitutes import LabTraits, adapt, render
+from swarmdrill.host import client
+
+VARIABLES = {"WORD": "p$q", "COUNT": "2", "HOME": "/root"}
+STACK = """\
+version: "3.4"
+x-base: &base {image: nginx, cap_add: [NET_ADMIN], user: postgres}
+services:
+  web:
+    <<: *base
+    command: echo $$HOME "a b" ${WORD}
+    env_file: web.env
+    environment: {A: "08", B: "12345e7", C: "yes", D: "22:22", E: "=", F: "2020-01-01", G: "🐳", H: "a\\nb\\x7f\\N"}
+    ports: ["80", "81-82:81-82/udp", "127.0.0.1:90:90"]
+    volumes: ["./site:/site:ro", "data:/data:nocopy", /cache, "~/x:/x:rslave"]
+    secrets: [{source: token, mode: 0440}, key]
+    networks: [edge]
+    logging: {driver: loki}
+    deploy: {replicas: "${COUNT}", restart_policy: {condition: on-failure, delay: 90s}}
+volumes: {data: {driver_opts: {type: nfs, device: ":/data"}}}
+networks: {edge: {external: {name: public}}}
+secrets: {token: {external: true}, key: {file: ./web.env}}
+"""
+
+
+def docker_reads(*files):
+    command = [client.path(), "stack", "config", *(f"--compose-file={each}" for each in files)]
+    text = subprocess.run(command, env=VARIABLES, capture_output=True, text=True, check=True).stdout
+    model = yaml.load(text, yaml.BaseLoader)
+    # Its content is compared under `environment`.
+    del model["services"]["web"]["env_file"]
+    return {key: each for key, each in model.items() if key not in ("version", "x-base")}
+
+
+def differences(old, new, key=""):
+    if isinstance(old, dict) and isinstance(new, dict):
+        return {each for name in {*old, *new} for each in differences(old.get(name), new.get(name), name)}
+    if key == "ports":
+        return {each for pair in zip(old, new, strict=True) for each in differences(*pair)}
+    return set() if old == new or (key, old, new) == ("mode", "ingress", None) else {key}
+
+
+@pytest.fixture
+def stack(tmp_path):
+    if (
+        b"--skip-interpolation"
+        not in subprocess.run([client.path(), "stack", "config", "--help"], capture_output=True, check=False).stdout
+    ):
+        pytest.skip("needs Docker CLI 23.0 or later")
+    (tmp_path / "web.env").write_text("FROM_FILE=a$b\n")
+    (tmp_path / "stack.yml").write_text(STACK, encoding="utf-8")
+    return tmp_path / "stack.yml"
+
+
+@pytest.mark.parametrize("reader", ["docker", "fallback"])
+@pytest.mark.parametrize(
+    ("option", "changed"),
+    [
+        ("", ""),
+        ("as_host", "mode endpoint_mode replicas"),
+        ("stand_in", "image entrypoint command healthcheck cap_add user driver driver_opts"),
+    ],
+)
+def test_nothing_else_changes(stack, reader, option, changed, monkeypatch):
+    if reader == "fallback":
+        monkeypatch.setattr(resolved, "_ask_docker", lambda *_: None)
+    images = ImageSources((), None, stand_in=option == "stand_in")
+    lab = LabTraits({"manager1": {}}, images, as_host=option == "as_host", has_vips=False)
+    found = resolved.resolve([read_yaml(stack)], VARIABLES)
+    assert not found.errors
+    (rewritten := stack.with_name("lab.yml")).write_text(render(adapt("app", found, lab).model), encoding="utf-8")
+    assert differences(docker_reads(stack), docker_reads(rewritten)) == {*changed.split()}
+
+
+def test_overrides_are_merged_and_errors_name_their_line(stack):
+    override = stack.with_name("prod.yml")
+    override.write_text('version: "3.4"\nservices:\n  web:\n    user: "7"\n')
+    web = resolved.resolve([read_yaml(stack), read_yaml(override)], VARIABLES).services["web"]
+    assert (web["image"], web["user"]) == ("nginx", "7")
+    override.write_text(override.read_text() + "    colour: red\n")
+    (error,) = resolved.resolve([read_yaml(stack), read_yaml(override)], VARIABLES).errors
+    assert error.startswith(f"{override}:5:")

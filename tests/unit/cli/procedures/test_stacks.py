@@ -1,0 +1,201 @@
+"""`init` and `certify --check` on the shapes of real stacks. Without a Docker CLI, the fallback reads them."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from pretended.drilled.certified import finding
+from swarmdrill.cli import launcher
+from swarmdrill.cli.main import main
+from swarmdrill.drill.request.drill_file import read_drill
+from swarmdrill.judge.reasons import DrillVerdict
+
+CHECK = ["certify", "--check", "--stand-in", "--publish-as-host"]
+STEPS = "version: 1\nstack: stack.yml\nbackup: [{run: ./job.sh}]\nrestore: [{run: 'true'}]\n"
+PLAIN, DEVELOPMENT = "services: {a: {image: nginx}}", "services: {a: {build: .}}"
+SWARM = "services: {a: {image: nginx, deploy: {replicas: 2}}}"
+NEEDY = """\
+services:
+  web:
+    image: example/web
+    environment: ["SITE=${SITE:?}"]
+    networks: [edge]
+    secrets: [token, key]
+    volumes: ["/srv/data:/data", "./web.conf:/etc/web.conf", "/var/run/docker.sock:/var/run/docker.sock"]
+    deploy: {placement: {constraints: [node.labels.disk == ssd, node.role == worker]}}
+networks: {edge: {external: {name: public}}}
+secrets: {token: {external: true}, key: {file: ./key.pem}}
+"""
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    Path("pytest.toml").write_text("[pytest]\n")
+
+
+def save(files):
+    for name, text in files.items():
+        Path(name).parent.mkdir(exist_ok=True)
+        Path(name).write_text(text, encoding="utf-8")
+
+
+def init(files, *words):
+    save(files)
+    assert main(["init", *words]) == 0
+    return read_drill(Path("drill.yaml")).drill
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "others"),
+    [
+        ("docker-stack.yml", PLAIN, {"docker-compose.yml": PLAIN}),
+        ("stacks/shop.yml", PLAIN, {"compose.yaml": DEVELOPMENT}),
+        ("shop🐳.yaml", SWARM, {"compose.yaml": PLAIN, "ci.yml": "services: [docker]"}),
+        ("stack-prod.yml", SWARM, {"stack-dev.yml": SWARM}),
+        ("compose.yaml", PLAIN, {"examples/stack.yml": SWARM}),
+    ],
+)
+def test_init_finds_the_swarm_file(name, text, others):
+    assert init({name: text, **others}).stack == name
+
+
+def test_init_lists_equal_candidates(capsys):
+    save({"stack-a.yml": SWARM, "stack-b.yml": SWARM})
+    assert main(["init"]) == 2
+    assert {"stack-a.yml", "stack-b.yml"} <= {*capsys.readouterr().err.split()}
+    assert not Path("drill.yaml").exists()
+
+
+def test_init_pairs_an_override_with_its_base():
+    (stack,) = init({"compose.yaml": PLAIN, "swarm.yml": "services: {a: {deploy: {replicas: 2}}}"}).stacks
+    assert (stack.file, stack.overrides) == ("compose.yaml", ["swarm.yml"])
+
+
+def test_a_stack_follows_the_one_that_creates_its_network():
+    shop = PLAIN + "\nnetworks: {default: {external: true, name: proxy_default}}"
+    drill = init({"shop.yml": shop, "proxy.yml": PLAIN}, "shop.yml", "proxy.yml")
+    assert ([each.name for each in drill.stacks], drill.external.networks) == (["proxy", "shop"], [])
+
+
+def test_init_derives_what_the_check_asks_for():
+    drill = init({"stack.yml": NEEDY})
+    assert drill.external.model_dump(exclude_defaults=True) == {
+        "networks": ["public"],
+        "secrets": ["token"],
+        "files": ["./key.pem"],
+        "binds": ["/srv/data/", "./web.conf"],
+        "variables": {"SITE": "placeholder-site"},
+    }
+    assert (drill.lab.network, drill.lab.workers, drill.lab.nodes["worker1"].labels) == ("isolated", 1, {"disk": "ssd"})
+    assert main(CHECK) == 0
+
+
+@pytest.mark.parametrize("options", [["--check"], []])
+def test_all_problems_come_together_with_their_lines(options, capsys):
+    save({"stack.yml": NEEDY, "drill.yaml": STEPS + "carry: [job.sh]\nprobes: [{tcp: '{node}:81'}]"})
+    assert main(["certify", *options]) == 2
+    lines = capsys.readouterr().err.splitlines()
+    for place, fix in [
+        ("stack.yml:3:", "--stand-in"),
+        ("stack.yml:4:", "Export it"),
+        ("stack.yml:7:", "external.binds"),
+        ("stack.yml:8:", "lab.nodes"),
+        ("stack.yml:9:", "external.networks"),
+        ("stack.yml:10:", "external.secrets"),
+        ("stack.yml:10:", "external.files"),
+        ("drill.yaml:5:", "job.sh"),
+        ("drill.yaml:6:", "port 81"),
+    ]:
+        assert any(place in line and fix in line for line in lines), (place, lines)
+
+
+def test_exported_values_are_used_but_never_written(monkeypatch, capsys):
+    values = {"SITE": "hunter2", "NET": "net-7731", "DATA": "/mnt/vol-7731/", "DISK": "nvme-7731", "PORT": "7731"}
+    for name, value in values.items():
+        monkeypatch.setenv(name, value)
+    text = NEEDY.replace("public", "$NET").replace("/srv/data", "${DATA}").replace("ssd", "$DISK")
+    init({"stack.yml": text.replace("    secrets:", "    ports: ['${PORT}:80']\n    secrets:")})
+    assert "depend on PORT" in capsys.readouterr().out
+    assert not [each for each in ("7731", "hunter2") if each in Path("drill.yaml").read_text()]
+    assert main(CHECK) == 0
+    assert "overlays: net-7731" in capsys.readouterr().out
+
+
+def test_only_http_ports_get_http_probes():
+    ports = ["8080:80", "514:514/udp", "80:22", "15432:5432", "9000", "22:22"]
+    probes = init({"stack.yml": json.dumps({"services": {"a": {"image": "x", "ports": ports}}})}).probes
+    assert [each.url for each in probes] == ["http://{node}:8080/", "tcp://{node}:80", "tcp://{node}:15432"]
+    assert probes[0].status == "baseline"
+
+
+@pytest.mark.parametrize(
+    "setting",
+    [
+        "volumes: 7",
+        "volumes: [{}]",
+        "deploy: []",
+        "deploy: {replicas: many}",
+        "ports: [x]",
+        "secrets: [[]]",
+        "env_file: 1",
+    ],
+)
+def test_a_malformed_stack_is_a_bad_request(setting):
+    save({"stack.yml": f"services: {{a: {{image: x, {setting}}}}}", "drill.yaml": STEPS})
+    assert main(CHECK) == 2
+
+
+@pytest.mark.parametrize(
+    ("text", "mode", "warning"),
+    [
+        ("#!/bin/sh\r\n", 0o755, "CRLF"),
+        ("\ufeff#!/bin/sh\n", 0o755, "byte order"),
+        ("", 0o644, "chmod"),
+        ("", 0o755, ""),
+    ],
+)
+def test_scripts_that_cannot_run_get_a_warning(text, mode, warning, capsys):
+    drill = STEPS + "carry: [job.sh, sourced.sh]\nlab: {network: open}"
+    save({"stack.yml": PLAIN, "drill.yaml": drill, "job.sh": text, "sourced.sh": ""})
+    Path("job.sh").chmod(mode)
+    assert main(CHECK) == 0
+    assert [warning in line for line in capsys.readouterr().err.splitlines()] == [True] * bool(warning)
+
+
+@pytest.mark.parametrize(
+    ("more", "status", "words"),
+    [
+        ("x-lab: &lab {managers: 1}\nlab: *lab", 0, "not isolated"),
+        ("lab: {allow: [host]}", 2, "allow needs network: isolated"),
+        ("lab: {network: isolated, allow: ['a -j ACCEPT']}", 2, "expected a host name"),
+        ("lab: {network: isolated, provider: virtualbox}", 2, "cannot isolate"),
+        ("lab: {nodes: {worker1: {}}}", 2, "no worker1"),
+        ("probes: [{tcp: a}, {http: 'http://a/', status: ok}]", 2, "or baseline"),
+    ],
+)
+def test_the_drills_own_keys_are_checked(more, status, words, capsys):
+    save({"stack.yml": PLAIN, "drill.yaml": STEPS + more})
+    assert main(CHECK) == status
+    assert words in capsys.readouterr().err
+
+
+def test_substitutions_are_reported_and_a_check_keeps_the_certificate(monkeypatch, capsys):
+    init({"stack.yml": NEEDY})
+    monkeypatch.setattr(launcher, "pytest_arguments", lambda *_: [])
+    monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
+    assert main(["certify", "--stand-in"]) == 0
+    terminal = capsys.readouterr().out
+    assert main(CHECK) == 0
+    for text in (terminal, *(Path(f"reports/certificate.{each}").read_text() for each in ("json", "html"))):
+        assert "app_web: a stand-in replaces" in text
+        assert "placeholder secrets: token" in text
+
+
+@pytest.mark.parametrize(("delay", "ports", "exits"), [("1h0m0s", [], True), ("5s", [], False), ("2m", [80], False)])
+def test_the_stand_in_of_a_periodic_task_exits(delay, ports, exits, capsys):
+    service = {"image": "x", "ports": ports, "deploy": {"restart_policy": {"delay": delay}}}
+    init({"stack.yml": json.dumps({"services": {"a": service}})})
+    assert main(CHECK) == 0
+    assert ("exits 0" in capsys.readouterr().out) == exits
