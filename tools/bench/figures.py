@@ -79,6 +79,10 @@ FIGURES = (
     Figure("class, down", "`swarmdrill class down`"),
     Figure("risks", "`swarmdrill upgrade --to=29.0.0 --backup`", against="risks, inspect", times=2),
     Figure("risks, inspect", "`swarmdrill inspect` of the same backup"),
+    Figure("check of 3", "`init` and `certify --check`, 3 services", against="drill of 3", times=0.03),
+    Figure("check of 30", "the same with 30 services", against="check of 3", times=2),
+    Figure("drill of 3", "`certify --stand-in`, one disaster, 3 services"),
+    Figure("drill of 30", "the same drill with 30 services", against="drill of 3", times=2),
     Figure("quickstart", "`swarmdrill drill --quick`", against="longer scenario", times=1.25),
     Figure("longer scenario", "the longer of its two scenarios, run alone"),
 )

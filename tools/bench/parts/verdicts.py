@@ -39,6 +39,8 @@ def _certify(checkout: Checkout, name: str) -> float:
     (case,) = cases([name])
     with TemporaryDirectory() as scratch:
         drill, began = case.write(Path(scratch) / name), time.monotonic()
+        # The released version does not know this key, and both sides run the same drill.
+        drill.write_text(drill.read_text(encoding="utf-8").replace("network: isolated", ""), encoding="utf-8")
         options = ("--managers=3", f"--disaster={case.disaster}", f"--reports-dir={scratch}/reports")
         _swarmdrill(checkout, 1 if case.expect else 0, "certify", str(drill), *options)
         return time.monotonic() - began
