@@ -128,7 +128,7 @@ def test_check_answers_within_five_seconds_and_changes_nothing(product: Product,
         measure("solved", 0, "solved in")
         for machine in ("manager1", "manager2", "manager3"):
             assert on(machine, "iptables -I INPUT ! -i lo -p tcp --dport 2377 -j DROP") == 0
-        measure("all run, nobody leads", 4, "no manager names a leader: nothing can be changed")
+        measure("all run, nobody leads", 4, "no manager reports a leader: nothing can be changed")
         for machine in ("manager2", "manager3"):
             assert on(machine, "systemctl kill --signal=KILL docker.service") == 0
         measure("quorum lost", 1, "1 of 3 managers are active")

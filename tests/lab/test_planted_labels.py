@@ -129,7 +129,7 @@ def test_a_directory_of_the_user_s(product: Product, plant: Callable[[str], Plan
     each = [plant(kind) for kind in KINDS]
     for kind, planted in zip(KINDS, each, strict=True):
         planted.plant(kind, str(data))
-    because = f"{data.parent} is no directory of labs"
+    because = f"{data.parent} is not a labs directory"
     left_alone(product, [(planted, because) for planted in each], data / "thesis.txt")
     assert not data.with_name("data.lock").exists()
     for planted in each:
@@ -139,7 +139,7 @@ def test_a_directory_of_the_user_s(product: Product, plant: Callable[[str], Plan
 
 
 def through_dots(data: Path, kept: Lab) -> tuple[str, str]:
-    return f"{kept.directory.parent}/../../../data", "no absolute path in its plain form"
+    return f"{kept.directory.parent}/../../../data", "not a normalised absolute path"
 
 
 def through_a_link(data: Path, kept: Lab) -> tuple[str, str]:

@@ -18,7 +18,7 @@ from swarmdrill.machines.lab import Lab
     ("arguments", "message"),
     [
         (["--provider=cloud"], "--provider 'cloud': choose one of"),
-        (["--engine=19.03"], "'19.03' is in no catalogue; choose one of"),
+        (["--engine=19.03"], "'19.03' is not in the catalogue; choose one of"),
         (["--managers=0"], "--managers '0': a lab has 1, 3, 5 or 7 managers"),
         (["--managers=2"], "or set --even-managers"),
         (["--managers=many"], "--managers 'many': is not a number"),

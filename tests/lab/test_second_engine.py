@@ -111,7 +111,10 @@ def test_a_lab_on_a_second_engine(stage: Stage, tmp_path: Path) -> None:
 
     refused = stage.run("swarmdrill", "up", "--docker-host=unix:///var/run/docker.sock")
     assert refused.returncode == 2
-    assert f"lab 'default' is on {stage.engine.address}, asked for is unix:///var/run/docker.sock" in refused.stdout
+    assert (
+        f"lab 'default' is on {stage.engine.address}, but the request is for unix:///var/run/docker.sock"
+        in refused.stdout
+    )
 
     reports = tmp_path / "reports"
     drilled = stage.run("pytest", str(DRILLS / "test_quick.py"), "--reuse", f"--reports-dir={reports}", "-q")

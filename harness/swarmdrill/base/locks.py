@@ -59,7 +59,7 @@ def held(path: Path, what: Message, purpose: Purpose = Purpose.USE) -> Iterator[
 
 
 def _is_removed(path: Path) -> Answer[None]:
-    return NotYet(said("another process is at it")) if purpose_of(path) is Purpose.REMOVAL else Done(None)
+    return NotYet(said("another process is removing it")) if purpose_of(path) is Purpose.REMOVAL else Done(None)
 
 
 def is_held(path: Path) -> bool:
@@ -104,7 +104,7 @@ def _turn_taken(descriptor: int) -> Answer[None]:
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        return NotYet(said("another process is at it"))
+        return NotYet(said("another process is removing it"))
     return Done(None)
 
 

@@ -23,7 +23,7 @@ _GAVE_UP = re.compile("level=(panic|fatal)|swarm component could not be started"
 # Lines with the name of the machine that they are of; no name where they are of the whole swarm.
 _Lines = Sequence[tuple[str, Message]]
 _WATCHED = {
-    "up": said("docker runs"),
+    "up": said("Docker is running"),
     "down": said("docker does not run"),
     "crashed": said("the node booted after an unclean shutdown"),
     "hot": said("the state directory is read while Docker is running"),

@@ -143,7 +143,7 @@ def _status_of(words: list[str]) -> int:
         return ExitStatus.UNREAD
     except OSError as problem:
         status = ExitStatus.BAD_REQUEST if problem.errno in NO_SUCH_PLACE else ExitStatus.LAB_BROKE
-        return _complain(said("this host refused: {problem}", problem=of_error(problem)), status)
+        return _complain(said("operating system error: {problem}", problem=of_error(problem)), status)
     except KeyboardInterrupt:
         return _complain(said("interrupted; `swarmdrill clean` removes what is left"), ExitStatus.INTERRUPTED)
     except Told as problem:

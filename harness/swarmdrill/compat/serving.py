@@ -79,7 +79,7 @@ def _why_idle(cluster: Cluster, service: str) -> Message:
         return problem.message
     why = next(iter(errors.values()), "")
     return (
-        said("{service} does not run: {why}", service=service, why=why) if why else said("{s} is starting", s=service)
+        said("{service} is not running: {why}", service=service, why=why) if why else said("{s} is starting", s=service)
     )
 
 
@@ -96,8 +96,8 @@ def require_images(drill: ReadDrill, stacks: Mapping[str, ComposeFile], known: S
                 raise compose.file.problem(
                     where,
                     said(
-                        "no registry is asked, and machines bring {known:,} alone: give {image} as an archive under "
-                        "images: in the drill, or say --registry",
+                        "registry access is off, and the nodes have only {known:,}: list an archive of {image} under"
+                        " images: in the drill, or use --registry",
                         known=known,
                         image=image,
                     ),

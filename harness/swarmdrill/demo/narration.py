@@ -65,7 +65,7 @@ NARRATIONS = (
         said("Does Docker keep running, and which log does the manager end up with?"),
     ),
     Narration(
-        r"^copy the backup back|^restore|^roll |get their backups|'s backup$|^give back",
+        r"^copy the backup back|^restore|^roll |get their backups|'s backup$",
         said("This is the restore. It changes only the manager's own disk; other managers are not notified."),
         said("Do all managers hold the same state afterwards?"),
     ),

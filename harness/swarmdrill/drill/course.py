@@ -106,5 +106,5 @@ class Course:
         """Wait until as many probes are good as have to be. Raises ConditionNotMet after `seconds` (scaled)."""
         if self.expected:
             wait, expected = self.cast.cluster.wait, self.expected
-            what = said("the probes are good")
+            what = said("the probes pass")
             wait(what, lambda: serving.good_now(self.pulse.fresh(), expected), seconds=seconds)

@@ -39,7 +39,7 @@ def begin(course: Course) -> None:
     if drill.lab.at_init:
         form_anew(cast.cluster, drill.lab.at_init)
     if drill.lab.autolock:
-        cast.cluster.client.typed("swarm update --autolock=true", why=said("the drill asks for it")).or_raise()
+        cast.cluster.client.typed("swarm update --autolock=true", why=said("enable autolock")).or_raise()
     network.isolate(drill.lab, cast.cluster.lab)
     furnishing.furnish(order.drill, cast, cast.everybody, stacks=order.stacks)
     supplies.create_objects(drill, order.stacks, cast.cluster.managers[0])
@@ -53,7 +53,7 @@ def begin(course: Course) -> None:
         try:
             wait_deployed(observer, partial(is_permanent, nodes_differ=drill.has_setup_steps))
             listed = partial(services.what_runs, cast.cluster, cast.cluster.managers[0])
-            running = cast.cluster.wait(said("every machine says what it runs"), listed, seconds=RUNNING_SECONDS)
+            running = cast.cluster.wait(said("every node lists its containers"), listed, seconds=RUNNING_SECONDS)
             course.expected = serving.expected_good(
                 cast.cluster, course.pulse.names, order.stacks, running, as_host=order.as_host
             )
@@ -66,7 +66,7 @@ def begin(course: Course) -> None:
         except ConditionNotMet as problem:
             require_healthy_lab(cast.cluster)
             raise UsageProblem(
-                said("before anything was done to it, the stack does not serve: {why}", why=first_line_of(problem))
+                said("the stack does not serve even before the backup: {why}", why=first_line_of(problem))
             ) from None
         course.baseline = record_baseline(observer)
 

@@ -51,7 +51,7 @@ def wait_deployed(observer: Observer, is_permanent: Callable[[str], bool] = lamb
         if seen.services is None:
             return NotYet(in_turn(seen.unread.values(), none=said("no leader")))
         pending = [
-            said("{service} does not run: {why}", service=name, why=each.error or said("no task is stable yet"))
+            said("{service} is not running: {why}", service=name, why=each.error or said("no task is stable yet"))
             for name, each in seen.services.items()
             # One that crashes from the start is reported as not checked.
             if not is_deployed(each) and not is_crash_looping(each)

@@ -80,7 +80,7 @@ def restore(course: Course, before: Before, *, state_goes_on: bool) -> RestoreRe
 
     `state_goes_on` is whether the managers still have a state, which the restore replaces.
     """
-    with trace.phase("give back what was kept"):
+    with trace.phase("copy the backup back to the nodes"):
         _lay(course)
     cluster = course.cast.cluster
     started = StartsSince.now(cluster)
@@ -97,7 +97,7 @@ def restore(course: Course, before: Before, *, state_goes_on: bool) -> RestoreRe
     observer = observer_of(course, times.began)
     if state_goes_on:
         observer.unrestored = partial(started.unrestored, before.newest)
-    with trace.phase("judge what is back"):
+    with trace.phase("check the restored swarm"):
         record, reported = partial(times.record, baseline), _reported_after_backups(course)
         checkpoint = recover(course, said("restore"), observer, baseline, on_observation=record, reported=reported)
     result = RestoreResult([*checkpoint.assess().failures], frozenset(checkpoint.observation.marks or ()))

@@ -22,7 +22,7 @@ NEED_WORDS: Mapping[str, str] = {
     OWN_DISK: said("disk of its own"),
 }
 # What a provider says of a need that it does not know.
-UNKNOWN = said("this provider knows nothing of it")
+UNKNOWN = said("this provider does not support it")
 
 
 @dataclass(frozen=True)
@@ -61,8 +61,8 @@ def of_virtual_machines(need: str) -> tuple[bool, str]:
     """The capabilities of virtual machines, under any hypervisor."""
     return {
         SERVICE_VIPS: (True, said("the machines' own kernel has IPVS")),
-        SNAPSHOTS: (True, said("of disk and memory, of all machines at one point in time")),
+        SNAPSHOTS: (True, said("disk and memory of all machines at one point in time")),
         OWN_CLOCK: (True, said("each machine has its own")),
         OWN_DISK: (True, said("each machine has its own")),
-        ENGINE_CHANGE: (False, said("it is on the same disk as what has to stay")),
+        ENGINE_CHANGE: (False, said("the engine and its state are on the same disk")),
     }.get(need, (False, UNKNOWN))

@@ -32,7 +32,7 @@ def that_answers(settings: Settings) -> Host:
     if settings.docker_host != AUTO and (error := engine.ask(host).error):
         raise LabBroken(
             said(
-                "the engine at {engine} does not answer, so nobody knows what is there: {error}",
+                "the engine at {engine} does not answer, so its resources cannot be listed: {error}",
                 engine=host.engine,
                 error=error,
             )

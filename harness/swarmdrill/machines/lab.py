@@ -100,7 +100,7 @@ class Lab:
             return STORED.validate_json(self.plan_file.read_bytes())
         except ValidationError as wrong:
             raise UsageProblem(
-                said("{path} is no plan of a lab: {problem}", path=self.plan_file, problem=problem(wrong))
+                said("{path} is not a valid lab plan: {problem}", path=self.plan_file, problem=problem(wrong))
             ) from None
 
     def plan_engine(self, machines: Sequence[str], version: str, made_from: str) -> None:
@@ -186,7 +186,7 @@ def default_lab() -> Lab:
     """The lab that `swarmdrill up` and a bare `vagrant up` make: one per state directory, and one per trainee."""
     seat = places.seat()
     if seat and not SEAT.fullmatch(seat):
-        raise UsageProblem(said("'{seat}' is no seat: seats have names such as trainee01", seat=seat))
+        raise UsageProblem(said("invalid seat '{seat}': expected a name such as trainee01", seat=seat))
     return Lab(labs_dir() / (seat or DEFAULT))
 
 

@@ -56,7 +56,7 @@ def doubt(lab: str, directory: str) -> str:
     """
     path = Path(directory)
     if not path.is_absolute() or path.parent == path or os.path.normpath(directory) != directory or "//" in directory:
-        return said("that is no absolute path in its plain form")
+        return said("that is not a normalised absolute path")
     if not directory.isprintable():
         return said("that path has characters that cannot be shown")
     try:
@@ -89,7 +89,7 @@ def _id(directory: Path, number: bytes) -> str:
 def _doubt(lab: str, path: Path, labs: int) -> str:
     number = _read(labs, NUMBER)
     if number is None or not _NUMBER.fullmatch(number):
-        return said("{path} is no directory of labs", path=path.parent)
+        return said("{path} is not a labs directory", path=path.parent)
     if lab != (right := _id(path, number)):
         return said("the lab there is '{lab}'", lab=right)
     try:

@@ -67,7 +67,11 @@ def _client(settings: Settings, provider: Provider, release: EngineRelease) -> t
         return (None,)
     if not provider.can(ENGINE_CHANGE)[0]:
         raise UsageProblem(
-            said("{origin}: machines of {name} are all alike", origin=settings.origin["client"], name=provider.name)
+            said(
+                "{origin}: the {name} provider cannot install extra packages on the client",
+                origin=settings.origin["client"],
+                name=provider.name,
+            )
         )
     return (provider.prepare(replace(release, packages=(*release.packages, *settings.client))),)
 
@@ -86,7 +90,7 @@ def require_shape(lab: Lab, settings: Settings) -> None:
     if asked != there:
         raise UsageProblem(
             said(
-                "lab '{lab}' is {there}, asked for is {asked}: run `swarmdrill down` first",
+                "lab '{lab}' is {there}, but the request is for {asked}: run `swarmdrill down` first",
                 lab=lab.directory.name,
                 there=_describe(there),
                 asked=_describe(asked),
@@ -95,7 +99,7 @@ def require_shape(lab: Lab, settings: Settings) -> None:
     if settings.docker_host != AUTO and (here := registry.of_lab(lab).service) != registry.asked_for(settings).service:
         raise UsageProblem(
             said(
-                "lab '{lab}' is on {here}, asked for is {asked}: run `swarmdrill down` first",
+                "lab '{lab}' is on {here}, but the request is for {asked}: run `swarmdrill down` first",
                 lab=lab.directory.name,
                 here=here,
                 asked=settings.docker_host,

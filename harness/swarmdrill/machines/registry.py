@@ -37,12 +37,12 @@ def named(name: str, host: Host) -> Provider:
             none, which says what it lacks.
     """
     if name not in plugins.found(plugins.PROVIDERS):
-        raise UsageProblem(said("there is no provider '{name}'; there are {names:,}", name=name, names=names()))
+        raise UsageProblem(said("unknown provider '{name}'; available: {names:,}", name=name, names=names()))
     made = cast(Any, plugins.load(plugins.PROVIDERS, name))(host)
     if lacking := [each for each in NEEDED if not hasattr(made, each)]:
         raise UsageProblem(
             said(
-                "{group}: {name} is no provider: it has no {lacking:,}",
+                "{group}: {name} is not a provider: it has no {lacking:,}",
                 group=plugins.PROVIDERS,
                 name=name,
                 lacking=lacking,

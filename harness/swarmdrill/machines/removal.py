@@ -91,7 +91,7 @@ def remove(lab: Lab) -> None:
     """
     require_proof(lab)
     if reason := unreachable(lab):
-        raise LabBroken(said("nothing of lab '{lab}' is removed: {reason}", lab=lab.id, reason=reason))
+        raise LabBroken(said("lab '{lab}' was not removed: {reason}", lab=lab.id, reason=reason))
     if lab.marked:
         end_processes(lab.mark())
     for provider in present(hosts.that_may_have(lab)):
@@ -116,7 +116,7 @@ def unreachable(lab: Lab) -> Message:
 def require_proof(lab: Lab) -> None:
     """Raise LabBroken unless the directory is provably a lab's of this user. Ask before the lab is locked."""
     if reason := ownership.doubt(lab.id, str(lab.directory)):
-        raise LabBroken(said("nothing of lab '{lab}' is removed: {reason}", lab=lab.id, reason=reason))
+        raise LabBroken(said("lab '{lab}' was not removed: {reason}", lab=lab.id, reason=reason))
 
 
 def survey(host: Host) -> Survey:
@@ -155,7 +155,7 @@ def reap(host: Host) -> tuple[Stranger, ...]:
             if lab.kept or lab.in_use():
                 continue
             if reason := unreachable(lab):
-                remedy = said("It goes when that is there again.")
+                remedy = said("It will be removed once that service is back.")
                 left.append(Stranger(lab.id, str(lab.directory), (), str(reason), remedy))
                 continue
             with suppress(UsageProblem), lab.lock(Purpose.REMOVAL):
@@ -194,7 +194,7 @@ def _wait_removed(lab: Lab) -> None:
 
 def _nobody_removes(lab: Lab) -> Answer[None]:
     """No process is removing the lab."""
-    return NotYet(said("another process is at it")) if lab.being_removed() else Done(None)
+    return NotYet(said("another process is removing it")) if lab.being_removed() else Done(None)
 
 
 def _remove_scratch(lab: Lab) -> None:
@@ -223,7 +223,7 @@ def remove_things(lab: str, host: Host, *, everybody: bool = False) -> None:
     """
     directories = {label.directory for label in _labels(host) if lab and label.lab == lab}
     if not directories:
-        raise UsageProblem(said("nothing here says that it is of lab '{lab}'", lab=lab))
+        raise UsageProblem(said("no resources are labelled with lab '{lab}'", lab=lab))
     with ExitStack() as locked:
         for each in (Lab(Path(directory)) for directory in directories):
             if each.in_use():
@@ -233,7 +233,7 @@ def remove_things(lab: str, host: Host, *, everybody: bool = False) -> None:
             if ownership.doubt(lab, str(each.directory)):
                 continue
             locked.enter_context(each.lock(Purpose.REMOVAL))
-        with trace.phase("remove what says that it is of lab '{lab}'", lab=lab):
+        with trace.phase("remove the resources labelled with lab '{lab}'", lab=lab):
             for provider in present(hosts.known(host)):
                 if any(label.lab == lab for label in provider.labels()):
                     provider.remove_lab(lab, None)
@@ -242,5 +242,5 @@ def remove_things(lab: str, host: Host, *, everybody: bool = False) -> None:
 @contextmanager
 def removing() -> Iterator[None]:
     """Hold, for this process, the turn to remove labs that other processes of this checkout left."""
-    with locks.turn(places.state(), said("nobody else removes labs"), timeout=TURN_SECONDS):
+    with locks.turn(places.state(), said("other lab removals finish"), timeout=TURN_SECONDS):
         yield

@@ -148,7 +148,7 @@ class Remote:
         except asyncssh.TimeoutError:
             raise CommandTimeout(
                 said(
-                    "{name}: no end after {timeout:.0f} s, and it cannot be ended: {command}",
+                    "{name}: timed out after {timeout:.0f} s and could not be killed: {command}",
                     name=self,
                     timeout=timeout,
                     command=command,
@@ -166,7 +166,7 @@ class Remote:
         status = done.returncode if done.returncode >= 0 else 128 - done.returncode
         if status in TIMED_OUT and duration >= timeout:
             raise CommandTimeout(
-                said("{name}: no end after {timeout:.0f} s: {command}", name=self, timeout=timeout, command=command)
+                said("{name}: timed out after {timeout:.0f} s: {command}", name=self, timeout=timeout, command=command)
             )
         return Completed(status, str(done.stdout), str(done.stderr), duration)
 

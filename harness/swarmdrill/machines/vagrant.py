@@ -113,7 +113,7 @@ def _turn_to_boot() -> AbstractContextManager[None]:
     """
     cores = os.cpu_count() or 1
     return locks.one_of(
-        places.state() / "booting", cores, said("this host has a core to boot a lab with"), timeout=TURN_SECONDS
+        places.state() / "booting", cores, said("a CPU core is free to boot a lab"), timeout=TURN_SECONDS
     )
 
 

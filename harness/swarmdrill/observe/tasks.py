@@ -68,7 +68,7 @@ class TaskReader:
 
     def running_on(self, machine: Machine, clock_offset: float) -> list[Container]:
         """Return the machine's running, healthy task containers. Raises EngineError or LabBroken."""
-        why = said("list the containers of tasks here")
+        why = said("list the node's task containers")
         listed = [
             each
             for each in machine.engine.listed(_ALL_CONTAINERS, why=why).documents()

@@ -61,7 +61,7 @@ def crashes(cluster: Cluster, problem: LabBroken) -> Message:
 def leads(cluster: Cluster) -> Message:
     """Name the leader as soon as any manager reports one; UNSAID if none does within 120 s (scaled)."""
     try:
-        return cluster.wait(said("somebody leads"), partial(_somebody_leads, cluster), seconds=ELECTION_SECONDS)
+        return cluster.wait(said("a leader is elected"), partial(_somebody_leads, cluster), seconds=ELECTION_SECONDS)
     except (ConditionNotMet, LabBroken):
         return UNSAID
 

@@ -232,7 +232,7 @@ class Checkup:
             if self._only_timed_out():
                 why = said("this result is based only on timeouts; on a busy host, raise --timeout-scale")
                 self._silent = tuple(each.name for each in self._cluster.managers if each.name in self._answers)
-            yield StillWrong("", said("no manager names a leader"), why, can_pass=True)
+            yield StillWrong("", said("no manager reports a leader"), why, can_pass=True)
             return
         why = said("a stale entry counts as a node that is down, and may count towards the quorum")
         for node in self._nodes:

@@ -144,7 +144,9 @@ def who(cluster: Cluster, on: str) -> tuple[Machine, ...]:
         case "all":
             return cluster.machines
         case "leader":
-            return (cluster.wait(said("somebody leads"), partial(_somebody_leads, cluster), seconds=ELECTION_SECONDS),)
+            return (
+                cluster.wait(said("a leader is elected"), partial(_somebody_leads, cluster), seconds=ELECTION_SECONDS),
+            )
         case "followers":
             (leader,) = who(cluster, "leader")
             return tuple(each for each in cluster.managers if each != leader)

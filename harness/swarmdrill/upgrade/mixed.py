@@ -88,7 +88,7 @@ def _object_calls(cluster: Cluster, machine: Machine, name: str, mark_file: str)
 def _task_errors(manager: Machine, service: str) -> list[str]:
     """The client says only that an update was paused. The cause is in the failed task."""
     try:
-        tasks = manager.engine.listed(TASKS.whole, {"service": service}, why=said("read why the tasks do not run"))
+        tasks = manager.engine.listed(TASKS.whole, {"service": service}, why=said("read the task errors"))
         return [*dict.fromkeys(filter(None, (each["Status"].get("Err") for each in tasks.documents())))]
     except EngineError:
         return []

@@ -40,7 +40,7 @@ def image_name(service: StoredObject) -> str:
 
 def give_images(cluster: Cluster, services: Sequence[StoredObject], archives: Sequence[Path]) -> ImagesHere:
     """Load the archives, and tag a stand-in for each image that is missing. Raises UsageProblem for a bad archive."""
-    why = said("an image that the services want")
+    why = said("load a service image")
     references = sorted({str(each.details["image"]) for each in services} - {""})
     exact, stand_ins, absent = set[str](), set[str](), set[str]()
 
@@ -61,7 +61,7 @@ def give_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
             tagged = not _is_id(name) and machine.engine.docker("tag", "--", WORKLOAD, name, why=why).done
             (stand_ins if tagged else absent).add(name)
 
-    with trace.phase("give the machines the images of the services"):
+    with trace.phase("load the services' images on the nodes"):
         cluster.on_each(give, cluster.managers)
     return ImagesHere(exact, stand_ins, absent)
 
@@ -80,7 +80,7 @@ def unpin(manager: Machine, service: StoredObject, images: ImagesHere) -> Messag
         return UNSAID
     words = ("service", "update", "--detach", "--no-resolve-image", *_AT_ONCE, f"--image={name}", service.id)
     # A new leader writes to services too. `typed` repeats an update that loses this race.
-    reply = manager.engine.typed(shlex.join(words), why=said("an image without its digest"))
+    reply = manager.engine.typed(shlex.join(words), why=said("remove the digest from the service's image"))
     if not reply.done:
         return said("{service} keeps a digest that no image here has: {why}", service=service, why=reply.text)
     if name in images.stand_ins:

@@ -58,12 +58,14 @@ def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> Non
             *(f"ip route replace {address}/32 via {other.address}" for other, address in others),
             'echo "$device"',
         ]
-        device = machine.run("\n".join(lines), why=said("the backup's name and address, and no way out")).stdout.strip()
+        device = machine.run(
+            "\n".join(lines), why=said("set the backup's hostname and address, and block outgoing traffic")
+        ).stdout.strip()
         install(machine)
         told = {"known": [*lab, *addresses], "gateway": gateway, "nowhere": NOWHERE, "device": device}
         start_watcher(machine, "watch-packets", json.dumps(told))
 
-    with trace.phase("take every way out from {machines:,}", machines=list(members)):
+    with trace.phase("isolate {machines:,}", machines=list(members)):
         _isolate_from_outside(cluster)
         cluster.on_each(prepare, list(members))
 
@@ -84,7 +86,7 @@ def traffic(cluster: Cluster) -> Traffic:
         lines = written(machine, "watch-packets")
         watches = machine.run("systemctl is-active swarmdrill-watch@watch-packets", check=False).exit_status == 0
         if not watches or not lines:
-            raise LabBroken(said("{machine}: nobody watched what it sent", machine=machine))
+            raise LabBroken(said("{machine}: its outgoing traffic was not monitored", machine=machine))
         return lines[1:]
 
     found = cluster.on_each(seen, cluster.machines)

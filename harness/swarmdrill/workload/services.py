@@ -116,7 +116,7 @@ class TaskContainer:
 def containers(machine: Machine) -> tuple[TaskContainer, ...]:
     """Every running container of a task on the machine, asked of its own engine. Raises EngineSilent without one."""
     of_tasks = {"label": "com.docker.swarm.task.id"}
-    found = machine.engine.listed(CONTAINERS, of_tasks, why=said("list the containers of tasks here")).rows()
+    found = machine.engine.listed(CONTAINERS, of_tasks, why=said("list the node's task containers")).rows()
     return tuple(TaskContainer(machine.name, each["ID"], each["Service"], each["Task"]) for each in found)
 
 
@@ -251,7 +251,7 @@ def unwanted(cluster: Cluster, through: Machine) -> tuple[TaskContainer, ...]:
 
     Raises ConditionNotMet where a machine or the manager cannot tell for 90 s (scaled).
     """
-    what = said("every machine says what it runs")
+    what = said("every node lists its containers")
     return cluster.wait(what, partial(what_runs, cluster, through), seconds=PLACED_SECONDS).unwanted
 
 

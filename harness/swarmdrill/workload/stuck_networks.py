@@ -124,7 +124,7 @@ def rejecting(cluster: Cluster, through: Machine, names: Sequence[str], error: s
 
 def _lists_tasks(through: Machine, names: Sequence[str]) -> Answer[Sequence[Mapping[str, str]]]:
     """The manager has a leader, and lists the tasks of these services."""
-    why = said("read why the tasks do not run")
+    why = said("read the task errors")
     try:
         return Done(rows(through.engine, "service", "ps", "--no-trunc", *names, why=why))
     except EngineRefused as problem:
@@ -136,7 +136,7 @@ def task_errors(through: Machine, name: str) -> Mapping[str, str]:
 
     Raises EngineError where the manager does not answer.
     """
-    tasks = rows(through.engine, "service", "ps", "--no-trunc", name, why=said("read why the tasks do not run"))
+    tasks = rows(through.engine, "service", "ps", "--no-trunc", name, why=said("read the task errors"))
     well = {task["Node"] for task in running(tasks)}
     failed = [task for task in tasks if task["Error"] and task["Node"] not in well]
     # The newest of a machine is listed first.

@@ -146,7 +146,7 @@ def test_a_load_generator_that_stopped(product: Product) -> None:
     drill = drill_with(product, prepare=prepare, carry=[PLANTED.name])
     found = upgraded(product, drill, "--order=together", "--max-failed=0")
     assert (found["verdict"], found["causes"]) == ("unknown", [])
-    assert found["reasons"] == ["the lab broke: client has stopped asking for pages"]
+    assert found["reasons"] == ["the lab broke: client has stopped sending HTTP probes"]
 
 
 def test_a_restore_that_restores_nothing_is_no_way_back(product: Product) -> None:

@@ -101,7 +101,7 @@ class World:
             if starved or self.dead.get(name) is Death.HANGS:
                 self._time.sleep(timeout * PACE)
                 raise CommandTimeout(
-                    said("{name}: no end after {seconds:.0f} s: {line}", name=name, seconds=timeout, line=line)
+                    said("{name}: timed out after {seconds:.0f} s: {line}", name=name, seconds=timeout, line=line)
                 )
             try:
                 yield self.daemons[name]

@@ -133,7 +133,7 @@ def test_a_status_like_that_of_a_time_out_is_none(machine: Remote) -> None:
 def test_a_command_that_is_out_of_time_is_ended(machine: Remote, command: str) -> None:
     """With all that it started."""
     marker = f"OUT_OF_TIME={uuid.uuid4()}"
-    with pytest.raises(CommandTimeout, match="no end after 0 s"):
+    with pytest.raises(CommandTimeout, match="timed out after 0 s"):
         machine.run(f"export {marker}; {command}", timeout=0.3)
     assert running(marker) == []
 

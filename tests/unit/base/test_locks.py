@@ -93,7 +93,10 @@ def test_a_turn_is_waited_for_and_comes_when_the_holder_dies(tmp_path: Path) -> 
     ) as holder:
         assert holder.stdout is not None
         assert holder.stdout.readline() == "held\n"
-        with pytest.raises(LabBroken, match="another process is at it"), locks.turn(tmp_path, said("x"), timeout=0.2):
+        with (
+            pytest.raises(LabBroken, match="another process is removing it"),
+            locks.turn(tmp_path, said("x"), timeout=0.2),
+        ):
             pytest.fail("two processes have their turn")
         holder.kill()
         holder.wait()

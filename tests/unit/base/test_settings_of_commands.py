@@ -59,7 +59,7 @@ class TestCommands:
             (["--managers=0"], {}, "--managers '0': a lab has 1, 3, 5 or 7 managers"),
             (["-n2"], {"SWARMDRILL_KEEP": "x"}, "SWARMDRILL_KEEP 'x': choose one of never, failed, always"),
             (["--reuse", "-n2"], {}, "--reuse uses a single lab, so it cannot be used with -n"),
-            (["--engine=1.2.3"], {}, "Docker Engine '1.2.3' is in no catalogue; choose one of 20.10.5,"),
+            (["--engine=1.2.3"], {}, "Docker Engine '1.2.3' is not in the catalogue; choose one of 20.10.5,"),
         ],
     )
     def test_pytest_refuses_with_status_4_and_one_line(

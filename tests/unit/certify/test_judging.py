@@ -72,7 +72,7 @@ def test_a_command_runs_every_two_seconds_and_its_container_is_looked_for_more_o
 def test_an_old_answer_to_a_command_says_nothing_of_now() -> None:
     pulse = Pulse(cluster(), machine("client"), [], lambda _: (), Path())
     pulse.commands["web: true"] = [Sample(time.time() - 3600, "")]
-    with pytest.raises(LabBroken, match="web: true can no longer be asked"):
+    with pytest.raises(LabBroken, match="web: true can no longer be probed"):
         pulse.fresh()
 
 

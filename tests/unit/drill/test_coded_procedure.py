@@ -91,7 +91,7 @@ def test_what_it_raises_is_a_step_that_failed(
     assert {run.machine: run.result.output for run in runs} == where
     assert not any(run.done for run in runs)
     (restore,) = found.restore(cast())
-    assert restore.result.output == "there is no backup: none ended well"
+    assert restore.result.output == "no backup succeeded"
 
 
 @pytest.mark.parametrize(
@@ -109,9 +109,9 @@ def test_a_lab_that_breaks_is_no_step(with_deed: Callable[..., Any], problem: Ex
 
 
 def test_a_command_that_takes_too_long_is_late_and_no_broken_lab(with_deed: Callable[..., Any]) -> None:
-    found, _, _ = with_deed(raising(CommandTimeout(said("no end after 60 s"))))
+    found, _, _ = with_deed(raising(CommandTimeout(said("timed out after 60 s"))))
     (run,) = found.backup(cast())
-    assert (run.result.status, str(run.result.problem)) == (None, "no end after 60 s")
+    assert (run.result.status, str(run.result.problem)) == (None, "timed out after 60 s")
 
 
 def test_on_new_machines_it_finds_the_backup_by_their_names(with_deed: Callable[..., Any]) -> None:
@@ -162,5 +162,5 @@ def test_a_class_that_exits_well_has_not(with_deed: Callable[..., Any]) -> None:
 
 def test_a_full_disk_of_this_host_is_not_the_class_s_doing(with_deed: Callable[..., Any]) -> None:
     found, _, _ = with_deed(raising(OSError(errno.ENOSPC, "No space left on device")))
-    with pytest.raises(LabBroken, match="this host refused"):
+    with pytest.raises(LabBroken, match="operating system error"):
         found.backup(cast())

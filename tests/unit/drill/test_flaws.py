@@ -88,7 +88,7 @@ def step(status: int | None, *, allowed: bool = False) -> StepRun:
         "backup",
         "manager1",
         Step(run="./backup.sh\ntrue", allow_failure=allowed),
-        LineEnd(status, said("no end after 5 s") if status is None else UNSAID, "one\ntwo\n"),
+        LineEnd(status, said("timed out after 5 s") if status is None else UNSAID, "one\ntwo\n"),
         BEGAN,
         ENDED,
     )
@@ -97,7 +97,7 @@ def step(status: int | None, *, allowed: bool = False) -> StepRun:
 def test_steps_that_end_badly_are_named() -> None:
     failed, late = flaws.of_steps([step(0), step(3), step(None)])
     assert (failed.cause, str(failed.text)) == (Cause.STEP_FAILED, "backup: `./backup.sh`: exit status 3: two")
-    assert (late.cause, str(late.text)) == (Cause.STEP_TIMED_OUT, "backup: `./backup.sh`: no end after 5 s")
+    assert (late.cause, str(late.text)) == (Cause.STEP_TIMED_OUT, "backup: `./backup.sh`: timed out after 5 s")
     (allowed,) = flaws.of_steps([step(3, allowed=True)])
     assert (failed.severity, allowed.severity) == (Severity.LOSS, Severity.WARNING)
 

@@ -151,10 +151,10 @@ class TestCompose:
     @pytest.mark.parametrize(
         ("text", "said"),
         [
-            ("a: 1", "a compose file has services"),
-            ("services: {web: nginx}", "service web is no mapping"),
-            ("services: {web: {image: x}}\nsecrets: {a: {file: gone}}", "which is not there"),
-            ("services: {web: {image: x}}\nsecrets: [a]", "are not as they should be"),
+            ("a: 1", "a Compose file must define services"),
+            ("services: {web: nginx}", "service web is not a mapping"),
+            ("services: {web: {image: x}}\nsecrets: {a: {file: gone}}", "which does not exist"),
+            ("services: {web: {image: x}}\nsecrets: [a]", "are invalid"),
         ],
     )
     def test_one_that_cannot_be_deployed_is_refused_before_anything_boots(

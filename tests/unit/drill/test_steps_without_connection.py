@@ -46,11 +46,11 @@ class Cut:
         (("running activating laid started", "running inactive laid started 0"), 0, ""),
         (("running failed laid started",), 1, "its shell was killed"),
         ((None, None, "running failed laid started"), 1, "its shell was killed"),
-        ((None, "running activating laid started"), None, "no end after 20 s"),
+        ((None, "running activating laid started"), None, "timed out after 20 s"),
         ((None, "stopping failed laid started", None, "starting inactive", "running inactive"), 1, REBOOTED),
         (("stopping failed laid started", None, "running inactive"), 1, REBOOTED),
         (("stopping inactive laid started 0", None, "running inactive 0"), 0, ""),
-        (("stopping inactive laid started 0", None, "starting inactive"), None, "no end after 20 s"),
+        (("stopping inactive laid started 0", None, "starting inactive"), None, "timed out after 20 s"),
     ],
     ids=[
         *("never cut", "good", "failed", "systemd says nothing yet", "systemctl is early", "killed at once"),

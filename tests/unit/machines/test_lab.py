@@ -185,12 +185,12 @@ class TestPlan:
         planned.plan_file.write_text(json.dumps(stored), encoding="utf-8")
         with pytest.raises(UsageProblem) as refused:
             planned.plan()
-        assert str(refused.value).startswith(f"{planned.plan_file} is no plan of a lab: {said}")
+        assert str(refused.value).startswith(f"{planned.plan_file} is not a valid lab plan: {said}")
         assert "\n" not in str(refused.value)
 
     def test_one_that_was_cut_off_is_refused(self, planned: Lab) -> None:
         planned.plan_file.write_bytes(planned.plan_file.read_bytes()[:100])
-        with pytest.raises(UsageProblem, match=r"lab\.json is no plan of a lab: Invalid JSON"):
+        with pytest.raises(UsageProblem, match=r"lab\.json is not a valid lab plan: Invalid JSON"):
             planned.plan()
 
     def test_a_plan_that_fits_is_kept(self, planned: Lab, settings: Settings) -> None:
@@ -213,7 +213,7 @@ class TestPlan:
             make_plan(planned, Settings(**{**vars(settings), **other}))
         assert str(refused.value) == (
             "lab 'run-1' is docker, engine 26.1.5, 3 managers, 1 workers, "
-            f"asked for is {shape}: run `swarmdrill down` first"
+            f"but the request is for {shape}: run `swarmdrill down` first"
         )
         assert planned.plan_file.read_bytes() == before
 

@@ -82,7 +82,7 @@ class TestLabels:
 
     @pytest.mark.parametrize("lab_id", ["xyz", "data-12345678", "data"])
     def test_any_directory(self, data: Path, lab_id: str) -> None:
-        assert ownership.doubt(lab_id, str(data)) == f"{data.parent} is no directory of labs"
+        assert ownership.doubt(lab_id, str(data)) == f"{data.parent} is not a labs directory"
 
     @pytest.mark.parametrize(
         "spelled",
@@ -90,7 +90,7 @@ class TestLabels:
     )
     def test_a_path_that_is_not_plain(self, lab: Lab, spelled: str) -> None:
         path = spelled.format(labs=lab.directory.parent)
-        assert ownership.doubt(lab.id, path) == "that is no absolute path in its plain form"
+        assert ownership.doubt(lab.id, path) == "that is not a normalised absolute path"
 
     @pytest.mark.parametrize("character", ["\n", "\0", "\x1b"])
     def test_a_path_that_a_terminal_would_not_show(self, lab: Lab, character: str) -> None:

@@ -61,7 +61,7 @@ def test_what_it_can_is_for_itself_to_say(tmp_path: Path, monkeypatch: pytest.Mo
 
 def test_one_that_is_not_there_is_refused_with_those_that_are(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     add(tmp_path, monkeypatch, "paper = theirs:Paper")
-    with pytest.raises(UsageProblem, match="'stone'; there are docker, libvirt, virtualbox, paper"):
+    with pytest.raises(UsageProblem, match="'stone'; available: docker, libvirt, virtualbox, paper"):
         registry.named("stone", host())
     with pytest.raises(
         UsageProblem, match="--provider 'stone': choose one of docker, libvirt, virtualbox, paper"
@@ -96,7 +96,7 @@ def test_two_packages_with_one_name_are_named(tmp_path: Path, monkeypatch: pytes
     [
         ("theirs:Gone", "paper cannot be loaded from theirs:Gone: "),
         ("gone:Paper", "paper cannot be loaded from gone:Paper: No module named 'gone'"),
-        ("theirs:Blank", "paper is no provider: it has no name, definition, host, service, "),
+        ("theirs:Blank", "paper is not a provider: it has no name, definition, host, service, "),
     ],
 )
 def test_one_that_is_broken_is_said_in_one_line_and_the_doctor_goes_on(

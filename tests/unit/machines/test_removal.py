@@ -77,7 +77,7 @@ class TestReap:
 
     def test_a_removal_that_does_not_end_is_the_hosts_fault(self, provider: PretendedProvider, here: Path) -> None:
         lab = made(provider, here, "run-1-c0ffee")
-        with lab.lock(Purpose.REMOVAL), pytest.raises(LabBroken, match="another process is at it"):
+        with lab.lock(Purpose.REMOVAL), pytest.raises(LabBroken, match="another process is removing it"):
             removal.reap(host())
 
     def test_a_lab_in_use_is_waited_for_by_nobody(self, provider: PretendedProvider, here: Path) -> None:
@@ -160,8 +160,8 @@ class TestReap:
         assert (tmp_path / "data" / "thesis.txt").exists()
         assert [thing.what for thing in provider.things] == ["volume xyz", "network xyz", "container c"]
         assert first.describe() == (
-            f"left alone: volume xyz, network xyz of lab 'xyz' in '{tmp_path}/data': {tmp_path} is no directory "
-            "of labs. If nobody needs them: swarmdrill clean --lab=xyz removes them, and no directory."
+            f"left alone: volume xyz, network xyz of lab 'xyz' in '{tmp_path}/data': {tmp_path} is not a labs "
+            "directory. If nobody needs them: swarmdrill clean --lab=xyz removes them, and no directory."
         )
         assert second.things == ("container c",)
         assert not (tmp_path / "data.lock").exists(), "to look is to leave nothing"
@@ -193,7 +193,7 @@ class TestReap:
         monkeypatch.setattr(registry, "of_lab", lambda _: silent)
         (told,) = removal.reap(host())
         reason = "unix:///gone.sock does not answer, and its machines may still be there"
-        assert told.describe().endswith(f": {reason}. It goes when that is there again.")
+        assert told.describe().endswith(f": {reason}. It will be removed once that service is back.")
         with pytest.raises(LabBroken, match=reason):
             removal.remove(lab)
         assert lab.plan_file.exists()
@@ -210,7 +210,7 @@ class TestRemove:
         lab.plan_file.write_text('{"id": "xyz"}')
         lab.mark()
         monkeypatch.setattr(removal, "end_processes", lambda mark: pytest.fail("processes of somebody were ended"))
-        with pytest.raises(LabBroken, match=r"nothing of lab 'run-1-c0ffee-.*' is removed: .* is the plan of 'xyz'"):
+        with pytest.raises(LabBroken, match=r"lab 'run-1-c0ffee-.*' was not removed: .* is the plan of 'xyz'"):
             removal.remove(lab)
         assert len(provider.things) == 1
         assert lab.directory.exists()

@@ -44,7 +44,7 @@ class TestPaths:
             assert choose(run).before != choose(run).after
 
     def test_an_engine_that_is_in_no_catalogue_is_refused(self) -> None:
-        with pytest.raises(UsageProblem, match=r"'19\.3' is in no catalogue"):
+        with pytest.raises(UsageProblem, match=r"'19\.3' is not in the catalogue"):
             upgrade.to_newest("19.3")
 
 

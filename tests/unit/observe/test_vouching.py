@@ -36,10 +36,10 @@ def test_a_lab_that_is_well_vouches_for_itself(there: tuple[World, Cluster]) -> 
         (Death.UNREACHABLE, "manager2 cannot be reached by ssh"),
         (Death.KILLED, "manager2's engine was killed or stopped unexpectedly"),
         (Death.FULL_DISK, "manager2 has 0 MB left on its disk"),
-        (Death.HANGS, "manager2: no end after 10 s"),
+        (Death.HANGS, "manager2: timed out after 10 s"),
         (Death.NO_IMAGE, "manager2 has lost the image nginx:latest"),
         (Death.CUT_OFF, "manager1 cannot reach 10.213.0.12; manager2 cannot reach 10.213.0.11, 10.213.0.13"),
-        (Death.STARVED, "manager2: no end after 10 s"),
+        (Death.STARVED, "manager2: timed out after 10 s"),
     ],
 )
 def test_each_death_is_a_doubt(there: tuple[World, Cluster], way: Death, words: str) -> None:

@@ -37,12 +37,15 @@ def pytest_of_its_own(directory: Path, *arguments: str) -> subprocess.CompletedP
         ('@scenario(id="a", title="A", shape=Shape(managers=9))', "9 managers: a lab has 1 to 7"),
         ('@scenario(id="a", title="A", shape=Shape(managers=4))', "4 managers tolerate no more failures than 3"),
         ('@scenario(id="a", title="A", shape=Shape(managers="3"))', "managers='3': expected a number, without quotes"),
-        ('@scenario(id="a", title="A", shape=Shape(engine="99.9"))', "Docker Engine '99.9' is in no catalogue"),
+        ('@scenario(id="a", title="A", shape=Shape(engine="99.9"))', "Docker Engine '99.9' is not in the catalogue"),
         ('@scenario(id=1, title="A")', "id=1: expected type str"),
         ('@scenario(id="a", title="A", claims=None)', "claims=None: expected type Iterable"),
         ('@scenario(id="a", title="A", shape={"managers": 5})', "shape={'managers': 5}: expected type Shape"),
         ('@scenario(id="a", title="A", shape=Shape(engine=28.5))', "engine=28.5: expected type str"),
-        ('@scenario(id="a", title="A", shape=Shape(engine_after="9.9"))', "Docker Engine '9.9' is in no catalogue"),
+        (
+            '@scenario(id="a", title="A", shape=Shape(engine_after="9.9"))',
+            "Docker Engine '9.9' is not in the catalogue",
+        ),
         ('@scenario(id="a", title="A", shape=Shape(managers=True))', "managers=True: expected type int"),
         (
             '@scenario(id="a", title="A", shape=Shape(even_managers="no"))',

@@ -62,7 +62,7 @@ class TestShape:
 
     def test_an_engine_that_is_in_no_catalogue_is_refused(self) -> None:
         scenario = Scenario(shape=Shape(engine=lambda run: upgrade.to_newest(run).before))
-        with pytest.raises(UsageProblem, match=r"'0\.1' is in no catalogue"):
+        with pytest.raises(UsageProblem, match=r"'0\.1' is not in the catalogue"):
             items.settings_for(cast(pytest.Item, scenario), replace(SETTINGS, engine="0.1"))
 
 

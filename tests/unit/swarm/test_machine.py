@@ -25,7 +25,7 @@ class SlowRemote:
         """What systemd says, status 0 also where it gave up, and then pgrep."""
         waited = min(self._seconds, docker_unit.stop_seconds())
         if waited > timeout:
-            raise CommandTimeout(f"manager1: no end after {timeout:.0f} s: {command}")
+            raise CommandTimeout(f"manager1: timed out after {timeout:.0f} s: {command}")
         runs_on = self._seconds > docker_unit.stop_seconds() and "pgrep -x dockerd" in command
         return Completed(int(runs_on), "395\n" if runs_on else "", "", waited)
 

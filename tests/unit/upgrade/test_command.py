@@ -25,7 +25,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
     ("words", "problem"),
     [
         ("--to=28.5.2", "specify --from=VERSION and --to=VERSION"),
-        ("--from=26.1.5 --to=99.1", "'99.1' is in no catalogue"),
+        ("--from=26.1.5 --to=99.1", "'99.1' is not in the catalogue"),
         ("--from=26.1.5 --to=26.1.5", "the versions must be different"),
         ("--from=26.1.5 --to=28.5.2 --order=backwards", "--order backwards: choose followers-first"),
         ("--from=26.1.5 --to=28.5.2 --stack=a.yaml --drill=b.yaml", "use --drill or --stack, not both"),
@@ -33,7 +33,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from=26.1.5 --to=28.5.2 --max-outage=soon", "--max-outage 'soon': expected a duration such as 5s or 1m"),
         ("--from=26.1.5 --to=28.5.2 --max-outage=", "--max-outage ''"),
         ("--from=26.1.5 --to=28.5.2 --engine=20.10.24", "specify --from=VERSION and --to=VERSION"),
-        ("--from=26.1.5 --to={here}/docker.tgz", "is neither a directory nor a whole tar archive"),
+        ("--from=26.1.5 --to={here}/docker.tgz", "is neither a directory nor a complete tar archive"),
         ("--from=26.1.5 --to=28.5.2 --moves=follower3", "--moves 'follower3': a move is"),
         ("--from=26.1.5 --to=28.5.2 --moves=leader --order=random", "use --order or --moves, not both"),
         ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: 1 or more, with --order=random"),

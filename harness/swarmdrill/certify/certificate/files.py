@@ -91,13 +91,13 @@ def earlier(
         except signature.NotAuthentic as why:
             refused.append(said("{file}: {why}", file=path, why=first_line_of(why)))
         except ValidationError as wrong:
-            refused.append(said("{file} is no certificate: {problem}", file=path, problem=problem(wrong)))
+            refused.append(said("{file} is not a certificate: {problem}", file=path, problem=problem(wrong)))
         else:
             digests.add(statement.digests.get(NAME, ""))
             if beside not in (None, statement.digests.get(NAME)):
                 refused.append(said("{file} is not what was signed", file=plain))
     unsigned = [path for path in _kept(directory) if not path.with_suffix(SIGNED).exists()]
-    refused += [said("{file} has no signature beside it", file=path) for path in unsigned]
+    refused += [said("{file} has no signature file", file=path) for path in unsigned]
     # By what was signed: anybody can rename a file.
     found.sort(key=lambda each: each.issued)
     return found, [*refused, *chain.gaps(found, digests)], others

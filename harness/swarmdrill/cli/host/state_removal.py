@@ -156,7 +156,7 @@ def _used(directory: Path) -> Message | None:
         return said("its process {process} is still running", process=running)
     if directory.name == "building":
         try:
-            with locks.turn(directory, said("nobody else builds an image or a box"), timeout=0):
+            with locks.turn(directory, said("other image and box builds finish"), timeout=0):
                 return None
         except LabBroken:
             return said("something is being built")

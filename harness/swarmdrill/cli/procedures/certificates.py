@@ -82,7 +82,7 @@ def _report_ages(last_good: Mapping[str, Certificate | None], limit: timedelta) 
         when = (
             said("the last good drill was {days} days ago", days=files.age(good).days)
             if good
-            else said("no drill was ever good")
+            else said("no drill has ever passed")
         )
         print(f"✗ {name}: {localized(when)}")
     return all_recent

@@ -205,7 +205,7 @@ def _chosen(arguments: argparse.Namespace, drill: ReadDrill) -> list[Disaster]:
     """The disasters that are drilled: all of the drill's, or those that were named."""
     known = {each.value: each for each in drill.drill.disasters}
     if unknown := [each for each in arguments.disaster if each not in known]:
-        what = said("--disaster {name}: the drill has none of that name", name=unknown[0])
+        what = said("--disaster {name}: the drill does not list that disaster", name=unknown[0])
         raise drill.file.problem(("disasters",), what)
     return [known[name] for name in dict.fromkeys(arguments.disaster)] or list(drill.drill.disasters)
 

@@ -30,8 +30,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
     public = signature.make_key(private)
     print(
         localized(
-            said("{private}: signs; keep it to yourself, and give it to `swarmdrill certify --key`", private=private)
+            said("{private}: private key; keep it secret and pass it to `swarmdrill certify --key`", private=private)
         )
     )
-    print(localized(said("{public}: verifies; give it to whoever reads your certificates", public=public)))
+    print(localized(said("{public}: public key; share it with anyone who verifies your certificates", public=public)))
     print(localized(said("key id {key_id}", key_id=signature.key_id(signature.read_public_key(public)))))

@@ -51,4 +51,4 @@ def require_whole(settings: Settings) -> None:
     """Raise UsageProblem where only a part is asked for: a certificate or a decision would be of less than it says."""
     for option, value in (("shard", settings.shard), ("profile", settings.profile)):
         if value is not None:
-            raise UsageProblem(said("{origin} is not for this command", origin=settings.origin[option]))
+            raise UsageProblem(said("{origin} does not apply to this command", origin=settings.origin[option]))

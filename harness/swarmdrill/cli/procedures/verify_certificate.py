@@ -51,7 +51,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     found = statement.certificate
     print(localized(said("✓ {envelope}: signed with key {key_id}", envelope=envelope, key_id=statement.key_id[:16])))
     if beside:
-        print(localized(said("  beside it, as they were signed: {beside:,}", beside=beside)))
+        print(localized(said("  these files match the signature: {beside:,}", beside=beside)))
     print(
         localized(
             said(

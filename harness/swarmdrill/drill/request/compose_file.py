@@ -148,10 +148,10 @@ def read_services(path: Path) -> YamlFile:
     """Read a Compose file without interpreting it. Raises UsageProblem if it is not YAML or has no services."""
     file = read_yaml(path)
     if not isinstance(file.data, dict) or not isinstance(file.data.get("services"), dict) or not file.data["services"]:
-        raise file.problem(("services",), said("a compose file has services"))
+        raise file.problem(("services",), said("a Compose file must define services"))
     for name, service in file.data["services"].items():
         if not isinstance(service, dict):
-            raise file.problem(("services", name), said("service {name} is no mapping", name=name))
+            raise file.problem(("services", name), said("service {name} is not a mapping", name=name))
         if not isinstance(service.get("ports") or [], list):
             problem = said("{field}: expected a list, such as [a, b] or []", field="ports")
             raise file.problem(("services", name, "ports"), problem)
@@ -165,7 +165,7 @@ def read_compose(path: Path, variables: Mapping[str, str]) -> ComposeFile:
     try:
         missing = next((each for each in found.named_files() if not each.is_file()), None)
     except (AttributeError, KeyError, TypeError):
-        raise file.problem((), said("its configs, secrets or env_file are not as they should be")) from None
+        raise file.problem((), said("its configs, secrets or env_file are invalid")) from None
     if missing:
-        raise UsageProblem(said("{file} names {missing}, which is not there", file=path, missing=missing))
+        raise UsageProblem(said("{file} refers to {missing}, which does not exist", file=path, missing=missing))
     return found

@@ -61,7 +61,7 @@ def run_script(machine: Machine, name: str, timeout: float) -> tuple[int | None,
     try:
         status, problem = _run_to_its_end(machine, unit, name, timeout)
     except (CommandTimeout, ConditionNotMet):
-        problem = said("no end after {seconds:g} s", seconds=timeout)
+        problem = said("timed out after {seconds:g} s", seconds=timeout)
         machine.run(f"systemctl kill --kill-who=all --signal=KILL {unit}; systemctl stop {unit}", check=False)
     try:
         return status, problem, machine.shell.quietly(f"tail --bytes={SHOWN_BYTES} {_SCRATCH}/{name}.output || true")
@@ -81,7 +81,7 @@ def _run_to_its_end(machine: Machine, unit: str, name: str, timeout: float) -> t
         lost = None
     except MachineUnreachable as gone:
         lost = gone
-    what, ended = said("a step ends whose connection was cut"), partial(_step_ended, machine, unit, name)
+    what, ended = said("the disconnected step finishes"), partial(_step_ended, machine, unit, name)
     last = wait_until(what, ended, timeout=timeout, clock=machine.shell.clock)
     if "laid" in last and "started" not in last:
         raise lost or LabBroken(said("systemd did not start {unit}", unit=unit))
@@ -106,7 +106,7 @@ def _step_ended(machine: Machine, unit: str, name: str) -> Answer[list[str]]:
         return NotYet(first_line_of(gone))
     # While systemd does not answer, the unit has no state.
     has_ended = bool({"inactive", "failed"} & set(seen)) and not _UNDER_WAY & set(seen)
-    return Done(seen) if has_ended else NotYet(said("it runs on"))
+    return Done(seen) if has_ended else NotYet(said("it is still running"))
 
 
 def _end(seen: Sequence[str]) -> tuple[int, Message]:

@@ -93,13 +93,13 @@ class Cast:
 
 def leading(cluster: Cluster) -> Machine:
     """The machine that leads, once a manager names one. Raises ConditionNotMet where none does for 30 s (scaled)."""
-    return cluster.wait(said("somebody leads"), partial(_somebody_leads, cluster), seconds=LED_SECONDS)
+    return cluster.wait(said("a leader is elected"), partial(_somebody_leads, cluster), seconds=LED_SECONDS)
 
 
 def _somebody_leads(cluster: Cluster) -> Answer[Machine]:
     """A manager names a leader; the value is its machine."""
     name = leader_of(cluster)
-    return Done(cluster.machine(name)) if name else NotYet(said("no manager names a leader"))
+    return Done(cluster.machine(name)) if name else NotYet(said("no manager reports a leader"))
 
 
 def leader_of(cluster: Cluster) -> str:
@@ -110,7 +110,7 @@ def leader_of(cluster: Cluster) -> str:
 
     def named(machine: Machine) -> str:
         try:
-            nodes = machine.engine.listed(NODES, why=said("see who leads"), timeout=ANSWER_SECONDS).rows()
+            nodes = machine.engine.listed(NODES, why=said("find the leader"), timeout=ANSWER_SECONDS).rows()
         except EngineError:
             return ""
         return next((node["Hostname"] for node in nodes if node["ManagerStatus"] == "Leader"), "")
@@ -120,7 +120,7 @@ def leader_of(cluster: Cluster) -> str:
 
 def views(cluster: Cluster) -> tuple[View, ...]:
     """What every manager says of the swarm now, at the harness's own socket."""
-    why = said("see who leads")
+    why = said("find the leader")
     return tuple(cluster.on_each(lambda machine: view_of(machine.engine, why=why), cluster.managers).values())
 
 
@@ -135,7 +135,7 @@ def members(cluster: Cluster) -> Sequence[NodeView]:
 def _nodes_listed(cluster: Cluster) -> Answer[Sequence[NodeView]]:
     """A manager names a leader; the value is the nodes that it lists."""
     seen = next((view for view in views(cluster) if view.leader), None)
-    return Done(seen.nodes) if seen else NotYet(said("no manager names a leader"))
+    return Done(seen.nodes) if seen else NotYet(said("no manager reports a leader"))
 
 
 def through(cluster: Cluster) -> Machine:

@@ -63,7 +63,7 @@ def strike(disaster: Disaster, scene: Scene) -> Cast:
         try:
             return _DISASTERS[disaster](scene)
         except ConditionNotMet as problem:
-            raise LabBroken(said("the disaster did not come about: {why}", why=first_line_of(problem))) from problem
+            raise LabBroken(said("the disaster could not be simulated: {why}", why=first_line_of(problem))) from problem
 
 
 def _stack_removed(scene: Scene) -> Cast:
@@ -112,7 +112,7 @@ def _bad_update(scene: Scene) -> Cast:
         words = ("--detach", "--no-resolve-image", f"--image={NO_SUCH_IMAGE}", *(() if is_job else at_once), name)
         engine.docker("service", "update", *words, why=why).or_raise()
     down = partial(_services_down, scene, names)
-    scene.running.wait(said("no service runs its image any more"), down, seconds=GONE_SECONDS)
+    scene.running.wait(said("no service runs its original image"), down, seconds=GONE_SECONDS)
     return scene.cast
 
 
@@ -153,7 +153,7 @@ def _lost(victims: Callable[[Cast], Sequence[Machine]], *, renamed: bool = False
     def happen(scene: Scene) -> Cast:
         lost = victims(scene.cast)
         if not lost:
-            raise UsageProblem(said("there is no manager that can be lost so"))
+            raise UsageProblem(said("no manager is eligible for this disaster"))
         first = len(scene.cast.cluster.managers) + 1
         successors = {
             machine.name: f"manager{first + number}" if renamed else machine.name for number, machine in enumerate(lost)

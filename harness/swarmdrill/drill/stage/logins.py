@@ -17,7 +17,7 @@ def require_passwords(drill: ReadDrill, environment: Mapping[str, str]) -> None:
     """Raise UsageProblem where the user's environment lacks the password of a login."""
     for number, login in enumerate(drill.drill.logins):
         if not environment.get(login.password_env):
-            what = said("the environment has no {name}, which should be the password", name=login.password_env)
+            what = said("the password variable {name} is not set", name=login.password_env)
             raise drill.file.problem(("logins", number, "password_env"), what)
 
 
@@ -32,10 +32,10 @@ def log_in(drill: ReadDrill, cast: Cast, environment: Mapping[str, str]) -> None
         # An isolated lab gets its images from the host, and needs no outside credentials.
         if drill.drill.lab.is_isolated and not is_in_lab(login.registry):
             continue
-        with trace.phase("log in at {registry}", registry=login.registry):
+        with trace.phase("log in to {registry}", registry=login.registry):
             line = shlex.join(["docker", "login", f"--username={login.username}", "--password-stdin", login.registry])
             ended = run_line(cast.client, line, told, timeout=LOGIN_SECONDS, stdin=environment[login.password_env])
             if ended.status != 0:
                 why = ended.problem or ended.output.strip()
-                what = said("the login at {registry} fails: {why}", registry=login.registry, why=why)
+                what = said("login to {registry} failed: {why}", registry=login.registry, why=why)
                 raise drill.file.problem(("logins", number), what)

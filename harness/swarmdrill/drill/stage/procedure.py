@@ -62,7 +62,7 @@ class CodedProcedure:
     def restore(self, cast: Cast) -> tuple[StepRun, ...]:
         def bring_back() -> None:
             if not self._made:
-                raise ConditionNotMet(said("there is no backup: none ended well"))
+                raise ConditionNotMet(said("no backup succeeded"))
             last = self._made[-1]
             self._procedure.restore(cast.cluster, _for_successors(last, cast) if isinstance(last, Backup) else last)
 
@@ -98,7 +98,7 @@ def _failures(problem: BaseException) -> Mapping[str, LineEnd]:
     """How it ended, by machine; by no name where it was on none. Raises the problem where it is the lab's."""
     causes = problem.causes if isinstance(problem, MachineErrors) else {"": problem}
     if short := [each for each in causes.values() if isinstance(each, OSError) and each.errno in _OF_THE_HOST]:
-        raise LabBroken(said("this host refused: {problem}", problem=short[0])) from problem
+        raise LabBroken(said("operating system error: {problem}", problem=short[0])) from problem
     if any(isinstance(each, (LabBroken, HarnessError)) and not isinstance(each, _HIS) for each in causes.values()):
         raise problem
     return {name: _ended(cause) for name, cause in causes.items()}

@@ -64,9 +64,7 @@ class StepRunner:
             if only is not None and not (machines := [each for each in machines if each in only]):
                 continue
             if not machines:
-                self.note(
-                    said("nobody runs `{line}`: no machine is left for `on: {part}`", line=step.run, part=step.on)
-                )
+                self.note(said("`{line}` was not run: no node matches `on: {part}`", line=step.run, part=step.on))
                 continue
             with trace.phase("{machines:,}: {line}", machines=machines, line=_first_line(step.run)):
                 ended = self._on(phase, step, machines, cast)
@@ -101,7 +99,11 @@ class StepRunner:
             cast.cluster.wait_ready(READY_SECONDS)
         except ConditionNotMet as problem:
             self.note(
-                said("{machine} goes on before all are ready: {why}", machine=following, why=first_line_of(problem))
+                said(
+                    "continuing with {machine} although not all nodes are ready: {why}",
+                    machine=following,
+                    why=first_line_of(problem),
+                )
             )
 
     def _one(self, phase: str, step: Step, cast: Cast, leader: str, machine: Machine) -> StepRun:

@@ -50,4 +50,4 @@ class DrawnCanaries:
         for name, found in cluster.on_each(kinds, cluster.machines).items():
             for kind in found:
                 what = f"{kind}/{CANARY.source}"
-                yield name, said("the task on {machine} reads something else from {what}", machine=name, what=what)
+                yield name, said("the task on {machine} reads different contents from {what}", machine=name, what=what)

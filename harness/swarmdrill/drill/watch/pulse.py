@@ -146,10 +146,10 @@ class Pulse:
         self.mark_file.write_text("a mark of the drill\n", encoding="utf-8")
         self.ask_pages()
         commands = [probe for probe in self.probes if probe.exec]
-        self._meanwhile(said("all the while: ask whether the swarm can be managed"), self._manage)
-        self._meanwhile(said("all the while: make changes whose times are known"), self._make_marks)
+        self._meanwhile(said("in the background: check that the swarm can be managed"), self._manage)
+        self._meanwhile(said("in the background: make timestamped writes"), self._make_marks)
         if commands:
-            self._meanwhile(said("all the while: run the probes in containers"), lambda: self._execute(commands))
+            self._meanwhile(said("in the background: run the probes in containers"), lambda: self._execute(commands))
 
     def watch_tasks(self) -> None:
         """From now on, also sample which tasks run on the nodes."""
@@ -161,7 +161,7 @@ class Pulse:
 
     def sample_tasks(self) -> None:
         """Record which of the user's tasks run now, according to each node's own engine."""
-        running, why = set[str](), said("list the containers of tasks here")
+        running, why = set[str](), said("list the node's task containers")
         for machine in self.cluster.machines:
             with suppress(LabBroken, EngineError):
                 listed = machine.engine.listed(CONTAINERS, _TASKS, why=why, timeout=ANSWER_SECONDS).rows()
@@ -236,16 +236,16 @@ class Pulse:
         found = self.samples()
         asked = [found[name][-1].at for name in self._pages if found[name]]
         if self._pages and max([self._asked_since, *asked]) < time.time() - SILENCE_SECONDS:
-            raise LabBroken(said("{machine} has stopped asking for pages", machine=self.client))
+            raise LabBroken(said("{machine} has stopped sending HTTP probes", machine=self.client))
         oldest = time.time() - COMMAND_SILENCE_SECONDS
         if old := [name for name, answers in self.commands.items() if found[name] and answers[-1].at < oldest]:
-            raise LabBroken(said("{probes:,} can no longer be asked", probes=old))
+            raise LabBroken(said("{probes:,} can no longer be probed", probes=old))
         return found
 
     def marked_since(self, moment: float) -> Answer[None]:
         """A mark was made since that moment, in seconds since the epoch."""
         is_made = any(each.asked >= moment for each in self.marks)
-        return Done(None) if is_made else NotYet(said("no manager takes a config"))
+        return Done(None) if is_made else NotYet(said("no manager accepts a new config"))
 
     def forget(self, marks: Collection[str]) -> None:
         """These marks went with a restore, as they had to."""
@@ -298,7 +298,7 @@ class Pulse:
         problem, began, unseen = "no manager is there", time.time(), 0
         for machine in self.cluster.managers:
             asked = time.time()
-            why = said("see whether the swarm can be managed")
+            why = said("check that the swarm can be managed")
             try:
                 nodes = machine.engine.listed(NODES, why=why, timeout=ANSWER_SECONDS).rows()
             except EngineError as error:
@@ -320,7 +320,7 @@ class Pulse:
         name = f"{MARK}{next(self._numbers)}"
         began = time.time()
         words = ("config", "create", f"--label={LABEL}=mark", name, str(self.mark_file))
-        if machine.engine.docker(*words, why=said("a change whose time is known")).done:
+        if machine.engine.docker(*words, why=said("make a timestamped write")).done:
             self.marks.append(KnownChange(name, began, time.time()))
 
     def _execute(self, probes: Sequence[Probe]) -> None:

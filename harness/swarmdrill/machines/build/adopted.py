@@ -109,15 +109,15 @@ def _copy(path: Path, to: Path) -> None:
                         shutil.copyfileobj(content, copy)
                     Path(copy.name).chmod(0o755)
     except (OSError, EOFError, tarfile.TarError):
-        raise UsageProblem(said("{path} is neither a directory nor a whole tar archive", path=path)) from None
+        raise UsageProblem(said("{path} is neither a directory nor a complete tar archive", path=path)) from None
 
 
 def _of_packages(path: Path, debs: list[Path]) -> str:
     """The version of the engine among packages, by their names."""
     versions = [found[1] for each in debs if (found := _ENGINE_PACKAGE.fullmatch(each.name))]
     if len(versions) != 1:
-        text = said("{path} has {number} packages of an engine (docker-ce, docker.io)", path=path, number=len(versions))
-        raise UsageProblem(said("{problem}: it has to be one", problem=text))
+        text = said("{path} has {number} engine packages (docker-ce, docker.io)", path=path, number=len(versions))
+        raise UsageProblem(said("{problem}: expected exactly one", problem=text))
     return str(versions[0])
 
 
@@ -128,7 +128,9 @@ def _of_programs(path: Path, files: Path) -> str:
         ended = programs.run([files / "dockerd", "--version"], timeout=programs.CALL_SECONDS)
         told = ended.stdout if ended.ok else ""
     if not (version := _VERSION.search(told) or _VERSION.search(path.name)):
-        raise UsageProblem(said("dockerd of {path} does not run here: call that docker-VERSION", path=path))
+        raise UsageProblem(
+            said("cannot run the dockerd in {path} to read its version: rename that path to docker-VERSION", path=path)
+        )
     return version[0]
 
 
@@ -138,7 +140,7 @@ def _require_files(path: Path, files: Path) -> None:
     for each in debs:
         with each.open("rb") as package:
             if package.read(len(_AR)) != _AR or "ubuntu" in each.name:
-                raise UsageProblem(said("{file} is no package for Debian", file=path / each.name))
+                raise UsageProblem(said("{file} is not a Debian package", file=path / each.name))
         _require_architecture(path / each.name, each.stem.rpartition("_")[2])
     if debs:
         return

@@ -49,6 +49,6 @@ class Apt:
         own = (f"--option={name}={value}" for name, value in options.items())
         ended = programs.run([program, *own, *words], timeout=APT_SECONDS, cwd=cwd, more={"LC_ALL": "C"})
         if not ended.ok:
-            text = said("the packages of Docker {version} cannot be had", version=self.release.version)
+            text = said("the Docker {version} packages are unavailable", version=self.release.version)
             raise LabBroken(text, ended.stderr.strip())
         return ended.stdout

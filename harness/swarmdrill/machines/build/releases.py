@@ -101,7 +101,9 @@ def release(name: str) -> EngineRelease:
     there = _read(file) if "+" in name and file.is_file() else {**releases(), **own()}
     if name not in there:
         raise UsageProblem(
-            said("Docker Engine '{version}' is in no catalogue; choose one of {known:,}", version=name, known=there)
+            said(
+                "Docker Engine '{version}' is not in the catalogue; choose one of {known:,}", version=name, known=there
+            )
         )
     return there[name]
 
@@ -127,7 +129,7 @@ def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineReleas
     if not isinstance(packages, list) or not all(isinstance(each, str) for each in packages):
         raise wrong('packages is a list of names: ["docker-ce"]')
     if not all(isinstance(entry.get(name, ""), str) for name in ("files", "repository", "base", "origin")):
-        raise wrong("files, repository and base are texts")
+        raise wrong("files, repository and base must be strings")
     if (repository := entry.get("repository", "")) and (
         "signed-by=" not in repository or re.search("trusted=|allow-", repository.partition("]")[0])
     ):
@@ -136,7 +138,7 @@ def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineReleas
     if files is not None and not (list(files.glob("*.deb")) or (files / "dockerd").is_file()):
         raise wrong(f"there are neither .deb files nor a dockerd in {files}")
     if not packages and files is None:
-        raise wrong("there is nothing to install: say packages, or files")
+        raise wrong("there is nothing to install: set packages or files")
     return EngineRelease(
         version=version.partition("+")[0],
         suite=entry["suite"],

@@ -58,7 +58,7 @@ def turn(timeout: float = TURN_SECONDS) -> Iterator[Path]:
     What another build left that was cut off is removed first. `timeout` is in seconds; raises LabBroken when
     another process builds all that time.
     """
-    with locks.turn(building(), said("nobody else builds an image or a box"), timeout=timeout) as descriptor:
+    with locks.turn(building(), said("other image and box builds finish"), timeout=timeout) as descriptor:
         _remove_leftovers()
         scratch = building() / "scratch"
         scratch.mkdir()
@@ -96,7 +96,7 @@ def run(command: Sequence[str]) -> None:
         output = programs.last_errors(builder, within=BUILD_SECONDS)
         if output is None:
             raise LabBroken(
-                said("no end after {seconds} s: {command}", seconds=BUILD_SECONDS, command=shlex.join(command))
+                said("timed out after {seconds} s: {command}", seconds=BUILD_SECONDS, command=shlex.join(command))
             )
     finally:
         builder.kill()

@@ -42,7 +42,7 @@ def remove(host: Host) -> list[Message]:
     ours = [each for each in found if _is_ours(each, host)]
     left = [
         said(
-            "left alone: image {image}: it has the label {label}, and a name that swarmdrill gives no image",
+            "left alone: image {image}: it has the label {label} but not a swarmdrill image name",
             image=str(each),
             label=LABEL,
         )

@@ -63,7 +63,7 @@ def refusal(image: str, host: Host, daemon_json: str) -> str:
     if _WAS_READ in ended.stdout:
         return ""
     if not ended.stdout.strip():
-        raise LabBroken(said("the engine of {image} says nothing of its configuration", image=image), ended.stderr)
+        raise LabBroken(said("the configuration check in {image} produced no output", image=image), ended.stderr)
     return ended.stdout.strip().splitlines()[-1].replace("/tmp/daemon.json", "daemon.json")
 
 

@@ -83,14 +83,14 @@ class Containers:
             ),
             SNAPSHOTS: (False, said("Vagrant's docker provider has none")),
             OWN_CLOCK: (False, said("containers share the host's")),
-            ENGINE_CHANGE: (True, said("a container from another image, with the volume of the one before")),
+            ENGINE_CHANGE: (True, said("the container is recreated from another image and keeps its volume")),
         }.get(need, (False, UNKNOWN))
 
     def _own_disk(self) -> tuple[bool, str]:
         """Known once a container was tried; before that, a device says as much as it can."""
         known = abilities.remembered(self.host)
         if known.own_disk if known else LOOP.exists():
-            return True, said("a file of the host's, which a full machine cannot outgrow")
+            return True, said("a fixed-size file on the host")
         return False, said("a container gets no loop device here, so a full machine would fill the host's disk")
 
     def report(self) -> ProviderReport:
@@ -242,7 +242,7 @@ class Containers:
             for line in self.host.docker(*kind, "--format", row, "--filter", f"label={DIRECTORY_LABEL}").splitlines():
                 called, lab, directory = json.loads(line)
                 inherited = what == "container" and not called.startswith(_begins(lab))
-                doubt = said("it is no machine, and has its labels from an image that was made of one")
+                doubt = said("it is not a lab node; it inherited its labels from an image of one")
                 found.append(Label(lab, directory, f"{what} {called}", doubt if inherited else UNSAID))
         return found
 

@@ -104,7 +104,7 @@ class Libvirt:
         if not found.ok:
             raise UsageProblem(
                 said(
-                    "QEMU will not do: {problem}; run `{setup}`",
+                    "QEMU is unusable: {problem}; run `{setup}`",
                     problem=found.problem,
                     setup=how_to("setup", self.name),
                 )
@@ -123,7 +123,7 @@ class Libvirt:
         """The version of the box, built where it is missing, known to Vagrant and in libvirt's pool."""
         built = box.ensure(release)
         self._require_qemu()  # now there is a kernel, which may show that KVM does not work
-        with locks.turn(places.boxes(), said("nobody else hands a box over"), timeout=box.ADD_SECONDS):
+        with locks.turn(places.boxes(), said("other box imports finish"), timeout=box.ADD_SECONDS):
             self._hand_to_vagrant(built)
             self._hand_to_libvirt(built)
         return built.version
@@ -299,9 +299,9 @@ class Libvirt:
                 "left alone: volume {volume} of libvirt's pool {pool}: {reason}",
                 volume=name,
                 pool=POOL,
-                reason=said("another checkout is just uploading it")
+                reason=said("another checkout is uploading it")
                 if volumes.is_uploaded(name)
-                else said("swarmdrill gives no volume that name"),
+                else said("that is not a swarmdrill volume name"),
             )
             for name in left
         ]

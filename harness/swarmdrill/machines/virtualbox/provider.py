@@ -66,7 +66,7 @@ class VirtualBox:
     def report(self) -> ProviderReport:
         """Usable where VirtualBox can run machines."""
         found = setup.examine()
-        unverified = said("not verified by its makers, see docs/virtualbox.md")
+        unverified = said("never tested on VirtualBox; see docs/virtualbox.md")
         return ProviderReport(
             self.name,
             usable=found.ok,
@@ -90,7 +90,7 @@ class VirtualBox:
         """Raise UsageProblem unless VirtualBox can run machines."""
         found = setup.examine()
         if not found.ok:
-            raise UsageProblem(said("VirtualBox will not do: {problem}", problem=found.problem))
+            raise UsageProblem(said("VirtualBox is unusable: {problem}", problem=found.problem))
 
     def require_room(self, machines: int) -> None:
         """Raise UsageProblem unless the host has memory and disk for that many machines."""
@@ -124,10 +124,10 @@ class VirtualBox:
         """
         chosen = subnets.checked(subnet, self.host) if subnet != "auto" else next(subnets.free(self.host), None)
         if chosen is None:
-            raise LabBroken(said("every /24 of {pool} is taken on this host: say --subnet", pool=str(subnets.POOL)))
+            raise LabBroken(said("every /24 of {pool} is taken on this host: specify --subnet", pool=str(subnets.POOL)))
         if str(chosen) == NAT_NETWORK:
             raise UsageProblem(
-                said("--subnet {subnet}: the machines' NAT has it; choose another or auto", subnet=subnet)
+                said("--subnet {subnet}: the machines' NAT uses it; choose another or auto", subnet=subnet)
             )
         return f"{PREFIX}{lab}", str(chosen)
 

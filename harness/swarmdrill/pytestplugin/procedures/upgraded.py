@@ -19,7 +19,7 @@ from swarmdrill.upgrade.job import PLUGIN_NAME, UpgradeJob
 from swarmdrill.upgrade.outcome import Decision
 
 
-@scenario(id="upgrade", title=said("The swarm is upgraded, and taken back"), restarts=8)
+@scenario(id="upgrade", title=said("The swarm is upgraded and rolled back"), restarts=8)
 def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Deploys the stack, changes the engines turn after turn, and goes the way back."""
     job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))

@@ -233,7 +233,7 @@ class TestOneLab:
     @pytest.mark.parametrize("lab", ["xy", "", "*"])
     def test_there_is_none_of_that_name(self, provider: PretendedProvider, tmp_path: Path, lab: str) -> None:
         provider.plant("xyz", tmp_path)
-        with pytest.raises(UsageProblem, match="nothing here says that it is of lab"):
+        with pytest.raises(UsageProblem, match="no resources are labelled with lab"):
             clean(f"--lab={lab}")
         assert len(provider.things) == 1
 

@@ -65,7 +65,7 @@ def test_who_changes_a_certificate_is_found_out(name: str, capsys: pytest.Captur
     assert main(verify) == ExitStatus.GOOD
     shown = capsys.readouterr().out
     assert "tar: restores, drilled" in shown
-    assert "as they were signed: certificate.json, certificate.html, certificate.svg" in shown
+    assert "match the signature: certificate.json, certificate.html, certificate.svg" in shown
     plain = Path("reports") / name
     plain.write_bytes(plain.read_bytes() + b"\n")
     assert main(verify) == ExitStatus.FAILED

@@ -100,7 +100,7 @@ def test_no_named_directory_is_passed_over(capsys: Printed) -> None:
 def test_a_planned_drill_without_a_certificate_is_too_old(capsys: Printed) -> None:
     Path(DRILLS[2]).write_text(Path(DRILLS[2]).read_text().replace("name: wiki", "name: pages"))
     assert (shard(1), main([*AGE, "--reports-dir=1"]), main(["merge", "1"]), main(AGE)) == (0, 0, 3, 1)
-    assert "pages: no drill was ever good" in capsys.readouterr().out
+    assert "pages: no drill has ever passed" in capsys.readouterr().out
     assert (main(["merge", "typo"]), main(AGE)) == (2, 1)
     assert (shard(2), main(MERGE), main(AGE)) == (0, 0, 0)
     Path("nightly.toml").write_text('jobs = ["gone"]')

@@ -80,11 +80,11 @@ def test_another_base_is_another_engine() -> None:
     [
         (PROGRAMS[1:], AMD64, "has no .deb files, and no dockerd"),
         (PROGRAMS, ARM64, "dockerd is for arm64, this host is amd64"),
-        (PROGRAMS, AMD64, "does not run here: call that docker-VERSION"),
+        (PROGRAMS, AMD64, "rename that path to docker-VERSION"),
         ([DOCKERS.replace("amd64", "arm64")], b"a", "is for arm64, this host is amd64"),
-        (["containerd.io_1.7.27-1_amd64.deb"], b"a", "has 0 packages of an engine"),
-        ([DOCKERS], b"", "is no package for Debian"),
-        (["docker-ce_28.1.1-1~ubuntu.24.04~noble_amd64.deb"], b"a", "is no package for Debian"),
+        (["containerd.io_1.7.27-1_amd64.deb"], b"a", "has 0 engine packages"),
+        ([DOCKERS], b"", "is not a Debian package"),
+        (["docker-ce_28.1.1-1~ubuntu.24.04~noble_amd64.deb"], b"a", "is not a Debian package"),
     ],
 )
 def test_what_is_no_engine_for_this_host(names: list[str], content: bytes, words: str, tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ PLAN = releases.releases()
 def test_an_unknown_version_lists_those_there_are() -> None:
     with pytest.raises(UsageProblem) as refused:
         releases.release("1.2.3")
-    assert str(refused.value) == f"Docker Engine '1.2.3' is in no catalogue; choose one of {', '.join(PLAN)}"
+    assert str(refused.value) == f"Docker Engine '1.2.3' is not in the catalogue; choose one of {', '.join(PLAN)}"
 
 
 @pytest.mark.parametrize("version", ["", "26", "26.1", "26.1.5 ", "v26.1.5"])

@@ -78,7 +78,7 @@ def test_what_another_checkout_just_uploads_stays(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(volumes, "is_uploaded", lambda name: name.startswith("half-"))
     called, (line,) = removed(monkeypatch, *MADE)
     assert len(called) == len(MADE) - 1
-    assert line.endswith(": another checkout is just uploading it")
+    assert line.endswith(": another checkout is uploading it")
 
 
 def test_what_is_in_the_state_directory_is_not_libvirts_to_remove(

@@ -148,7 +148,7 @@ class TestProvider:
             f"swarmdrill-{LAB}",
             "10.254.76.0/24",
         )
-        with pytest.raises(UsageProblem, match="the machines' NAT has it"):
+        with pytest.raises(UsageProblem, match="the machines' NAT uses it"):
             VirtualBox(host()).claim_network(LAB, tmp_path, provider.NAT_NETWORK)
 
     def test_what_is_told_by_the_firmware_fits_into_its_table(self) -> None:
@@ -165,7 +165,7 @@ class TestProvider:
     ) -> None:
         report = named("virtualbox", host()).report()
         assert report.usable
-        assert "not verified by its makers" in report.reason
+        assert "never tested on VirtualBox" in report.reason
 
     def test_boxes_are_kept_apart_from_those_of_libvirt(self) -> None:
         assert VirtualBox(host()).vagrant_home().parent == places.state()

@@ -33,7 +33,7 @@ def test_nobody_is_given_the_lab_of_another(people: ClassRoster, monkeypatch: py
         monkeypatch.setenv(places.SEAT_VARIABLE, seat)
         assert (lab in own_labs(), running_lab() == lab) == (own, own)
     monkeypatch.setenv(places.SEAT_VARIABLE, "../elsewhere")
-    with pytest.raises(UsageProblem, match="is no seat"):
+    with pytest.raises(UsageProblem, match="invalid seat"):
         default_lab()
 
 
