@@ -36,6 +36,8 @@ OF_THE_VERSION = (
 )
 # A presence alone says something here: `{"Global": {}}`.
 _TELLING = "Mode"
+# Lists whose order has no effect, each with its unique key. `docker service update` reorders them.
+_UNORDERED = {"Mounts": "Target", "Ulimits": "Name"}
 
 
 def without(fields: Iterable[Field], kind: str, inspected: Mapping[str, Any]) -> dict[str, Any]:
@@ -62,5 +64,6 @@ def said_once(value: Any, name: str = "") -> Any:
         cleaned = {key: said_once(each, key) for key, each in value.items()}
         return {key: each for key, each in cleaned.items() if name == _TELLING or each not in (None, [], {})}
     if isinstance(value, list):
-        return [said_once(each) for each in value]
+        items = [said_once(each) for each in value]
+        return sorted(items, key=lambda each: each.get(_UNORDERED[name], "")) if name in _UNORDERED else items
     return value

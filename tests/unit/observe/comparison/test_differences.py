@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from swarmdrill.judge.differences import SHORT, Difference, differences
+from swarmdrill.judge.volatile import without
 
 
 @pytest.mark.parametrize(
@@ -61,3 +62,10 @@ def test_the_loss_of_an_object_concerns_itself_alone() -> None:
     lost = Difference("service/web", "", "s1", None)
     assert lost.concerns("service/web")
     assert not lost.concerns("service/web Spec")
+
+
+def test_reordered_mounts_are_equal_but_swapped_sources_are_not() -> None:
+    def service(*mounts: str) -> object:
+        return without((), "service", {"Mounts": [{"Source": each[0], "Target": each[1:]} for each in mounts]})
+
+    assert service("a/x", "b/y") == service("b/y", "a/x") != service("b/x", "a/y")
