@@ -26,8 +26,8 @@ backup:
   - run: systemctl stop docker.socket docker
   # The previous backup stays until the new one is complete, and Docker starts even if the copy fails.
   - run: |
-      rm -rf /srv/backup.new && cp -a /var/lib/docker/swarm /srv/backup.new &&
-        rm -rf /srv/backup && mv -T /srv/backup.new /srv/backup || { systemctl start docker; exit 1; }
+      rm -rf /srv/swarm-state.new && cp -a /var/lib/docker/swarm /srv/swarm-state.new &&
+        rm -rf /srv/swarm-state && mv -T /srv/swarm-state.new /srv/swarm-state || { systemctl start docker; exit 1; }
   - run: systemctl start docker
   # A forced update can move a task away from its local volume, so the other nodes are paused while it runs.
   # Pausing a node stops none of its tasks.
@@ -54,13 +54,17 @@ backup:
     timeout: 1h
 
 # These paths are saved after each backup, and put back before the restore.
-keep: [/srv/backup, /srv/restart-services]
+keep: [/srv/swarm-state, /srv/restart-services]
 
 restore:
-  # Copy first, so that a missing backup leaves the current state alone.
-  - run: rm -rf /var/lib/docker/swarm.new && cp -a /srv/backup /var/lib/docker/swarm.new
+  # Copy first, so that a missing or empty backup leaves the current state alone. That state is kept as swarm.old.
+  - run: |
+      ls /srv/swarm-state/certificates/swarm-node.key /srv/swarm-state/raft/wal*/*.wal &&
+        rm -rf /var/lib/docker/swarm.new && cp -a /srv/swarm-state /var/lib/docker/swarm.new
   - run: systemctl stop docker.socket docker
-  - run: rm -rf /var/lib/docker/swarm && mv -T /var/lib/docker/swarm.new /var/lib/docker/swarm
+  - run: |
+      cd /var/lib/docker && ls swarm.new/certificates/swarm-node.key &&
+        rm -rf swarm.old && mkdir -p swarm && mv -T swarm swarm.old && mv -T swarm.new swarm
   - run: systemctl start docker
   - *restart-services
 
