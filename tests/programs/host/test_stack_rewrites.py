@@ -90,3 +90,10 @@ def test_overrides_are_merged_and_errors_name_their_line(stack):
     override.write_text(override.read_text() + "    colour: red\n")
     (error,) = resolved.resolve([read_yaml(stack), read_yaml(override)], VARIABLES).errors
     assert error.startswith(f"{override}:5:")
+
+
+def test_a_forbidden_key_is_named(stack):
+    stack.write_text("services:\n  web: {image: nginx, mem_limit: 1g}\n")
+    (error,) = resolved.resolve([read_yaml(stack)], {}).errors
+    assert error.startswith(f"{stack}:2:")
+    assert "deploy.resources" in error

@@ -22,6 +22,8 @@ class Draft:
 
     keys: dict[str, Any]
     notes: list[str] = field(default_factory=list)
+    # Shown but not written, because they can quote the values of variables.
+    problems: list[str] = field(default_factory=list)
 
     def text(self, name: str, schema: str) -> str:
         """Return the whole file."""

@@ -11,7 +11,7 @@ from swarmdrill.certify.scaffold.discovery import NAMES
 from swarmdrill.certify.scaffold.draft import Draft, probe_for
 from swarmdrill.drill.request.compose_file import read_services
 from swarmdrill.drill.request.variables import Use, placeholders, uses
-from swarmdrill.drill.stacks import binds, placement
+from swarmdrill.drill.stacks import binds, checks, placement
 from swarmdrill.drill.stacks.needs import created_by, needs_of
 from swarmdrill.drill.stacks.resolved import ResolvedStack, resolve, section
 from swarmdrill.drill.stacks.substitutes import SSH_PORT
@@ -38,7 +38,8 @@ def draft(groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> D
         external.setdefault(need.kind, []).append(templates.of(entry, need.where[:3]))
     found = Draft({**_stacks(stacks), "lab": _lab(stacks, templates), "external": external, "probes": []})
     external.update({"variables": unset} if unset else {})
-    for stack in stacks.values():
+    for name, stack in stacks.items():
+        found.problems += checks.invalid(name, stack)
         _add_probes(found, stack, templates)
     return found
 

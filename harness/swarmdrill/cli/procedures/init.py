@@ -13,6 +13,7 @@ from swarmdrill.base.settings import Settings, variables
 from swarmdrill.certify import schema
 from swarmdrill.certify.scaffold import from_files, from_swarm
 from swarmdrill.certify.scaffold.discovery import find_stack
+from swarmdrill.cli.procedures import words
 from swarmdrill.drill.live import read_live
 from swarmdrill.drill.request.drill_file import Drill, read_drill
 from swarmdrill.host import client
@@ -44,8 +45,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, _: Settings) -> None:
-    """Write the drill and its schema. Existing files are never replaced."""
-    if existing := next((name for name in (FILE, SCHEMA) if Path(name).exists()), None):
+    """Write the drill and its schema. Existing files are never changed."""
+    is_current = Path(SCHEMA).is_file() and Path(SCHEMA).read_bytes() == schema.text().encode()
+    if existing := next((name for name in ([FILE] if is_current else [FILE, SCHEMA]) if Path(name).exists()), None):
         raise UsageProblem(said("{file} already exists. Remove it to start again.", file=existing))
     groups = [[Path(each)] for each in (arguments.compose, *getattr(arguments, "more", ())) if each]
     groups += filter(None, [getattr(arguments, "compose_file", None)])
@@ -60,6 +62,7 @@ def run(arguments: argparse.Namespace, _: Settings) -> None:
     Path(SCHEMA).write_text(schema.text(), encoding="utf-8")
     first, *rest = _summary(read_drill(Path(FILE), check_files=False).drill)
     print(*map(localized, [first, *map(quoted, draft.notes), *rest]), sep="\n")
+    words.warn([*map(quoted, draft.problems)])
 
 
 def _summary(drill: Drill) -> Iterator[Message]:

@@ -10,9 +10,11 @@ from swarmdrill.drill.stacks.images import ImageSources, Source
 from swarmdrill.drill.stacks.loading import externals_of
 from swarmdrill.drill.stacks.needs import needs_of, references
 from swarmdrill.drill.stacks.resolved import OBJECT_KINDS, ResolvedStack, section
+from swarmdrill.drill.stacks.service_rules import rejected_settings
 from swarmdrill.drill.stacks.substitutes import LabTraits, needs_remote_storage
 
 _MAX_NAME = 63
+_MAX_KIB = {"secrets": 500, "configs": 1000}
 _LOCAL_LOGS = ("json-file", "local", "none", "journald", "syslog")
 _REMOTE_LOGS = ("awslogs", "fluentd", "gcplogs", "gelf", "logentries", "splunk")
 
@@ -24,6 +26,7 @@ def invalid(name: str, stack: ResolvedStack) -> Iterator[Message]:
     defined["networks"].setdefault("default", {})
     for key, service in stack.services.items():
         where = ("services", key)
+        yield from (stack.at((*where, *path), text) for path, text in rejected_settings(key, service))
         if not service.get("image"):
             yield stack.at(where, said("service {name} has no image. Add one: Swarm does not build images.", name=key))
         if len(f"{name}_{key}") > _MAX_NAME:
@@ -43,6 +46,8 @@ def invalid(name: str, stack: ResolvedStack) -> Iterator[Message]:
         for key, each in defined[kind].items():
             if (file := Path(each.get("file", ""))).is_file() and not file.stat().st_size:
                 yield stack.at((kind, key), said("{file} is empty, which Swarm rejects. Give it content.", file=file))
+            elif file.is_file() and file.stat().st_size >= (limit := _MAX_KIB[kind]) * 1024:
+                yield stack.at((kind, key), said("{file} must be smaller than {limit} KiB.", file=file, limit=limit))
 
 
 def missing_images(stack: ResolvedStack, images: ImageSources) -> Iterator[Message]:
@@ -62,7 +67,7 @@ def unschedulable(stack: ResolvedStack, lab: LabTraits) -> Iterator[Message]:
     for name, service in stack.services.items():
         needed, count = placement.nodes_needed(service), len(placement.eligible(service, lab.nodes))
         # Addresses are assigned when the lab boots.
-        is_known = all(each.key != "node.ip" for each in placement.constraints_of(service))
+        is_known = all(each.is_valid and each.key != "node.ip" for each in placement.constraints_of(service))
         if count < needed and is_known and not placement.is_global(service):
             text = said(
                 "Only {count} of the {needed} nodes that {name} needs are eligible (constraints: {constraints}). "

@@ -36,9 +36,14 @@ class Constraint:
         prefix = re.match(r"(?i)(node|engine)\.labels\.|.*", key)
         return cls(prefix[0].lower() + key[prefix.end() :] if prefix else key, operator, value)
 
+    @property
+    def is_valid(self) -> bool:
+        """Whether it has an operator, a value and a key that Swarm knows."""
+        return bool(self.value and (self.key == ROLE or _KEYS.fullmatch(self.key)))
+
     def holds(self, name: str, node: Mapping[str, str]) -> bool:
         """Whether the node of that name satisfies it. No node satisfies a malformed constraint."""
-        if not self.value or not (self.key == ROLE or _KEYS.fullmatch(self.key)):
+        if not self.is_valid:
             return False
         own = {**_PLATFORM, HOSTNAME: name, ROLE: name.rstrip("0123456789"), **node}
         return (own.get(self.key, "").casefold() == self.value.casefold()) == (self.operator == "==")

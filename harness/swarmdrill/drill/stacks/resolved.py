@@ -25,6 +25,11 @@ KeyPath = tuple[str | int, ...]
 OBJECT_KINDS = ("networks", "volumes", "secrets", "configs")
 # `~` is the home directory of the user who deploys in the lab.
 _HOME = "/root"
+_FORBIDDEN = {
+    **dict.fromkeys(("mem_limit", "memswap_limit", "cpu_quota", "cpu_shares", "cpuset"), "deploy.resources"),
+    **dict.fromkeys(("volume_driver", "volumes_from"), "volumes"),
+    "extends": "overrides",
+}
 # Docker converts these to a number or a boolean after interpolation.
 _TYPED = re.compile(
     "replicas|parallelism|max_(attempts|failure_ratio|replicas_per_node)|retries|published|target|mode|soft|hard|"
@@ -111,11 +116,21 @@ def _ask_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Mo
             return _from_docker(ended.stdout, sources[0].path.parent)
         if "--skip-interpolation" in run("--help").stdout:
             why = " ".join(line for line in ended.stderr.splitlines() if line and "level=warning" not in line)
+            if "forbidden properties" in why and (keys := list(_forbidden_keys(sources))):
+                raise UsageProblem(said("{lines:lines}", lines=keys))
             text = said("Docker rejects this stack: {why}", why=why)
             raise UsageProblem(_locate(sources, _mentioned(sources, why), text))
     if len(sources) > 1:
         raise sources[1].problem((), said("Override files need Docker CLI 23.0 or later. Upgrade it, or merge them."))
     return None
+
+
+def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
+    """Locate the keys behind Docker's "forbidden properties" error, which names none."""
+    for source, where in ((each, path) for each in sources for path in each.places):
+        if where[:-2] == ("services",) and where[-1] in _FORBIDDEN:
+            text = said("Stacks do not support {key}. Use {other}.", key=where[-1], other=_FORBIDDEN[str(where[-1])])
+            yield source.problem(where, text).message
 
 
 def _mentioned(sources: Sequence[YamlFile], error: str) -> KeyPath:

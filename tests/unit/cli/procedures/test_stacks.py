@@ -199,3 +199,21 @@ def test_the_stand_in_of_a_periodic_task_exits(delay, ports, exits, capsys):
     init({"stack.yml": json.dumps({"services": {"a": service}})})
     assert main(CHECK) == 0
     assert ("exits 0" in capsys.readouterr().out) == exits
+
+
+def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
+    deploy = {
+        "mode": "global",
+        "replicas": 2,
+        "restart_policy": {"condition": "always"},
+        "resources": {"limits": {"memory": "512"}},
+        "placement": {"constraints": ["node.role = manager"]},
+    }
+    services = {"b.x": {"image": "my/App:1", "volumes": ["/srv:data"], "deploy": deploy}, "ok": {"image": "app:RC1"}}
+    init({"stack.yml": json.dumps({"services": services, "configs": {"c": {"file": "big"}}}), "big": "x" * 2**20})
+    Path("drill.yaml").unlink()
+    warnings = capsys.readouterr().err
+    assert (main(["init"]), capsys.readouterr().err, main(CHECK)) == (0, warnings, 2)
+    for text in (warnings, capsys.readouterr().err):
+        for words in ("Rename", "always", "no replicas", "lowercase", "absolute", "4 MiB", "can match", "1000 KiB"):
+            assert text.count(words) == 1, words
