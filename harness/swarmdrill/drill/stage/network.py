@@ -22,7 +22,7 @@ from swarmdrill.swarm.machine import Machine
 _NAMES = "allowed-names.json"
 _MAX_LISTED = 20
 # Docker forwards the name of a service that is down, and looks for each task's image in its registry.
-_INTERNAL_NAME = re.compile(rf"[^.]*|tasks\.[^.]*|(tasks\.)?{OWN}.*|.*\.arpa|registry-1\.docker\.io")
+_INTERNAL_NAME = re.compile(rf"[^.]*|tasks\.[^.]*|(tasks\.)?{OWN}.*|.*\.arpa|(registry-1\.)?docker\.io")
 
 
 def why_unsupported(wanted: LabWanted, provider: Provider) -> Message:

@@ -98,9 +98,13 @@ def stock_engines(
     archives = {file: image for image in images if (file := _saved(image, cluster.lab, drill.drill))}
     archives |= {drill.path(each): "" for each in drill.drill.images}
     why = said("load the stack's images")
+    has_stand_ins = any(stack.adaptation.stand_ins for stack in stacks.values())
 
     def stock(node: Machine) -> None:
-        if any(stack.adaptation.stand_ins for stack in stacks.values()):
+        # With --registry, a node boots without the built-in image and expects to pull nginx.
+        if (drill.drill.lab.is_isolated or has_stand_ins) and cluster.lab.plan().registry:
+            node.run("load-workload", why=why, timeout=LOAD_SECONDS)
+        if has_stand_ins:
             node.engine.docker("tag", WORKLOAD, STAND_IN, why=why).or_raise()
         for file, image in archives.items():
             reply = node.engine.docker("load", "--quiet", "--input", str(file), why=why, timeout=LOAD_SECONDS)
