@@ -97,3 +97,18 @@ def test_a_forbidden_key_is_named(stack):
     (error,) = resolved.resolve([read_yaml(stack)], {}).errors
     assert error.startswith(f"{stack}:2:")
     assert "deploy.resources" in error
+
+
+def test_a_missing_env_file_changes_nothing_else(stack):
+    (link := stack.with_name("link")).symlink_to(".")
+    (override := link / "prod.yml").write_text('version: "3.4"\nservices: {web: {user: "7"}}')
+
+    def model():
+        found = resolved.resolve([read_yaml(link / stack.name), read_yaml(override)], VARIABLES)
+        assert not found.errors
+        return found.file.data
+
+    before = model()
+    assert before["secrets"]["key"]["file"] == str(link / "web.env")
+    (link / "web.env").unlink()
+    assert differences(before, model()) == {"FROM_FILE"}

@@ -1,5 +1,6 @@
 """Derives a drill from stack files."""
 
+import os
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
@@ -10,9 +11,9 @@ from swarmdrill.base.messages import said
 from swarmdrill.certify.scaffold.discovery import NAMES
 from swarmdrill.certify.scaffold.draft import Draft, probe_for
 from swarmdrill.drill.request.compose_file import read_services
-from swarmdrill.drill.request.variables import Use, placeholders, uses
+from swarmdrill.drill.request.variables import Use, interpolate, placeholders, uses
 from swarmdrill.drill.stacks import binds, checks, placement
-from swarmdrill.drill.stacks.needs import created_by, needs_of
+from swarmdrill.drill.stacks.needs import Need, created_by, needs_of
 from swarmdrill.drill.stacks.resolved import ResolvedStack, resolve, section
 from swarmdrill.drill.stacks.substitutes import SSH_PORT
 
@@ -33,9 +34,7 @@ def draft(groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> D
     templates = _Templates(list(uses(files)), exported | unset)
     external: dict[str, Any] = {}
     for need in needs_of(stacks):
-        entry = binds.as_entry(need.name, Path()) if need.kind == "files" else need.name
-        entry = binds.bind_entry(entry, need.mounted_at, Path()) if need.kind == "binds" else entry
-        external.setdefault(need.kind, []).append(templates.of(entry, need.where[:3]))
+        external.setdefault(need.kind, []).append(_entry(need, templates))
     found = Draft({**_stacks(stacks), "lab": _lab(stacks, templates), "external": external, "probes": []})
     external.update({"variables": unset} if unset else {})
     for name, stack in stacks.items():
@@ -59,6 +58,21 @@ class _Templates:
         templates = {"$": "$$"} | {self._values[name]: f"${{{name}}}" for name in self.names(keys)}
         pattern = "|".join(map(re.escape, sorted(templates, key=len, reverse=True)))
         return re.sub(pattern, lambda found: templates[found[0]], text)
+
+
+def _entry(need: Need, templates: _Templates) -> str:
+    """Return the need's entry in `external`, in a form that still fits on another machine."""
+    below = len(need.where)
+    written = [text for each in need.stack.sources for where, text in each.texts.items() if where[:below] == need.where]
+    if need.kind not in ("binds", "files"):
+        same = (text for text in written if interpolate(text, need.stack.variables) == need.name)
+        return next(same, templates.of(need.name, need.where))
+    entry = binds.as_entry(need.name, Path())
+    if entry.startswith("/") and any(text.startswith(".") and ".." in text for text in written):
+        entry = os.path.relpath(entry)
+    return templates.of(
+        binds.bind_entry(entry, need.mounted_at, Path()) if need.kind == "binds" else entry, need.where[:3]
+    )
 
 
 def _names(files: Sequence[Path]) -> Iterator[str]:

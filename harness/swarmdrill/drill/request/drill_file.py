@@ -63,7 +63,7 @@ class External(_Part):
     binds: list[Text] = []
     """Source paths of bind mounts; directories end in `/`. Relative paths are copied with their content."""
     files: list[Text] = []
-    """Secret and config files that get placeholder content if they are missing."""
+    """Secret, config and env files that get placeholder content if they are missing."""
     variables: _Variables = {}
     """Placeholders for Compose variables that are not exported."""
 

@@ -31,10 +31,6 @@ def invalid(name: str, stack: ResolvedStack) -> Iterator[Message]:
             yield stack.at(where, said("service {name} has no image. Add one: Swarm does not build images.", name=key))
         if len(f"{name}_{key}") > _MAX_NAME:
             yield stack.at(where, said("{name} is longer than 63 characters. Shorten it.", name=f"{name}_{key}"))
-        for file in service.get("env_file") or ():
-            if not Path(file).is_file():
-                text = said("{file} does not exist. Create it with test values.", file=file)
-                yield stack.at((*where, "env_file"), text)
         for kind, used in ((each, one) for each in OBJECT_KINDS for one in references(service, each)):
             if used not in defined[kind]:
                 text = said("{name} is not defined. Add it to the top-level {key}.", name=used, key=kind)

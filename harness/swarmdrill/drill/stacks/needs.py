@@ -71,6 +71,9 @@ def _needs(stack: ResolvedStack) -> Iterator[Need]:
             elif key in used and is_bound_volume(each):
                 yield Need("binds", os.path.normpath(options["device"]), stack, (kind, key))
     for name, service in stack.services.items():
+        for file in service.get("env_file") or ():
+            if not Path(file).is_file():
+                yield Need("files", os.path.normpath(file), stack, ("services", name, "env_file"))
         for number, mount in enumerate(service.get("volumes") or ()):
             if mount["type"] == "bind" and not _ON_EVERY_NODE.fullmatch(path := os.path.normpath(mount["source"])):
                 yield Need("binds", path, stack, ("services", name, "volumes", number), str(mount.get("target")))

@@ -12,6 +12,7 @@ from typing import Any
 import yaml
 
 from swarmdrill.base import programs
+from swarmdrill.base.documents.text_file import read_text
 from swarmdrill.base.documents.yaml_file import YamlFile
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
@@ -103,18 +104,21 @@ def _locate(sources: Sequence[YamlFile], where: KeyPath, what: Message) -> Messa
 
 def _ask_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Model | None:
     """Return None if the client has no `stack config`. Raises UsageProblem if it rejects the files."""
-
-    def run(*options: str) -> programs.Ended:
-        # No engine is needed, and the user's current context may be production.
-        with TemporaryDirectory() as empty:
-            command = [client.path(), f"--config={empty}", "--host=unix:///dev/null", "stack", "config", *options]
-            return programs.run(command, timeout=programs.CALL_SECONDS, environment={"HOME": _HOME, **variables})
-
+    directory = sources[0].path.parent
+    absent = [_absent_env_files(each, variables, directory) for each in sources]
     if Path(client.path()).is_absolute():
-        ended = run(*(f"--compose-file={as_option(each.path.absolute())}" for each in sources))
+        # Docker reads env files at once, so those that the lab replaces are hidden from it.
+        texts = [
+            each.rewritten(dict.fromkeys(files, os.devnull)) if files else read_text(each.path)
+            for each, files in zip(sources, absent, strict=True)
+        ]
+        ended = _stack_config(texts, variables, directory)
         if ended.ok and "services:" in ended.stdout:
-            return _from_docker(ended.stdout, sources[0].path.parent)
-        if "--skip-interpolation" in run("--help").stdout:
+            model = _from_docker(ended.stdout, directory)
+            for where, file in (item for files in absent for item in files.items()):
+                model["services"][where[1]].setdefault("env_file", []).append(file)
+            return model
+        if "--skip-interpolation" in _stack_config(texts, variables, directory, "--help").stdout:
             why = " ".join(line for line in ended.stderr.splitlines() if line and "level=warning" not in line)
             if "forbidden properties" in why and (keys := list(_forbidden_keys(sources))):
                 raise UsageProblem(said("{lines:lines}", lines=keys))
@@ -123,6 +127,28 @@ def _ask_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Mo
     if len(sources) > 1:
         raise sources[1].problem((), said("Override files need Docker CLI 23.0 or later. Upgrade it, or merge them."))
     return None
+
+
+def _stack_config(texts: Sequence[str], variables: Mapping[str, str], directory: Path, *more: str) -> programs.Ended:
+    """Run `docker stack config`. The first file comes from stdin, which makes paths relative to `directory`."""
+    with TemporaryDirectory() as scratch:
+        files = [Path(scratch, f"{number}.yaml") for number in range(len(texts))]
+        for file, text in zip(files, texts, strict=True):
+            file.write_text(text, encoding="utf-8")
+        # No engine is needed, and the user's current context may be production.
+        command = [client.path(), f"--config={scratch}", "--host=unix:///dev/null", "stack", "config", *more]
+        command += [f"--compose-file={each}" for each in ("-", *map(as_option, files[1:]))]
+        # With PWD, Docker keeps the links in the directory's path.
+        environment = {"HOME": _HOME, "PWD": _absolute(".", directory), **variables}
+        return programs.run(
+            command, timeout=programs.CALL_SECONDS, environment=environment, cwd=directory, stdin=files[0]
+        )
+
+
+def _absent_env_files(source: YamlFile, variables: Mapping[str, str], directory: Path) -> dict[KeyPath, str]:
+    named = {where: text for where, text in source.texts.items() if where[:3:2] == ("services", "env_file")}
+    paths = {where: _absolute(interpolate(text, variables), directory) for where, text in named.items()}
+    return {where: path for where, path in paths.items() if not Path(path).is_file()}
 
 
 def _forbidden_keys(sources: Sequence[YamlFile]) -> Iterator[Message]:
@@ -153,7 +179,7 @@ def _from_docker(text: str, directory: Path) -> Model:
     model: Model = yaml.load(text, _DockerLoader)
     for service in model["services"].values():
         if "env_file" in service:
-            service["env_file"] = [_absolute(each, directory) for each in service["env_file"]]
+            service["env_file"] = [_absolute(each, directory) for each in service["env_file"] if each != os.devnull]
     return model
 
 

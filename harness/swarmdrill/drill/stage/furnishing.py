@@ -134,8 +134,9 @@ def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, as_host:
     named = {path: _whole(path) for path in compose.named_files()}
     unpack(client, pack((path, name) for path, name in named.items() if path.is_file()), FILES)
     unpack(client, pack((path, _whole(path)) for path in compose.absolute_files() if path.is_file()), "/")
+    # Secrets must not be empty, and in an env file this is a comment.
     written = {
-        FILES + name: f"{supplies.PLACEHOLDER}-{path.name}" for path, name in named.items() if not path.is_file()
+        FILES + name: f"#{supplies.PLACEHOLDER}-{path.name}" for path, name in named.items() if not path.is_file()
     }
     files, model = [FILES + _whole(each.path) for each in compose.sources], compose.adaptation.model
     # Bind paths and placeholder files are where the resolved model has them.

@@ -217,3 +217,11 @@ def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
     for text in (warnings, capsys.readouterr().err):
         for words in ("Rename", "always", "no replicas", "lowercase", "absolute", "4 MiB", "can match", "1000 KiB"):
             assert text.count(words) == 1, words
+
+
+def test_entries_do_not_depend_on_this_checkout(monkeypatch):
+    text = NEEDY.replace("public", "'net${V:-1}'").replace("./web.conf", "../web.conf")
+    external = init({"stack.yml": text.replace("    secrets:", "    env_file: .env\n    secrets:")}).external
+    assert (external.binds[-1], external.files[-1]) == ("../web.conf", "./.env")
+    monkeypatch.setenv("V", "2")
+    assert main(CHECK) == 0
