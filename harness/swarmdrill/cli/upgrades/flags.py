@@ -10,6 +10,17 @@ from swarmdrill.upgrade.moves import MemberOrder
 from swarmdrill.upgrade.request import Depth
 
 
+class _OneStack(argparse.Action):
+    """Refuses a second file, which would silently replace the first and leave it unchecked."""
+
+    def __call__(
+        self, parser: argparse.ArgumentParser, namespace: argparse.Namespace, values: object, _: str | None = None
+    ) -> None:
+        if namespace.stack not in (None, values):
+            parser.error(said("--stack takes one file. Check each stack separately, or the whole swarm with --backup."))
+        namespace.stack = values
+
+
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the command's options."""
     parser.usage = said("{prog} [--from=ENGINE] --to=ENGINE [options]", prog=parser.prog)
@@ -30,7 +41,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         default=[],
         help=said("version pair of an upgrade matrix; may be repeated"),
     )
-    add_file("--stack", help=said("Compose file to rehearse with, or to check offline"))
+    add_file("--stack", action=_OneStack, help=said("Compose file to rehearse with, or to check offline"))
     add(
         "--http-port",
         metavar="PORT",

@@ -34,7 +34,11 @@ def engines(arguments: argparse.Namespace, settings: Settings) -> tuple[str, ...
     if None in words or arguments.engine or arguments.engine_from:
         there = releases.known()
         raise UsageProblem(
-            said("specify --from=VERSION and --to=VERSION; available versions: {versions:,}", versions=there)
+            said(
+                "specify --from=VERSION and --to=VERSION to rehearse an upgrade (available: {versions:,}), "
+                "or --to=VERSION with --stack or --backup to check it offline",
+                versions=there,
+            )
         )
     # Naming an engine copies its files, so reject duplicates first.
     differ = len(set(words)) == len(words)
