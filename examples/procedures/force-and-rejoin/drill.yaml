@@ -10,14 +10,14 @@ carry: [../stack/rejoin.sh]
 backup:
   - run: systemctl stop docker.socket docker
     on: manager3
-  - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
+  - run: rm -rf /srv/swarm-state && cp -a /var/lib/docker/swarm /srv/swarm-state
     on: manager3
   - run: systemctl start docker
     on: manager3
-keep: [/srv/backup]
+keep: [/srv/swarm-state]
 restore:
   - run: systemctl stop docker.socket docker
-  - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm
+  - run: test -s /srv/swarm-state/docker-state.json && rm -rf /var/lib/docker/swarm && cp -a /srv/swarm-state /var/lib/docker/swarm
     on: manager3
   - run: systemctl start docker
     on: manager3

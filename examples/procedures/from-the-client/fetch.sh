@@ -1,5 +1,6 @@
 #!/bin/bash
 set -euo pipefail
+umask 077
 mkdir -p /srv/backup
 for manager in manager1 manager2 manager3; do
     ssh "$manager" systemctl stop docker.socket docker
