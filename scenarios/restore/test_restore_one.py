@@ -27,10 +27,10 @@ from swarmdrill.workload.stack import Stack
 )
 @pytest.mark.parametrize("restored", ["leader", "follower", "other follower"])
 def test_restore_only_one(cluster: Cluster, procedure: Procedure, stack: Stack, restored: str) -> None:
-    """One manager gets the old state back while all are stopped; every manager's own log has the newest state then.
+    """Restoring only one manager does not bring the stack back: the other managers' newer state overwrites it.
 
-    Who stops a moment before the others can lack their last entry, and then not all hold the same log in the end (R22).
-    Restoring all of them from the same backup brings the stack back, which proves that the backup was good.
+    A pass confirms this. As a control, all managers are then restored from the same backup, which brings it back.
+    A manager that stops early can miss the last Raft entry, so the logs may differ afterwards (R22).
     """
     if len(cluster.managers) < 3:
         pytest.skip("needs three managers or more: with fewer, one manager restored is a majority")
@@ -79,7 +79,7 @@ def test_restore_only_one(cluster: Cluster, procedure: Procedure, stack: Stack, 
     restarts=2,
 )
 def test_restore_one_with_another_behind(cluster: Cluster, procedure: DocumentProcedure) -> None:
-    """A change that a majority had is undone when one of them is restored, and who still has it gets nothing more.
+    """Restoring one manager can undo a committed change. The manager that still has it then stops receiving updates.
 
     The manager that was stopped before the change and the one that was restored are a majority without it. Where they
     elect a leader before the others stand for election, its log rules.

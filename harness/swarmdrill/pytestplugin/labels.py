@@ -72,5 +72,7 @@ def _description(item: pytest.Item, checked: list[claims.Claim]) -> str:
     """The scenario's docstring, and text and source of each claim that it checks, as Markdown."""
     docstring = getattr(getattr(item, "function", None), "__doc__", None) or ""
     paragraphs = [inspect.cleandoc(docstring)]
+    if checked:
+        paragraphs.append(localized(said("Claims under test (the steps show whether each one held):")))
     paragraphs += [f"**{claim.id}** {localized(recalled(claim.text))} ({claim.source})" for claim in checked]
     return "\n\n".join(paragraphs)

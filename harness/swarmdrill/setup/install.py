@@ -42,7 +42,7 @@ def set_up(table: Sequence[Requirement], *, drill: str = "") -> None:
         _make(each, left_out)
     for name, reason in left_out.items():
         print(localized(said("skipped: {name}: {reason}", name=name, reason=reason)))
-    print(localized(said("setup complete; run `{drill}` for a first drill", drill=drill or how_to("quickstart"))))
+    print(localized(said("setup complete; ready for `{drill}`", drill=drill or how_to("quickstart"))))
 
 
 def _cannot_be_had(each: Requirement, left_out: Mapping[str, Message]) -> Message:

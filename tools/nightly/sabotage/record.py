@@ -106,12 +106,12 @@ def history(records: Sequence[JudgedCase]) -> Iterable[str]:
     """What the rates of the last drills leave out: earlier drills, revised cases, cases without a drill."""
     decided = [each for each in records if each.decided]
     yield (
-        f"of all {len(records)} recorded drills {sum(bool(each.problem) for each in decided)} did not come out as was "
-        f"expected then, and {len(records) - len(decided)} were not judged"
+        f"of all {len(records)} recorded drills {sum(bool(each.problem) for each in decided)} had an unexpected "
+        f"result, and {len(records) - len(decided)} were not judged"
     )
     known, drilled = [*cases()], {each.case for each in records}
     named = {
-        "changed after a drill (`revised` says how)": [each.name for each in known if each.revised],
+        "revised after a first run": [each.name for each in known if each.revised],
         "without a stored result": [each.name for each in known if each.name not in drilled],
     }
     for what, names in named.items():
