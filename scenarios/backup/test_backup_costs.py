@@ -19,9 +19,9 @@ from swarmdrill.swarm.machine import Machine
     restarts=1,
 )
 def test_leader_or_follower(cluster: Cluster, procedure: DocumentProcedure) -> None:
-    """One manager is stopped for its backup, a follower and then the leader: for how long can nobody change the swarm?
+    """Back up a follower and then the leader, and measure how long the swarm cannot be managed.
 
-    The engines of the others are asked for the leader that they have when the manager is back, and since when.
+    After each backup, the other managers are asked which node is the leader and when it was elected.
     """
     leader, follower = cluster.led()[:2]
     without_follower = back_up(cluster, procedure, follower)
@@ -56,4 +56,4 @@ def in_words(seconds: float | None) -> Message:
     """What became of the leader."""
     if seconds is None:
         return said("the others kept their leader")
-    return said("the others had a new leader {seconds:.1f} s after it began", seconds=seconds)
+    return said("the others had a new leader {seconds:.1f} s after the backup began", seconds=seconds)

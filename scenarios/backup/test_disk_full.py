@@ -35,10 +35,10 @@ LEFT_MB = 32
     restarts=3,
 )
 def test_disk_full_during_the_backup(cluster: Cluster, procedure: DocumentProcedure, stack: Stack) -> None:
-    """A manager's disk fills up while its state directory is copied: no backup results, and nobody believes in one.
+    """Fill a manager's disk while its state directory is copied: the backup must fail with an error.
 
-    With room again the procedure makes a backup that restores. A log that was cut off, as a full disk leaves it, is
-    recognised before the engine starts on it, and the engine itself refuses it.
+    Once space is freed, the procedure takes a backup that can be restored. A log truncated as by a full disk is
+    detected before Docker starts, and Docker itself rejects it.
     """
     victim = cluster.followers()[0]
     stack.bring_up(cluster)

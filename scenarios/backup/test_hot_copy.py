@@ -58,16 +58,16 @@ class Restored:
     restarts=COPIES,
 )
 def test_hot_copies(cluster: Cluster) -> None:
-    """Three hot copies of all managers, each restored: do they come back, with what, and are they recognisably hot?
+    """Take three hot copies of all managers, restore each, and check its contents and that it is detected as hot.
 
-    What the swarm had acknowledged when a copy began has to be in it. A copy of engines that are stopped has exactly
-    that. A hot one has more, and who is elected after the restore decides how much: the managers' logs were copied one
-    after another, and end at different entries. Every hot copy has `0.tmp` beside its log, the segment that a running
-    engine keeps ready.
+    A copy must contain every write acknowledged before it began. A cold copy contains exactly those. A hot copy
+    contains more, and the election after the restore decides how much survives, because the managers' logs were copied
+    at different times and end at different entries. Every hot copy contains `0.tmp`, the log segment that a running
+    engine preallocates.
 
-    D4 and A11 say that a hot copy can work, and warn that it may not. They are refuted when no copy is usable. A single
-    bad copy fails the scenario, and refutes neither. Copies that happen to leave nothing to the election do not show
-    that hot copies are predictable: A11 is unknown then.
+    D4 and A11 say that a hot copy can work but may not. They are refuted only if no copy is usable; a single bad copy
+    fails the scenario without refuting them. If no copy's result happens to depend on the election, that does not prove
+    hot copies predictable, so A11 is unknown.
     """
     users = Users.of(cluster)
     leader = cluster.leader()
@@ -151,8 +151,8 @@ def bring_back(
     there = written(cluster.managers[0])
     missing = frozenset(acknowledged - there)
     answer = said(
-        "{there} configs; {missing} of the {number} acknowledged before the copy are missing; {undecided} entries "
-        "depended on the election",
+        "{there} configs restored; missing: {missing} of the {number} acknowledged before the copy; {undecided} "
+        "entries depended on the election",
         there=len(there),
         number=len(acknowledged),
         missing=len(missing),

@@ -53,11 +53,11 @@ def damaged(damage: str, claims: tuple[str, ...], state: str, word: str = "") ->
 def test_damaged_backup_of_one_manager(
     cluster: Cluster, procedure: DocumentProcedure, damage: str, claims: tuple[str, ...], state: str, word: str
 ) -> None:
-    """All managers are restored, one of them from a damaged backup; the others make a quorum and get the state back.
+    """Restore all managers, one from a damaged backup: the others form a quorum and recover the state.
 
-    Without its certificates an engine forgets, at its next start and without a word, that it was in a swarm, and
-    wipes what is left. With a log that it cannot read it starts without the swarm and says why; some versions mend one
-    that is only cut off. Modes and owners do not matter to it.
+    Without its certificates, Docker silently drops out of the swarm at its next start and deletes the remaining state.
+    With an unreadable log, it starts without swarm mode and reports why; some versions repair a log that is only
+    truncated. File modes and owners make no difference.
     """
     make_old_state(cluster)
     backup = procedure.backup(cluster)
@@ -71,7 +71,7 @@ def test_damaged_backup_of_one_manager(
     found = settled_state(cluster, victim)
     expect(
         claims,
-        said("{victim} reports swarm state {state} because of its {word}", victim=victim, state=state, word=word),
+        said("{victim} reports swarm state {state} with a {word} error", victim=victim, state=state, word=word),
         holds=found.says(state, word),
         observed=found.describe(),
     )

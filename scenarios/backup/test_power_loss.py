@@ -29,10 +29,9 @@ from swarmdrill.workload.stack import Stack
     restarts=2,
 )
 def test_power_loss_after_the_backup(cluster: Cluster, procedure: Procedure, stack: Stack) -> None:
-    """All machines lose power when the copies were made, and come back with their swarm. Nothing is restored.
+    """Cut the power to all machines right after the backup: the swarm recovers without a restore.
 
-    What a machine had not written to its disk by then is gone, and that can be the copy: the manifest taken with
-    the backup tells.
+    Data that was not yet flushed to disk is lost, and that can include the backup. The backup's manifest detects this.
     """
     stack.bring_up(cluster)
     users = Users.of(cluster)
@@ -65,10 +64,10 @@ def test_power_loss_after_the_backup(cluster: Cluster, procedure: Procedure, sta
     restarts=3,
 )
 def test_power_loss_during_the_restore(cluster: Cluster, procedure: DocumentProcedure, stack: Stack) -> None:
-    """One machine loses power while step 14 runs on it; the others are restored and wait.
+    """Cut the power to one machine while its backup is copied back (step 14); the others are restored and wait.
 
-    Its engine is masked, so that nothing touches what is on its disk then. That is named as not what was to be
-    restored, and restoring every manager once more repairs it.
+    Its Docker service is masked, so the state directory stays as the power cut left it. The directory must be detected
+    as different from the backup. Restoring every manager again repairs the swarm.
     """
     stack.bring_up(cluster)
     users = Users.of(cluster)
@@ -88,13 +87,16 @@ def test_power_loss_during_the_restore(cluster: Cluster, procedure: DocumentProc
     require(
         said("the engine did not start at boot"),
         holds=not running,
-        observed=said("dockerd is process {ids:,}", ids=running) if running else said("no dockerd"),
+        observed=said("dockerd is running with PID {ids:,}", ids=running) if running else said("no dockerd"),
     )
     files.make_directory(victim, SWARM_DIR, why=said("create an empty directory if the copy never reached the disk"))
     finding = procedure.inspect(cluster, backup, [victim])[0]
     expect(
         (),
-        said("the node's directory is detected as a partial backup, or as the old state whose deletion was lost"),
+        said(
+            "the node's directory is recognised as a partial copy, or as the old state if its deletion never reached"
+            " the disk"
+        ),
         holds=finding.kind in (CopyKind.INCOMPLETE, CopyKind.STALE),
         observed=finding.describe(),
     )

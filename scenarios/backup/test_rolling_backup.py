@@ -55,14 +55,14 @@ def change_while_stopped(cluster: Cluster, machine: Machine) -> None:
     restarts=2,
 )
 def test_rolling_backup(cluster: Cluster) -> None:
-    """Three backups of different times, all restored: all managers show what at least a majority of them had.
+    """Restore three backups taken at different times: all managers show every change that a majority had.
 
-    Whether all of them hold it is read from each one's own log.
+    Each manager's own log is read to check whether it also stores that state.
 
-    The newest backup wins if its manager, or one that has as much, is elected. The others can elect each other only as
-    long as they are a majority: of three, the first one's log is shorter than the others', who refuse it their votes
-    (raft paper, section 5.4.1). What came after the last backup is in none. In the end one backup is looked into alone:
-    it has what was made before its manager was stopped, and not what was made meanwhile.
+    The newest backup wins if its manager, or one with an equally new log, is elected. Managers with older backups can
+    elect a leader only if they are a majority. Of three, the first to be backed up has the shortest log, so the others
+    refuse to vote for it (Raft paper, section 5.4.1). Changes after the last backup are lost. Finally, one backup is
+    checked alone: it contains the changes made before its manager was stopped, but not those made while it was down.
     """
     if len(cluster.managers) < 3:
         pytest.skip("needs three managers or more: with fewer, one that is stopped costs the quorum")

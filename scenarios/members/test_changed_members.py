@@ -29,10 +29,10 @@ REACHABLE, READY = "ready reachable", "ready"
     restarts=2,
 )
 def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) -> None:
-    """All managers that have a backup are restored. The one that joined since has none, and is not touched.
+    """Restore every manager except one that joined after the backup and is left running.
 
-    The restored managers do not know it: they count neither its log, which is the newest, nor its vote. It takes itself
-    for one manager of four, has no leader, and its task runs on. It has to leave and join again.
+    The restored managers do not know it, so they ignore its vote and its newer log. It still considers itself one of
+    four managers, has no leader and keeps running its task. It must leave and rejoin.
     """
     worker, added = cluster.workers
     first = cluster.managers[0]
@@ -68,7 +68,7 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
         said("its task keeps running, unknown to the restored managers"),
         holds=strays == running != (),
         observed=said(
-            "orphaned containers: {containers:,}; container {container:,}, was {before:,}",
+            "orphaned containers: {containers:,}; task container: {container:,} (previously {before:,})",
             containers=[said("{service} on {machine}", service=one.service, machine=one.machine) for one in left]
             or said("nothing"),
             container=services.short_ids(strays) or said("none"),
@@ -93,10 +93,9 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
 )
 @pytest.mark.parametrize("change", ["demoted", "removed"])
 def test_manager_gone_after_the_backup(cluster: Cluster, procedure: Procedure, change: str) -> None:
-    """All managers that have a backup are restored, also one that is a manager no more, or no member at all.
+    """Restore all backed-up managers, including one that was demoted or removed after the backup.
 
-    It has its old certificate, key and log again, and the others its membership: it is a manager as if nothing had
-    happened.
+    It gets its old certificate, key and log back, and the others list it as a member, so it is a manager again.
     """
     worker, member = cluster.workers[0], cluster.followers()[-1]
     through = cluster.leader()
@@ -133,7 +132,7 @@ def expect_worker_goes_on(cluster: Cluster, kept: tuple[str, ...]) -> None:
         said("{worker} is ready, and its task runs in the same container as before the backup", worker=worker),
         holds=node.state == READY and running == kept != (),
         observed=said(
-            "{member}; container {container:,}, was {before:,}",
+            "{member}; container {container:,} (previously {before:,})",
             member=node.describe(),
             container=services.short_ids(running) or said("none"),
             before=services.short_ids(kept),

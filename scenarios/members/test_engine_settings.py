@@ -20,7 +20,7 @@ REFUSAL = "incompatible with swarm mode"
     restarts=2,
 )
 def test_live_restore_in_a_swarm(cluster: Cluster) -> None:
-    """The setting is taken at the next start, often weeks later: then the engine does not start."""
+    """Enable live-restore on a swarm node: Docker fails at its next start, which in practice can be weeks later."""
     victim = cluster.followers()[0]
     with phase("enable live-restore and restart the engine"):
         victim.stop_docker()

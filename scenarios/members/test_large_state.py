@@ -33,10 +33,10 @@ MEGABITS = 500
     shape=Shape(managers=1, workers=1),
 )
 def test_manager_joins_a_large_swarm(cluster: Cluster) -> None:
-    """The new manager is sent all of it as one snapshot. It follows when a change passes that takes both of them.
+    """Join a manager to a swarm with a large state, which the leader sends as a single snapshot.
 
-    Whoever forces a new cluster from one backup grows the swarm again in this way. The manager sends no faster than
-    through a real network.
+    The new manager counts as a follower once a change that needs both managers is committed. Managers are added this
+    way after forcing a new cluster from one backup. Bandwidth is limited to that of a real network.
     """
     manager, worker = cluster.managers[0], cluster.workers[0]
     with phase("create {number} configs of {bytes} bytes and a Raft snapshot", number=NUMBER, bytes=BYTES):

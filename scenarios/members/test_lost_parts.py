@@ -44,11 +44,11 @@ STRANGER = "to an unrecognized member ID"
     restarts=1,
 )
 def test_manager_loses_its_log(cluster: Cluster) -> None:
-    """It joins under the Raft id that it had, so the swarm has no member too many. But it does not get its log back.
+    """Delete a manager's log: it rejoins with its old Raft ID, adding no extra member, but does not recover the log.
 
-    Its leader knows that this member has had entries, which its empty log has not: its engine panics like one that
-    was restored (moby#29180). At the next start it has a log of its own without anybody's address in it, so it can
-    answer no leader. It has to go and to join anew.
+    The leader expects entries that the empty log lacks, so Docker panics, as it does on a restored follower
+    (moby#29180). At the next start its log has no member addresses, so it cannot answer a leader. It must leave and
+    rejoin.
     """
     leader, victim, third = cluster.led()
     make_old_state(cluster)
@@ -65,7 +65,7 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
         said("the manager is added as an extra Raft member"),
         holds=after != before or len(nodes) != len(cluster.machines),
         observed=said(
-            "Raft id {after}, was {before}; {members}",
+            "Raft ID {after} (previously {before}); {members}",
             after=after,
             before=before,
             members=describe_members(nodes),
@@ -113,7 +113,7 @@ def test_manager_loses_its_log(cluster: Cluster) -> None:
     claims=("swarmkit#2933",),
 )
 def test_manager_loses_its_certificate(cluster: Cluster) -> None:
-    """Its engine starts in no swarm, without a word, and has deleted the log and all."""
+    """Delete a manager's certificate: Docker silently erases its swarm state and starts outside any swarm."""
     victim = cluster.followers()[0]
     make_old_state(cluster)
     with phase("{victim} loses its certificate", victim=victim):
@@ -148,10 +148,10 @@ def test_manager_loses_its_certificate(cluster: Cluster) -> None:
     [case("cut in half", 1, id="cut in half"), case("a page of zeroes", 2, id="a page of zeroes")],
 )
 def test_damaged_list_of_tasks(cluster: Cluster, damage: str, failing: int) -> None:
-    """As a crash or a full disk leaves it. Its engine panics, or has no swarm; without the file it is well.
+    """Damage a node's task database as a crash or a full disk would: Docker panics or starts without swarm mode.
 
-    The engine is started twice, and `failing` starts must fail. The first start changes a file that was cut in half,
-    so the second one may work.
+    Deleting the file repairs the node. Docker is started twice, and `failing` is the number of starts that must fail.
+    The first start modifies a truncated file, so the second may succeed.
     """
     leader, victim = cluster.led()[:2]
     services.run_everywhere(cluster, leader, "everywhere")
@@ -189,9 +189,9 @@ def test_damaged_list_of_tasks(cluster: Cluster, damage: str, failing: int) -> N
 
 @scenario(id="empty-list-of-tasks", revision=1, title=said("A node's task database is an empty file"), restarts=1)
 def test_empty_list_of_tasks(cluster: Cluster) -> None:
-    """The engine takes an empty file for a new database, so this damage needs no cure (unlike for-linux#984).
+    """Empty a node's task database: Docker treats it as new, so no repair is needed (unlike for-linux#984).
 
-    That was seen by hand on 26.1.5 before this scenario was written.
+    This was observed on 26.1.5 before the scenario was written.
     """
     leader, victim = cluster.led()[:2]
     services.run_everywhere(cluster, leader, "everywhere")
@@ -216,7 +216,10 @@ def test_empty_list_of_tasks(cluster: Cluster) -> None:
     restarts=1,
 )
 def test_manager_loses_all_but_its_state(cluster: Cluster) -> None:
-    """Networks, containers and the engine's own id are made anew."""
+    """Delete a manager's data root except the swarm state, images and volumes.
+
+    Docker recreates its networks, containers and engine ID.
+    """
     leader, victim = cluster.led()[:2]
     services.run_everywhere(cluster, leader, "everywhere")
     before = {node.id for node in membership.members(leader)}

@@ -15,7 +15,7 @@ from swarmdrill.workload import services, tasks
     id="last-manager-cannot-be-demoted", revision=1, title=said("The last manager cannot be demoted"), claims=("A4",)
 )
 def test_last_manager_cannot_be_demoted(cluster: Cluster) -> None:
-    """Every manager but one becomes a worker, and the engine refuses to demote the one that is left."""
+    """Demote all managers but one: Docker refuses to demote the last."""
     last = cluster.leader()
     with phase("demote every manager but the leader"):
         for member in cluster.followers():
@@ -28,16 +28,16 @@ def test_last_manager_cannot_be_demoted(cluster: Cluster) -> None:
     # Which of the two it says depends on whether the raft member of the last one demoted is gone already
     # (swarmkit manager/controlapi/node.go, UpdateNode).
     refused = reply.refused("last manager", "loss of quorum")
-    expect(("A4",), said("the engine refuses"), holds=refused, observed=reply.describe())
+    expect(("A4",), said("Docker refuses to demote the last manager"), holds=refused, observed=reply.describe())
 
 
 @scenario(
     id="node-inspect-says-who-is-well", revision=1, title=said("Node inspect reports node health"), claims=("A5",)
 )
 def test_node_inspect_says_who_is_well(cluster: Cluster) -> None:
-    """A manager whose engine is stopped is down and unreachable for the others, and well again afterwards.
+    """Stop Docker on a manager: it is reported as down and unreachable, and as healthy after it starts again.
 
-    `docker node ls` and `docker node inspect` are asked of the same manager, and each has to say so of every member.
+    `docker node ls` and `docker node inspect` run on the same manager, and both must report every node correctly.
     """
     watching, stopped = cluster.led()[:2]
     well = {machine.name: "ready reachable" for machine in cluster.managers}
@@ -47,7 +47,7 @@ def test_node_inspect_says_who_is_well(cluster: Cluster) -> None:
         found = membership.wait_members(cluster, watching, what, states)
         inspected = membership.wait_inspected(cluster, watching, what, states)
         return said(
-            "{what}: ls says {listed}; inspect says {inspected}",
+            "{what}: `node ls` shows {listed}; `node inspect` shows {inspected}",
             what=what,
             listed=describe_members(found),
             inspected=inspected,
@@ -68,7 +68,7 @@ def test_node_inspect_says_who_is_well(cluster: Cluster) -> None:
 
 @scenario(id="remove-and-rejoin", revision=1, title=said("Remove a manager and let it join again"), claims=("A7", "A8"))
 def test_remove_and_rejoin(cluster: Cluster) -> None:
-    """A manager cannot be removed before it is demoted; then it can, by force while it lives, and joins again."""
+    """A manager cannot be removed until it is demoted. It can then be force-removed while running, and can rejoin."""
     through, member = cluster.led()[:2]
 
     reply = membership.remove(member.name, through=through, force=True)
@@ -93,7 +93,9 @@ def test_remove_and_rejoin(cluster: Cluster) -> None:
         holds=reply.refused("already part of a swarm"),
         observed=reply.describe(),
     )
-    with expecting(("A7",), said("after demoting, removing and leaving, the machine joins as a manager")) as seen:
+    with expecting(
+        ("A7",), said("after it is demoted and removed and has left the swarm, the machine joins as a manager")
+    ) as seen:
         seen.append(membership.leave(member).describe())
         reply = membership.join_with(member, membership.tokens(through).manager, through)
         seen.append(reply.describe())
@@ -107,7 +109,7 @@ def test_remove_and_rejoin(cluster: Cluster) -> None:
     claims=("A18",),
 )
 def test_tasks_are_not_rebalanced(cluster: Cluster) -> None:
-    """A node that was away gets no task of a service that moved; `docker service update --force` spreads them again."""
+    """Tasks do not move back to a node that returns; `docker service update --force` rebalances them."""
     through, away = cluster.led()[:2]
     names = {machine.name for machine in cluster.machines}
     count = 2 * len(names)
@@ -153,7 +155,7 @@ def test_tasks_are_not_rebalanced(cluster: Cluster) -> None:
     claims=("moby#34122", "moby#30059"),
 )
 def test_tasks_of_a_removed_node(cluster: Cluster) -> None:
-    """As long as the old entry is there, its task is listed as running, which it is not; with the entry that ends."""
+    """After a node leaves and rejoins, its old task is wrongly listed as running until its old entry is removed."""
     through, member = cluster.led()[:2]
     with phase("{member} is a worker, and every machine has a task", member=member):
         membership.demote(member, through=through)

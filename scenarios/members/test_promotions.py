@@ -23,7 +23,10 @@ from swarmdrill.swarm.views import describe_members
     shape=Shape(managers=1, workers=2),
 )
 def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
-    """The only manager has to let both join its Raft, where the second needs the first for a majority."""
+    """Promote two workers at once in a swarm with one manager.
+
+    Both must join the Raft cluster, and adding the second requires the first for a quorum.
+    """
     manager, workers = cluster.managers[0], cluster.workers
     with phase("promote {workers:,}", workers=workers):
         reply = membership.promote(*workers, through=manager)
@@ -52,7 +55,7 @@ def test_two_workers_are_promoted_at_once(cluster: Cluster) -> None:
 )
 @pytest.mark.parametrize("went", ["demoted", "lost"])
 def test_promoted_after_its_manager_went(cluster: Cluster, went: str) -> None:
-    """All members join through the first manager. What replaces a lost manager is a worker that is promoted."""
+    """Remove the manager that all nodes joined through, then promote a worker to replace it."""
     (first, through, _), (worker,) = cluster.managers, cluster.workers
     if went == "lost":
         engines.kill_engines(cluster, [first])

@@ -19,7 +19,10 @@ from swarmdrill.swarm.replies import LEADERLESS, NOT_JOINED
     severity="critical",
 )
 def test_reinstalled_managers_join_again(cluster: Cluster) -> None:
-    """The first one counts twice from then on, as itself and as the dead one; the second one costs the quorum."""
+    """Reinstall two managers in turn.
+
+    The first counts twice after rejoining, so reinstalling the second loses quorum.
+    """
     leader, first, second = cluster.led()[:3]
     token = membership.tokens(leader).manager
     engines.lose_for_good(cluster, [first])

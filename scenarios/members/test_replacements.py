@@ -22,9 +22,10 @@ from swarmdrill.swarm.machine import Machine
     severity="critical",
 )
 def test_replaced_without_demotion(cluster: Cluster) -> None:
-    """As a group of machines does it that is kept at a number. A manager that is lost has its vote until it is demoted.
+    """Replace lost managers as an autoscaling group would. A lost manager counts towards the quorum until demoted.
 
-    The first one is demoted, and the swarm bears the next loss. That one is not, so two of four are left after another.
+    The first lost manager is demoted, so the swarm survives the second loss. The second is not demoted, so the third
+    loss leaves only two of four managers.
     """
     through, second, first = cluster.managers
     new, newer = cluster.workers
@@ -35,7 +36,9 @@ def test_replaced_without_demotion(cluster: Cluster) -> None:
         states = {machine.name: "ready reachable" for machine in (through, second, new)}
         what = said("{first} is no longer a manager", first=first)
         membership.wait_members(cluster, through, what, states | {first.name: "down", newer.name: "ready"})
-    with expecting((), said("the swarm survives the loss of {second}: two of three are left", second=second)) as seen:
+    with expecting(
+        (), said("the swarm survives the loss of {second}: two of three managers are left", second=second)
+    ) as seen:
         replace(cluster, second, newer, through)
         seen.append(quorum.wait_managed(cluster, through).describe())
     engines.kill_engines(cluster, [new])

@@ -21,7 +21,7 @@ from swarmdrill.workload.objects import create_config, wait_everywhere
     claims=("moby#34160",),
 )
 def test_worker_is_rolled_back_and_promoted(cluster: Cluster, procedure: DocumentProcedure) -> None:
-    """A former manager gets its directory of an earlier time back, and becomes a manager again."""
+    """Restore an earlier state directory on a worker that used to be a manager, then promote it."""
     through, member = cluster.led()[:2]
     states = {machine.name: "ready reachable" for machine in cluster.managers} | {member.name: "ready"}
     with phase("demote {member}", member=member):

@@ -27,7 +27,7 @@ OTHER_PORT = 2378
     restarts=3,
 )
 def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
-    """Nobody gets a leader at the new addresses, and the old ones, given back, bring the swarm back."""
+    """Change all managers' addresses: no leader is elected until the old addresses are restored."""
     with addresses.others(cluster, cluster.managers, BEFORE) as there:
         with phase("recreate the swarm on removable addresses"):
             for machine in reversed(cluster.managers):
@@ -59,7 +59,10 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
     claims=("swarmkit#642",),
 )
 def test_force_with_another_port(cluster: Cluster) -> None:
-    """The manager listens at the new port, is listed at the old one, and who joins is sent there."""
+    """Force a new cluster on another port: the manager listens there, but joining nodes are sent to the old port.
+
+    The node list also shows the old port.
+    """
     survivor, joining, *others = cluster.led()
     engines.lose_for_good(cluster, [joining, *others])
     reply = ask_new_cluster(survivor, port=OTHER_PORT)
@@ -96,7 +99,7 @@ def test_force_with_another_port(cluster: Cluster) -> None:
     claims=("for-linux#523",),
 )
 def test_force_at_another_address(cluster: Cluster) -> None:
-    """A worker that joins at the new address is told the old one, and goes there from then on."""
+    """Force a new cluster at another address: a worker that joins there is given the old address and then uses it."""
     survivor, joining, *others = cluster.led()
     engines.lose_for_good(cluster, [joining, *others])
     with addresses.others(cluster, [survivor], BEFORE) as there:
@@ -123,7 +126,10 @@ def test_force_at_another_address(cluster: Cluster) -> None:
     restarts=1,
 )
 def test_force_with_two_addresses(cluster: Cluster) -> None:
-    """Its engine cannot choose one, says so, and has stopped being a manager before: only a restart helps."""
+    """Force a new cluster on a manager with two addresses: Docker reports that it cannot choose one.
+
+    By then the node has stopped being a manager, and Docker must be restarted.
+    """
     survivor, *others = cluster.led()
     engines.lose_for_good(cluster, others)
     with addresses.others(cluster, [survivor], BEFORE):
@@ -131,8 +137,8 @@ def test_force_with_two_addresses(cluster: Cluster) -> None:
         expect(
             ("R14",),
             said(
-                "forcing without an address fails, and so does a retry with one, because the node is no longer a "
-                "manager"
+                "forcing a new cluster without an address fails; a retry with an address also fails, because the "
+                "node is no longer a manager"
             ),
             holds=without.refused("could not choose an IP address") and with_it.refused("not a swarm manager"),
             observed=in_turn([without.describe(), with_it.describe()]),
@@ -140,7 +146,9 @@ def test_force_with_two_addresses(cluster: Cluster) -> None:
         with phase("restart the engine"):
             survivor.stop_docker()
             survivor.start_docker()
-        with expecting(("R14",), said("after a restart a new cluster can be forced, with the address")) as seen:
+        with expecting(
+            ("R14",), said("after a restart, forcing a new cluster with an explicit address succeeds")
+        ) as seen:
             forced = ask_new_cluster(survivor)
             require(said("the new cluster is forced"), holds=forced.done, observed=forced.describe())
             seen.append(forced.describe())

@@ -29,10 +29,10 @@ from swarmdrill.workload.stuck_networks import runs_once_freed
 )
 @pytest.mark.parametrize("restored", ["leader", "follower"])
 def test_force_new_cluster(cluster: Cluster, restored: str) -> None:
-    """One manager's backup is enough for everything that the swarm held, if a new cluster is forced from it.
+    """Force a new cluster from one manager's backup: the whole swarm state is restored.
 
-    Everything of every kind is back with the same ids, and so are the join tokens and the cluster's own id. The other
-    managers are listed as unknown or down until they join again and their old entries are removed.
+    All objects keep their IDs, and the join tokens and cluster ID are unchanged. The other managers are listed as
+    unknown or down until they rejoin and their old entries are removed.
     """
     procedure, first, client = FromOne(), cluster.managers[0], cluster.client
     with phase("create a service, a secret, a network, a config and a node label"):
@@ -78,11 +78,13 @@ def test_force_new_cluster(cluster: Cluster, restored: str) -> None:
         ("portainer#2113",),
         said("the cluster ID has changed"),
         holds=before.cluster_id != after.cluster_id,
-        observed=said("was {before}, is {after}", before=before.cluster_id, after=after.cluster_id),
+        observed=said("before: {before}; after: {after}", before=before.cluster_id, after=after.cluster_id),
     )
     expect(
         ("A17", "P3", "E5"),
-        said("same cluster id, root CA and join tokens, same services, secrets, configs, networks, nodes and labels"),
+        said(
+            "the cluster ID, root CA, join tokens, services, secrets, configs, networks, nodes and labels are unchanged"
+        ),
         holds=before == after,
         observed=changes(before, after),
     )

@@ -30,7 +30,7 @@ NO_MANAGER = "not a swarm manager"
     severity="minor",
 )
 def test_data_path_port_is_ignored(cluster: Cluster) -> None:
-    """`--data-path-port` together with `--force-new-cluster` is accepted, and changes nothing."""
+    """`--data-path-port` is accepted together with `--force-new-cluster`, but has no effect."""
     survivor, *others = cluster.led()
     before = data_path_port(survivor)
     engines.kill_engines(cluster, others)
@@ -42,7 +42,9 @@ def test_data_path_port_is_ignored(cluster: Cluster) -> None:
         ("swarmkit#2932",),
         said("the port is unchanged"),
         holds=reply.done and port == before != OTHER_PORT,
-        observed=said("{reply}; the port is {port}, was {before}", reply=reply.describe(), port=port, before=before),
+        observed=said(
+            "{reply}; the port is {port} (previously {before})", reply=reply.describe(), port=port, before=before
+        ),
     )
 
 
@@ -54,7 +56,7 @@ def test_data_path_port_is_ignored(cluster: Cluster) -> None:
     severity="critical",
 )
 def test_force_with_autolock(cluster: Cluster) -> None:
-    """The manager asks to be unlocked, which it was, and is then said to be in no swarm."""
+    """Force a new cluster with autolock on: the unlocked manager asks to be unlocked, and ends up outside any swarm."""
     survivor, *others = cluster.led()
     autolock.switch(survivor, on=True)
     key = autolock.key(survivor)
@@ -64,7 +66,10 @@ def test_force_with_autolock(cluster: Cluster) -> None:
     state = settled_state(cluster, survivor)
     expect(
         ("moby#36852",),
-        said("forcing fails for lack of the key, and unlocking fails because the node is no longer in a swarm"),
+        said(
+            "forcing a new cluster fails with a request to unlock, and unlocking fails because the node is no longer"
+            " in a swarm"
+        ),
         holds=forced.refused("unlock") and unlocked.refused("not part of a swarm"),
         observed=said(
             "{forced}; {unlocked}; {state}",
@@ -77,7 +82,10 @@ def test_force_with_autolock(cluster: Cluster) -> None:
 
 @scenario(id="leader-is-demoted", revision=1, title=said("The leader is demoted"), claims=("moby#34384",))
 def test_leader_is_demoted(cluster: Cluster) -> None:
-    """Another manager asks for it; the thread saw no leader afterwards, and no way to force one."""
+    """Demote the leader from another manager.
+
+    The issue reports that no leader was elected afterwards and that a new cluster could not be forced.
+    """
     former, other = cluster.led()[:2]
     with phase("demote {former}, the leader", former=former):
         reply = membership.demote(former, through=other)
@@ -95,13 +103,15 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
         forced, refused = again.done, again.refused(NO_MANAGER)
         seen.append(again.describe())
     require(
-        said("a leader is elected, or forcing a new cluster succeeds or fails with the reported error"),
+        said(
+            "either a leader is elected, or forcing a new cluster gives a known result: success or the reported error"
+        ),
         holds=led or forced or refused,
         observed=in_turn(seen),
     )
     expect(
         ("moby#34384",),
-        said("no manager leads, and a new cluster cannot be forced"),
+        said("there is no leader, and a new cluster cannot be forced"),
         holds=not led and refused,
         observed=in_turn(seen),
     )
@@ -119,7 +129,10 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
     severity="critical",
 )
 def test_managers_return_after_a_forced_new_cluster(cluster: Cluster) -> None:
-    """Two of three managers were away, not lost: in the state that they come back with they are a majority."""
+    """Force a new cluster while two of three managers are down, then start those two again.
+
+    According to their own state, they are still a majority.
+    """
     survivor, *returning = cluster.led()
     make_old_state(cluster)
     engines.kill_engines(cluster, returning)

@@ -57,14 +57,21 @@ def divided(cluster: Cluster, lost: int) -> tuple[tuple[Machine, ...], tuple[Mac
 )
 @pytest.mark.parametrize("size", SIZES, ids=["1 of 3", "2 of 5"])
 def test_loss_of_a_minority(cluster: Cluster, size: int) -> None:
-    """The leader and all but a majority of the managers are killed: the rest elects a leader, manages, and goes on."""
+    """Kill the largest possible minority of managers, including the leader.
+
+    The rest elect a leader and keep working.
+    """
     staying, gone = divided(cluster, (size - 1) // 2)
     serve_everywhere(cluster)
     users = Users.of(cluster)
     engines.kill_engines(cluster, gone)
     with expecting(
         ("A1",),
-        said("{number} of {size} lost: the others elect a leader and accept a change", number=len(gone), size=size),
+        said(
+            "with {number} of {size} managers lost, the others elect a leader and accept a change",
+            number=len(gone),
+            size=size,
+        ),
     ) as seen:
         seen.append(quorum.wait_managed(cluster, staying[0]).describe())
         create_config_once_led(cluster, staying[0], "meanwhile", "made while a minority is away")
@@ -83,20 +90,31 @@ def test_loss_of_a_minority(cluster: Cluster, size: int) -> None:
 )
 @pytest.mark.parametrize("size", [even(4), even(6)])
 def test_even_number_bears_no_more(cluster: Cluster, size: int) -> None:
-    """Four managers bear the loss of one, as three do, and six of two, as five do; half of them is too much."""
+    """An even number of managers adds no fault tolerance: losing half of them loses the quorum.
+
+    Three or four managers tolerate one failure; five or six tolerate two.
+    """
     staying, gone = divided(cluster, size // 2)
     survivor, minority = staying[0], gone[:-1]
     engines.kill_engines(cluster, minority)
     with expecting(
         ("A1",),
-        said("{number} of {size} lost: the others elect a leader and accept a change", number=len(minority), size=size),
+        said(
+            "with {number} of {size} managers lost, the others elect a leader and accept a change",
+            number=len(minority),
+            size=size,
+        ),
     ) as seen:
         seen.append(quorum.wait_managed(cluster, survivor).describe())
         create_config_once_led(cluster, survivor, "meanwhile", "made while a minority is away")
     engines.kill_engines(cluster, gone[-1:])
     with expecting(
         ("A1",),
-        said("{number} of {size} lost: there is no leader, and management calls fail", number=len(gone), size=size),
+        said(
+            "with {number} of {size} managers lost, there is no leader and management calls fail",
+            number=len(gone),
+            size=size,
+        ),
     ) as seen:
         seen.append(quorum.stays_leaderless(cluster, staying))
 
@@ -110,7 +128,7 @@ def test_even_number_bears_no_more(cluster: Cluster, size: int) -> None:
     restarts=1,
 )
 def test_quorum_lost_for_a_while(cluster: Cluster) -> None:
-    """Two of three managers are killed, and started again with the state that they had: nobody repairs anything."""
+    """Kill two of three managers and restart them with their state intact: the swarm recovers without a repair."""
     staying, gone = divided(cluster, 2)
     serve_everywhere(cluster)
     users = Users.of(cluster)
@@ -141,10 +159,10 @@ def test_quorum_lost_for_a_while(cluster: Cluster) -> None:
 )
 @pytest.mark.parametrize("size", LOSSES, ids=["2 of 3", "3 of 5"])
 def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
-    """A majority of the managers is lost for good, the leader among them: no backup, one survivor's state.
+    """Permanently lose a majority of the managers, including the leader, and recover from a survivor without a backup.
 
-    Tasks go on and management is refused. Forcing a new cluster on a survivor brings management back with
-    everything that the swarm held; the managers that were lost stay in its list until they are removed.
+    Tasks keep running, but management commands are refused. Forcing a new cluster on a survivor restores management
+    with the whole swarm state. The lost managers stay listed until they are removed.
     """
     staying, gone = divided(cluster, size // 2 + 1)
     survivor = staying[0]
@@ -193,7 +211,7 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
         after = state_again(survivor.engine, before, lambda state: state.without_members(lost))
     expect(
         ("A17", "P3"),
-        said("same cluster id, services, configs and networks"),
+        said("the cluster ID, services, configs and networks are unchanged"),
         holds=before == after,
         observed=changes(before, after),
     )
@@ -219,9 +237,9 @@ def test_loss_of_the_quorum(cluster: Cluster, size: int) -> None:
 )
 @pytest.mark.parametrize("size", SIZES, ids=["2 of 3", "3 of 5"])
 def test_loss_of_the_quorum_with_a_backup(cluster: Cluster, procedure: Procedure, size: int) -> None:
-    """A majority of the machines is lost with all that they had: each is made anew, and every manager is restored.
+    """Lose a majority of the machines with all their data, rebuild them, and restore every manager.
 
-    The backup is kept elsewhere. The engines of the new machines know nothing but their images.
+    The backup is stored off the nodes. The rebuilt machines have only their images.
     """
     make_old_state(cluster)
     users = Users.of(cluster)

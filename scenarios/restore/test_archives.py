@@ -36,16 +36,16 @@ ALL, NOTHING = frozenset({"id", "config"}), frozenset[str]()
     [("by its name", "in itself"), ("by its path", "in the data root"), ("by its path", "in itself")],
 )
 def test_archive_by_other_paths(cluster: Cluster, packed: str, unpacked: str) -> None:
-    """Each command ends well, and the last one says that there is a swarm: it is a new and empty one.
+    """Unpack a backup archive to the wrong path: every command succeeds, but the result is a new, empty swarm.
 
-    Who looks into the state directory before the engine starts is told.
+    Inspecting the state directory before Docker starts detects the mistake.
     """
     restored = _restored(cluster, packed, unpacked)
     expect(
         (),
         said("inspection detects the bad restore before Docker starts"),
         holds=not restored.unpacked.is_good,
-        observed=in_turn(map(quoted, restored.unpacked.fatal), none=said("nothing is wrong with it")),
+        observed=in_turn(map(quoted, restored.unpacked.fatal), none=said("inspection found no problems")),
     )
     back, seen = restored.back, restored.seen
     require(
@@ -70,14 +70,14 @@ def test_archive_by_other_paths(cluster: Cluster, packed: str, unpacked: str) ->
     restarts=1,
 )
 def test_archive_by_the_same_paths(cluster: Cluster) -> None:
-    """The same commands with the right paths: the swarm is back, with all that is read in its backup."""
+    """Unpack a backup archive to its original path: the swarm is restored with every object in the backup."""
     with Users.of(cluster).served_after(said("the restore from an archive")):
         restored = _restored(cluster, "by its name", "in the data root")
     expect(
         (),
         said("before Docker starts, the directory matches the archived one"),
         holds=restored.unpacked.digest == restored.packed.digest,
-        observed=in_turn(map(quoted, restored.unpacked.fatal), none=said("nothing is wrong with it")),
+        observed=in_turn(map(quoted, restored.unpacked.fatal), none=said("inspection found no problems")),
     )
     expect(
         (), said("the swarm is back, with its id and its config"), holds=restored.back == ALL, observed=restored.seen
@@ -121,7 +121,7 @@ def _restored(cluster: Cluster, packed: str, unpacked: str) -> Restored:
     after = state_of(machine.engine)
     is_back = {"id": after.cluster_id == before.cluster_id, "config": {f"config/{BACKED_UP}"} <= after.names}
     seen = said(
-        "{reply}; the swarm's id was {old}, and is {new}; {objects:,}",
+        "{reply}; swarm ID: {new} (previously {old}); {objects:,}",
         reply=reply.describe(),
         old=before.cluster_id,
         new=after.cluster_id,

@@ -26,7 +26,10 @@ from swarmdrill.workload import services
 )
 @pytest.mark.parametrize("forced", [case(True, id="forced at once"), case(False, id="started only")])
 def test_backup_tried_in_reach_of_its_swarm(cluster: Cluster, procedure: DocumentProcedure, forced: bool) -> None:
-    """The copy has the manager's id, certificate and log, and the addresses of the others."""
+    """Start a manager's backup on a spare machine that can reach the live swarm, and check for disruption.
+
+    The clone has the manager's ID, certificate and log, and the addresses of the other managers.
+    """
     (leader, origin, *_), (spare,) = cluster.led(), cluster.workers
     services.run_everywhere(cluster, leader, "everywhere")
     backup = backup_alone(procedure, origin)
@@ -40,14 +43,18 @@ def test_backup_tried_in_reach_of_its_swarm(cluster: Cluster, procedure: Documen
         procedure.steps.delete(spare)
         procedure.steps.copy_back(spare, backup)
     disturbed, seen = Bystanders.now(cluster, cluster.managers).notice()
-    require(said("the swarm is stable before the copy starts"), holds=not disturbed, observed=seen)
+    require(said("the swarm is stable before the cloned manager starts"), holds=not disturbed, observed=seen)
     swarm = Bystanders.now(cluster, cluster.managers)
-    with phase("start the copy on {spare}", spare=spare):
+    with phase("start the cloned manager on {spare}", spare=spare):
         spare.start_docker()
         if forced:
             ask_new_cluster(spare)
     (noticed, seen), copy = swarm.notice(), swarm_state(spare.engine)
-    require(said("the copy runs"), holds=copy.says("active") or copy.says("pending"), observed=copy.describe())
+    require(
+        said("the cloned manager is running"),
+        holds=copy.says("active") or copy.says("pending"),
+        observed=copy.describe(),
+    )
     expect(
         ("R19",),
         said("the swarm is disturbed: a manager's address changes, tasks stop, or there is an election"),

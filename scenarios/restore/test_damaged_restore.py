@@ -63,7 +63,10 @@ def swapped(cluster: Cluster, backup: Backup) -> DocumentProcedure:
 def test_damaged_restore_is_recognised(
     cluster: Cluster, procedure: Procedure, stack: Stack, damage: Damage, kind: CopyKind, victims: int
 ) -> None:
-    """The restore is refused before an engine starts, naming the machine and the damage; the others are faithful."""
+    """Damage a restored copy: the restore is rejected before Docker starts, naming the machine and the damage.
+
+    The undamaged copies are reported as matching their backups.
+    """
     if len(cluster.managers) < 3:
         pytest.skip("needs three managers: the damage is done to the second and the third")
     stack.bring_up(cluster)

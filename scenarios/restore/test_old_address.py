@@ -28,7 +28,10 @@ AWAY = 100
     restarts=2,
 )
 def test_restore_with_the_old_address(cluster: Cluster) -> None:
-    """Who joins sends its answers to the address that the log names. So others can join as long as it is there."""
+    """Restore a backup on another machine that also has the original address.
+
+    Joining nodes reply to the address in the log, so they can join as long as the machine has that address.
+    """
     procedure = FromOne()
     origin, target, joining = cluster.managers[:3]
     with addresses.others(cluster, [origin], AWAY) as there:

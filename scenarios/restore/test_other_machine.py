@@ -25,13 +25,12 @@ from swarmdrill.workload.objects import wait_listed
     restarts=2,
 )
 def test_restore_on_another_machine(cluster: Cluster) -> None:
-    """One manager's backup, on the machine of another one: the state is back, and nobody can join.
+    """Restore one manager's backup on another manager's machine: the state is restored, but no manager can join.
 
-    The log has the old machine's address, and forcing a new cluster does not change it. So the list of managers and the
-    join command name a machine that has nothing to do with the swarm any more; a manager that joins sends its answers
-    there, and since there are two members now, the swarm has lost its quorum. `docker swarm join` can say that the
-    manager joined all the same. Where it is refused and the leader leads on, the join may never have begun: E3 is
-    unknown then.
+    The log contains the old machine's address, and forcing a new cluster does not change it. The manager list and the
+    join command therefore point to a machine that is no longer in the swarm. A joining manager sends its replies there,
+    and because the swarm now has two members, it loses its quorum. `docker swarm join` may still report success. If the
+    join is refused and the leader is unaffected, the join may never have begun, so E3 is unknown.
     """
     procedure = FromOne()
     origin, target, joining = cluster.managers[:3]
@@ -63,7 +62,9 @@ def test_restore_on_another_machine(cluster: Cluster) -> None:
             "the node list shows {origin}'s address, although {target}'s was advertised", origin=origin, target=target
         ),
         holds=membership.host_of(listed) == origin.address,
-        observed=said("{listed}; {target} is {address}", listed=listed, target=target, address=target.address),
+        observed=said(
+            "{listed}; {target}'s address is {address}", listed=listed, target=target, address=target.address
+        ),
     )
     command = membership.join_command(target)
     expect(

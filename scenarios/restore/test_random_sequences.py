@@ -18,11 +18,11 @@ from swarmdrill.workload.stack import Stack
 def test_random_sequences(
     cluster: Cluster, procedure: DocumentProcedure, stack: Stack, drill_settings: Settings
 ) -> None:
-    """Whatever is backed up, changed, restored and restarted in whatever order, the model allows what follows.
+    """Run random sequences of backups, changes, restores and restarts, and check each result against the model.
 
-    `--examples` says how many sequences are drawn and played. After each step that lets managers start, the cluster has
-    to show a state that the model allows from where the managers' logs stood. The first sequence that contradicts it is
-    shrunk: shorter ones are played, up to 60, and the shortest that contradicts the model too is the evidence.
+    `--examples` sets the number of sequences. After each step that starts managers, the cluster must show a state that
+    the model allows for their log positions. The first sequence that contradicts the model is shrunk: up to 60 shorter
+    ones are run, and the shortest that still contradicts it is reported as evidence.
     """
     names = [machine.name for machine in cluster.managers]
     stage = Stage(cluster, procedure, stack.compose_file)

@@ -23,7 +23,10 @@ LABELS_ONLY = "only updates to Labels are allowed"
     restarts=2,
 )
 def test_deployed_again_after_a_restore(cluster: Cluster, procedure: Procedure, tmp_path: Path) -> None:
-    """The restored config has the old page under the same name, and no config can be changed."""
+    """Redeploy a changed stack after a restore: it fails, because the restored config is immutable.
+
+    That config has the same name but contains the old page.
+    """
     write_index(tmp_path)
     stack = Stack("test", write_compose_file(tmp_path))
     stack.bring_up(cluster)

@@ -22,11 +22,11 @@ from swarmdrill.workload.stack import Stack
     restarts=3,
 )
 def test_restore_onto_existing_directory(cluster: Cluster, procedure: DocumentProcedure, stack: Stack) -> None:
-    """Step 13 is left out: every manager gets the backup inside its old directory, all start, nothing comes back.
+    """Restore without deleting the state directory (step 13): every manager starts, but nothing is restored.
 
-    The same backup with step 13 brings the stack back: so it was good, and the deletion is what was missing. That a
-    deletion is needed always is not shown, only that nothing is restored without it. If this control fails, the
-    scenario fails and D5 is unknown.
+    The backup ends up nested inside the old directory. As a control, the same backup is then restored with step 13,
+    which shows that only the deletion was missing. It does not show that a deletion is always needed. If the control
+    fails, the scenario fails and D5 is unknown.
     """
     stack.bring_up(cluster)
     users = Users.of(cluster)

@@ -69,10 +69,10 @@ def record_failed_restore(
     ],
 )
 def test_restore_some(cluster: Cluster, procedure: Procedure, restored: str | int) -> None:
-    """Some managers get the old state back while all are stopped. Less than a majority never wins; a majority can.
+    """Restore some managers while all are stopped: the old state can win only if a majority was restored.
 
-    All managers show their leader's state, so what each of them holds is read from its own log. Then another manager
-    becomes the leader, and shows what it holds.
+    All managers report the leader's state, so each manager's own state is read from its log. Another manager is then
+    made the leader, and must report the state in its own log.
     """
     make_old_state(cluster)
     old = logs_held.shared(cluster)

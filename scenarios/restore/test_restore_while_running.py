@@ -28,11 +28,11 @@ PANIC = "is out of range"
 )
 @pytest.mark.parametrize("which", [0, 1], ids=["first", "second"])
 def test_restore_a_follower_while_the_others_run(cluster: Cluster, procedure: DocumentProcedure, which: int) -> None:
-    """Its leader knows that it has had more, and tells it to commit what it no longer has: its engine panics.
+    """Restore a follower while the others run: Docker panics when the leader tells it to commit entries it lacks.
 
-    It panics at each start as long as the same manager leads, unless a new entry reaches it before the heartbeat: then
-    it says what it lacks, and gets it. A new leader knows nothing of what it had, sends what it lacks, and it has the
-    newest state, as everybody has.
+    It panics at every start under the same leader, unless a new entry arrives before the heartbeat, in which case it
+    reports the gap and catches up. A new leader has no record of its earlier log position and sends the missing
+    entries, so every manager ends up with the newest state.
     """
     make_old_state(cluster)
     mark = cluster.mark(cluster.managers)
@@ -64,7 +64,9 @@ def test_restore_a_follower_while_the_others_run(cluster: Cluster, procedure: Do
         victim.start_docker()
         cluster.wait_ready()
         ready.append(
-            said("all managers are ready; the leader is {now}, and was {before}", now=cluster.leader(), before=leader)
+            said(
+                "all managers are ready; the leader is {now} (previously {before})", now=cluster.leader(), before=leader
+            )
         )
     found = logs_held.expect_newest(cluster, newest)
     allowed = begun.prediction_for_one(leader.name, victim.name)
@@ -80,7 +82,10 @@ def test_restore_a_follower_while_the_others_run(cluster: Cluster, procedure: Do
     restarts=1,
 )
 def test_restore_the_leader_while_the_others_run(cluster: Cluster, procedure: DocumentProcedure) -> None:
-    """Another manager leads as soon as it stops, and knows nothing of what it had: it follows, without a panic."""
+    """Restore the leader while the others run: it returns as a follower without a panic.
+
+    Another manager is elected as soon as it stops, and has no record of its earlier log position.
+    """
     make_old_state(cluster)
     mark = cluster.mark(cluster.managers)
     backup = procedure.backup(cluster)

@@ -30,10 +30,10 @@ CHANGES = 10
     severity="critical",
 )
 def test_rolled_back_leader(cluster: Cluster) -> None:
-    """What it has forgotten is overwritten in its log, and nobody sees that until it leads again.
+    """Roll back only the leader: its log diverges, which goes unnoticed until it becomes the leader again.
 
-    It goes on in the term that it led in. If it writes anything before it hears of a newer term, that stands in the
-    places of entries that the others have. Raft tells entries apart by place and term, so nobody mends it.
+    It resumes in its old term. Anything it writes before it learns of a newer term gets indexes at which the others
+    already have entries. Raft identifies entries only by index and term, so the difference is never repaired.
     """
     if len(cluster.managers) < 3:
         pytest.skip("needs three managers or more: with fewer, one manager is a majority")

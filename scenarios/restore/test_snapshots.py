@@ -32,9 +32,9 @@ BACKUP = "backup"
     severity="critical",
 )
 def test_snapshots_of_every_manager(cluster: Cluster, stack: Stack) -> None:
-    """Every manager is kept with its memory at one point in time; all are rolled back, and the stack is back.
+    """Snapshot every manager with its memory at the same time, then roll all back: the stack is restored.
 
-    The swarm is the one that it was, without an election: each manager goes on where it stood.
+    Each manager resumes where it was, so the swarm is unchanged and there is no election.
     """
     stack.bring_up(cluster)
     users = Users.of(cluster)
@@ -63,10 +63,10 @@ def test_snapshots_of_every_manager(cluster: Cluster, stack: Stack) -> None:
     severity="critical",
 )
 def test_snapshot_of_one_follower(cluster: Cluster, stack: Stack) -> None:
-    """One follower is rolled back while the others run on: they have the newest state, and it follows them.
+    """Roll back one follower while the others run: it catches up with the newest state.
 
-    Its connections are of another time, so it starts elections that it cannot win, until one with a longer log is
-    elected (raft paper, section 5.4.1). What becomes of a leader is another scenario: `test_rolled_back_leader.py`.
+    Its connections are stale, so it starts elections that it cannot win until a manager with a longer log is elected
+    (Raft paper, section 5.4.1). `test_rolled_back_leader.py` covers rolling back the leader.
     """
     if len(cluster.managers) < 3:
         pytest.skip("needs three managers or more: with fewer, one manager is a majority")
@@ -107,11 +107,11 @@ def test_snapshot_of_one_follower(cluster: Cluster, stack: Stack) -> None:
     severity="critical",
 )
 def test_snapshots_at_different_times(cluster: Cluster) -> None:
-    """Managers are kept one after another with changes in between, and all are rolled back.
+    """Snapshot the managers one after another with changes in between, then roll all of them back.
 
-    What a majority of the snapshots has is back for sure, what is in none of them is gone for sure. What only the
-    last one has comes back if that manager, whose log is the longest, gets or hears of the election: it can go
-    either way.
+    Changes that are in a majority of the snapshots are always restored, and those in none are always lost. Changes that
+    are only in the last snapshot may or may not survive, depending on whether that manager, which has the longest log,
+    takes part in the election.
     """
     order = cluster.managers
     # Rolled back with the machine, its log goes on from there.
@@ -149,7 +149,9 @@ def test_snapshots_at_different_times(cluster: Cluster) -> None:
     if names is not None:
         expect(
             (),
-            said("it has {certain:,}, and nothing newer than the last snapshot", certain=sorted(certain)),
+            said(
+                "the restored state has {certain:,}, and nothing newer than the last snapshot", certain=sorted(certain)
+            ),
             holds=certain <= names <= possible,
             observed=seen,
         )
@@ -167,7 +169,7 @@ def agreement(cluster: Cluster, certain: str) -> frozenset[str] | None:
     except MachineErrors as problem:
         if not all(isinstance(cause, EngineError | ConditionNotMet) for cause in problem.causes.values()):
             raise
-        trace.observe(said("why they do not agree"), of_error(problem))
+        trace.observe(said("why the managers disagree"), of_error(problem))
     except (ConditionNotMet, EngineError) as problem:
-        trace.observe(said("why they do not agree"), of_error(problem))
+        trace.observe(said("why the managers disagree"), of_error(problem))
     return None

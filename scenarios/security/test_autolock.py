@@ -27,7 +27,10 @@ from swarmdrill.workload.objects import wait_everywhere, wait_nowhere
     severity="critical",
 )
 def test_locked_manager_restarts(cluster: Cluster) -> None:
-    """It wants the key, takes no other, and a machine that joins needs none. The key is told only with a quorum."""
+    """Restart a manager of a locked swarm: only the correct key unlocks it.
+
+    A joining node needs no key. The key can be read only while there is a quorum.
+    """
     leader, restarted, other = cluster.led()
     autolock.switch(leader, on=True)
     key = autolock.key(leader)
@@ -60,7 +63,7 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
         membership.leave(other).or_raise()
         membership.remove(other.name, through=leader, force=True).or_raise()
         joined = membership.join_with(other, membership.tokens(leader).manager, leader)
-    with expecting(("L2",), said("it joins without any key")) as seen:
+    with expecting(("L2",), said("the node joins without an unlock key")) as seen:
         seen.append(joined.describe())
         cluster.wait_ready()
 
@@ -75,7 +78,7 @@ def test_locked_manager_restarts(cluster: Cluster) -> None:
     id="key-rotated-while-down", revision=1, title=said("The key is rotated while a manager is down"), claims=("L4",)
 )
 def test_key_rotated_while_down(cluster: Cluster) -> None:
-    """The manager that was away wants the key that was valid when it went, and not the new one."""
+    """Rotate the unlock key while a manager is down: that manager accepts the old key, not the new one."""
     leader, away = cluster.led()[:2]
     autolock.switch(leader, on=True)
     old = autolock.key(leader)
@@ -103,10 +106,10 @@ def test_key_rotated_while_down(cluster: Cluster) -> None:
 )
 @pytest.mark.parametrize("key", ["same", "rotated"])
 def test_restore_locked(cluster: Cluster, key: str) -> None:
-    """The backup opens with the key that was valid when it was made, also when the swarm has got another one since.
+    """Restore a locked swarm: it needs the unlock key from backup time, even if the key was rotated later.
 
-    The key is not in the backup: whoever keeps only the newest key cannot restore an older backup. Users are
-    asked before the backup, after it and after the restore. Both unlocks can show moby#34864.
+    The key is not in the backup, so keeping only the newest key makes older backups unusable. Service availability is
+    checked before the backup, after it and after the restore. Either unlock can trigger moby#34864.
     """
     leader = cluster.leader()
     autolock.switch(leader, on=True)
@@ -124,12 +127,12 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
         procedure.put_back(cluster, backup)
         cluster.start_docker()
     with expecting(
-        ("E5",), said("the unlock key is not in the backup: no file has it, every manager asks for it")
+        ("E5",), said("the unlock key is not in the backup: no file contains it, and every manager asks for it")
     ) as seen:
         held = cluster.on_each(lambda each: autolock.files_with_key(each, backup.directory, then), cluster.managers)
         found = in_turn((said("{machine}: {files:,}", machine=name, files=paths) for name, paths in held.items()))
-        require(said("no file of the backup has the key"), holds=not any(held.values()), observed=found)
-        seen.append(said("the key is in no file of {directory}", directory=backup.directory))
+        require(said("no file in the backup contains the key"), holds=not any(held.values()), observed=found)
+        seen.append(said("no file in {directory} contains the key", directory=backup.directory))
         seen.append(answer := autolock.wait_locked(cluster, cluster.managers))
     wrong = autolock.unlock(cluster.managers[0], autolock.WRONG_KEY if now == then else now)
     expect(
@@ -169,10 +172,10 @@ def test_restore_locked(cluster: Cluster, key: str) -> None:
 )
 @pytest.mark.parametrize("later", [case("on", id="on", claims=("A15",)), case("off", id="off", claims=("A10",))])
 def test_autolock_switched_after_the_backup(cluster: Cluster, procedure: DocumentProcedure, later: str) -> None:
-    """A restore brings the lock back as it was: open although the swarm was locked since, or locked although not.
+    """Toggle autolock after the backup: the restore brings back the setting from backup time.
 
-    Managers of a swarm that gets locked encrypt their logs with new keys (swarmkit manager/deks.go). After the restore
-    they have those of the backup's time.
+    When autolock is enabled, managers encrypt their logs with new keys (swarmkit manager/deks.go). After the restore
+    they use the keys from backup time.
     """
     make_old_state(cluster)
     if later == "on":

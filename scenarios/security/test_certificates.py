@@ -25,14 +25,14 @@ MINUTE = timedelta(minutes=1)
     id="certificate-lifetime", revision=1, title=said("How long certificates last"), claims=("P1",), severity="minor"
 )
 def test_certificate_lifetime(cluster: Cluster) -> None:
-    """90 days by default, one hour at least."""
+    """Node certificates last 90 days by default, and the minimum lifetime is one hour."""
     manager = cluster.managers[0]
     answer, issued = pki.default_expiry(manager), pki.certificate(manager).lifetime
     # The certificate begins an hour before it is issued, for clocks that are behind (swarmkit ca/certificates.go).
     slack = timedelta(hours=1) + 5 * MINUTE
     expect(
         ("P1",),
-        said("90 days by default"),
+        said("certificates last 90 days by default"),
         holds=answer == timedelta(days=90) and abs(issued - answer) <= slack,
         observed=said(
             "the configured lifetime is {days} days; this certificate lasts {issued}",
@@ -43,7 +43,7 @@ def test_certificate_lifetime(cluster: Cluster) -> None:
     short, hour = (pki.set_expiry(manager, lifetime) for lifetime in (59 * MINUTE, 60 * MINUTE))
     expect(
         ("P1",),
-        said("one hour is accepted, less is refused"),
+        said("a lifetime of one hour is accepted, and a shorter one is refused"),
         holds=short.refused("minimum") and hour.done,
         observed=said("{short}; {hour}", short=short.describe(), hour=hour.describe()),
     )
@@ -56,7 +56,7 @@ def test_certificate_lifetime(cluster: Cluster) -> None:
     claims=("P2",),
 )
 def test_root_rotation_invalidates_tokens(cluster: Cluster) -> None:
-    """After `docker swarm ca --rotate` a machine cannot join with the token of before, and can with the new one."""
+    """After `docker swarm ca --rotate`, the old join token is refused and the new one is accepted."""
     leader, joining = cluster.led()[:2]
     old = membership.tokens(leader)
     with phase("{joining} leaves, and the root CA is rotated", joining=joining):
@@ -86,12 +86,12 @@ def test_root_rotation_invalidates_tokens(cluster: Cluster) -> None:
 )
 @pytest.mark.parametrize("kept", [0, 3])
 def test_snapshots_kept(cluster: Cluster, kept: int) -> None:
-    """`--max-snapshots` is the number of older snapshots that stay beside the newest."""
+    """`--max-snapshots` is the number of older Raft snapshots kept in addition to the newest."""
     leader = cluster.leader()
     keep_snapshots(leader, interval=5, older=kept)
     with phase("many changes, each triggering a snapshot"):
         writes.write(leader, 60)
-    with expecting(("P4",), said("the newest snapshot and {kept} older ones", kept=kept)) as seen:
+    with expecting(("P4",), said("the newest snapshot and {kept} older ones are kept", kept=kept)) as seen:
         seen.append(state_directory.wait_snapshots(cluster, leader, kept + 1))
 
 
@@ -104,10 +104,10 @@ def test_snapshots_kept(cluster: Cluster, kept: int) -> None:
 )
 @pytest.mark.parametrize("rotated", ["tokens", case("root CA", shape=Shape(workers=1))])
 def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotated: str) -> None:
-    """A restore brings the old tokens and the old root CA back; what was handed out since is worth nothing.
+    """A restore brings back the old join tokens and root CA, invalidating those issued after the backup.
 
-    A worker is not restored: with a root CA rotated since, it has a certificate that the restored managers do not
-    trust, and it trusts none of theirs. It has to leave and join again.
+    Workers are not restored. If the root CA was rotated, a worker and the restored managers do not trust each other's
+    certificates, so the worker must leave and rejoin.
     """
     client = cluster.managers[0]
     make_old_state(cluster)
@@ -142,7 +142,10 @@ def test_rotated_after_the_backup(cluster: Cluster, procedure: Procedure, rotate
     worker = cluster.workers[0]
     with expecting((), said("the worker cannot reconnect, because its certificate is from the newer root CA")) as seen:
         seen.append(membership.wait_lost(cluster, client, worker))
-    with users.served_after(said("the worker's return")), expecting((), said("it leaves and joins again")) as seen:
+    with (
+        users.served_after(said("the worker's return")),
+        expecting((), said("the worker leaves and joins again")) as seen,
+    ):
         membership.leave(worker).or_raise()
         membership.remove(worker.name, through=client, force=True).or_raise()
         seen.append(membership.join_with(worker, old.worker, client).describe())

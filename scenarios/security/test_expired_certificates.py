@@ -29,10 +29,10 @@ TOO_LATE = 100
     restarts=2,
 )
 def test_restore_after_the_certificates_expired(cluster: Cluster, procedure: DocumentProcedure, stack: Stack) -> None:
-    """All managers are restored from a backup that is 100 days old: none takes part in a swarm, and says why.
+    """Restore all managers from a 100-day-old backup: swarm mode fails on each with an expired certificate error.
 
-    `docker swarm init --force-new-cluster` is refused there. Once the engine has forgotten that it is in a swarm, it
-    takes the expired certificate, renews it, and keeps the state; the others join again.
+    `docker swarm init --force-new-cluster` is refused at first. Once the node's swarm membership is cleared, the
+    command accepts the expired certificate, renews it and keeps the state. The other managers then rejoin.
     """
     stack.bring_up(cluster)
     users = Users.of(cluster)

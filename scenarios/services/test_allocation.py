@@ -21,9 +21,9 @@ from swarmdrill.workload.objects import create_network, remove
     restarts=2,
 )
 def test_allocation(cluster: Cluster, procedure: Procedure) -> None:
-    """No address is handed out twice, also not to a service that is new after the restore, on an old or a new network.
+    """After a restore, no virtual IP is allocated twice, even to new services on restored or new networks.
 
-    The services have no tasks: addresses are handed out to them all the same, and so this needs no IPVS.
+    The services have no tasks but still get addresses, so the scenario does not need IPVS.
     """
     client, first = cluster.client, cluster.managers[0]
     with phase("create services on two networks and on the ingress network"):

@@ -29,7 +29,10 @@ READ = ("/run/secrets/password", "/settings")
     restarts=2,
 )
 def test_services_changed_after_the_backup(cluster: Cluster, procedure: Procedure) -> None:
-    """A secret and a config are replaced, a service is scaled and updated, another is rolled back: all comes undone."""
+    """Change services after the backup: the restore undoes every change.
+
+    A secret and a config are replaced, one service is scaled and updated, and another is rolled back.
+    """
     client, first = cluster.client, cluster.managers[0]
     with phase("create services with a secret and a config, and one with an earlier update"):
         for number, text in (("1", OLD), ("2", NEW)):
@@ -47,7 +50,7 @@ def test_services_changed_after_the_backup(cluster: Cluster, procedure: Procedur
     with users.served_after(said("the backup")):
         backup = procedure.backup(cluster)
 
-    with phase("rotate secret and config, scale and update one service, roll the other one back"):
+    with phase("rotate a secret and a config, scale and update one service, and roll back another"):
         rotated = services.rotate(
             first,
             "keeper",
@@ -96,10 +99,10 @@ def test_services_changed_after_the_backup(cluster: Cluster, procedure: Procedur
     restarts=2,
 )
 def test_tasks_running_during_the_restore(cluster: Cluster, procedure: DocumentProcedure) -> None:
-    """A service that the restored state does not know runs everywhere, also on a worker, whose engine is not stopped.
+    """Restore while a service created after the backup runs on every node, including a worker that stays up.
 
-    The managers' containers end with their engines. The worker's goes on, until a restored manager tells the worker
-    which tasks it has: this one is not among them.
+    The managers' containers stop with Docker. The worker's container keeps running until a restored manager sends task
+    assignments that do not include it.
     """
     worker, first = cluster.workers[0], cluster.managers[0]
     with phase("create a service on every node before the backup"):
@@ -130,7 +133,7 @@ def test_tasks_running_during_the_restore(cluster: Cluster, procedure: DocumentP
         said("{worker}'s task runs in the same container as before the backup", worker=worker),
         holds=running == kept != (),
         observed=said(
-            "container {container:,}, was {before:,}",
+            "container {container:,} (previously {before:,})",
             container=services.short_ids(running) or said("none"),
             before=services.short_ids(kept),
         ),

@@ -27,7 +27,10 @@ BY_LABEL, BY_ID, BY_NAME = "by-label", "by-id", "by-name"
     restarts=1,
 )
 def test_bound_to_a_machine_that_joins_again(cluster: Cluster) -> None:
-    """The majority is lost, a new cluster is forced, and the others join it: as new nodes, of the same names."""
+    """Check pinned services after the quorum is lost, a new cluster is forced and the other nodes rejoin.
+
+    The nodes keep their hostnames but get new identities.
+    """
     leader, *others = cluster.led()
     home = others[0]
     (id_,) = (node.id for node in membership.members(leader) if node.hostname == home.name)

@@ -29,10 +29,10 @@ from swarmdrill.swarm.cluster import Cluster
     restarts=2,
 )
 def test_served_after_the_restore(cluster: Cluster, procedure: DocumentProcedure) -> None:
-    """A service runs on managers and workers; both restarts of all managers are timed until it is served everywhere.
+    """Measure how long a service on all managers and workers takes to recover after a backup and after a restore.
 
-    Every machine is asked, from inside its own task, whether it finds each task by name and gets an answer of it. Where
-    an engine cannot make its networks again (libnetwork#1765), which says nothing of the backup, they are freed.
+    The task on each node must resolve every task by name and get a response from it. If Docker cannot recreate its
+    networks (libnetwork#1765, unrelated to the backup), the stale interfaces are removed.
     """
     recover_twice(cluster, procedure)
 
@@ -51,7 +51,7 @@ def size(managers: int, workers: int) -> object:
 )
 @pytest.mark.parametrize("managers", [size(1, 2), size(3, 0), size(5, 2)])
 def test_served_after_the_restore_by_size(cluster: Cluster, procedure: DocumentProcedure, managers: int) -> None:
-    """The same in swarms of other sizes: how long a recovery takes, and whether it is cut in two without workers."""
+    """Measure service recovery in swarms of different sizes, and whether service discovery splits without workers."""
     require(
         said("the swarm has the requested number of managers"),
         holds=len(cluster.managers) == managers,
@@ -69,7 +69,7 @@ def test_served_after_the_restore_by_size(cluster: Cluster, procedure: DocumentP
     restarts=1,
 )
 def test_served_after_a_restart_of_all_machines(cluster: Cluster) -> None:
-    """The workers' engines are stopped and started together with the managers': is the service whole sooner."""
+    """Restart Docker on workers and managers together, and measure whether the service recovers sooner."""
     service = Users.of(cluster).service
 
     delay = delay_at_random(cluster)
@@ -123,9 +123,9 @@ def restore_and_start_in_turn(cluster: Cluster, procedure: DocumentProcedure, ba
 def test_served_after_the_restore_by_order(
     cluster: Cluster, procedure: DocumentProcedure, restore: Callable[[Cluster, DocumentProcedure, Backup], None]
 ) -> None:
-    """An operator tries to shorten the recovery. Users must be served in the end; the time is a measurement.
+    """Measure whether a different restart order shortens the recovery. The service must recover eventually.
 
-    Up to the restore it does what `served-after-the-restore` does, so that their times can be compared.
+    The steps up to the restore are those of `served-after-the-restore`, so their times can be compared.
     """
     users = Users.of(cluster)
     delay_at_random(cluster)

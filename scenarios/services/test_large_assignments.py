@@ -26,7 +26,10 @@ TOO_LARGE = "received message larger than max"
     restarts=1,
 )
 def test_more_than_4_mb_for_each_machine(cluster: Cluster) -> None:
-    """An engine that starts, and every engine after a change of leader, is told of all its tasks at once."""
+    """Check that nodes still receive task assignments when their tasks use more than 4 MB of configs.
+
+    A node receives all its assignments in one message when Docker starts and after each leader change.
+    """
     leader, follower = cluster.led()[:2]
     names = [f"large-{number}" for number in range(1, NUMBER + 1)]
     with phase("create {number} configs of {bytes} bytes for a service on every node", number=NUMBER, bytes=BYTES):

@@ -23,7 +23,10 @@ NETWORK, OWN = "shared", "own"
     restarts=2,
 )
 def test_network_of_a_swarm_that_was_left(cluster: Cluster, procedure: Procedure) -> None:
-    """The engine keeps the network for the container, and a new swarm does not know it."""
+    """Leave a swarm while a standalone container uses one of its overlay networks.
+
+    The reported issue is that Docker keeps the network for the container, unknown to the next swarm.
+    """
     manager = cluster.managers[0]
     create_network(manager.engine, NETWORK, attachable=True)
     backup = procedure.backup(cluster)

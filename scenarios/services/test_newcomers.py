@@ -23,7 +23,10 @@ TOO_EARLY = "cannot create a swarm scoped network when swarm is not active"
     claims=("moby#35288",),
 )
 def test_newcomer_without_a_second_try(cluster: Cluster) -> None:
-    """Its task is there before its engine takes part in the swarm's networks, and has no successor."""
+    """Rejoin a manager while a global service has restarts disabled.
+
+    If its task starts before the node has joined the swarm's networks, it fails and is never replaced.
+    """
     through, member = cluster.led()[:2]
     with phase("create a service with its own network and restarts disabled"):
         create_network(through.engine, NETWORK)

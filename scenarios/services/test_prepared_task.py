@@ -26,7 +26,10 @@ FOUND_SECONDS = 30
     restarts=1,
 )
 def test_engine_crashes_before_a_task_starts(cluster: Cluster) -> None:
-    """The task starts after the engine is back, and its service's name does not find it until it is replaced."""
+    """Crash Docker while a task is waiting to start.
+
+    It later runs, but does not resolve by name until it is replaced.
+    """
     manager, web = cluster.managers[0], Probed("web", "mesh")
 
     def found() -> Message:

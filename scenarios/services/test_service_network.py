@@ -30,9 +30,9 @@ SHOP = Published("shop", "store", 8081)
 def test_service_network(cluster: Cluster, procedure: Procedure) -> None:
     """VIPs, ingress ports and overlay traffic between machines work before the backup and after the restore.
 
-    They do for a service that is new after the restore too. What is handed out to them is in `test_allocation`. A
-    machine whose engine comes back from a restart without its networks (libnetwork#1765) is rebooted before: so traffic
-    is no evidence for D1, what the managers hold is.
+    They also work for a service created after the restore; `test_allocation` covers address allocation. If Docker
+    restarts without its networks (libnetwork#1765), that machine is rebooted first. Only the managers' state, not the
+    traffic, therefore counts as evidence for D1.
     """
     with phase("create two services on every node, each with a network and a port"):
         WEB.create(cluster, "10.214.0.0/24")

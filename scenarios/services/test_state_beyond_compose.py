@@ -27,10 +27,10 @@ BY_COMMAND = {"secret/canary", "config/canary", "service/canary", "network/backb
     restarts=2,
 )
 def test_state_beyond_compose(cluster: Cluster, procedure: Procedure, stack: Stack) -> None:
-    """A secret, a config, a service, a node label and an overlay network made by command survive only as a backup.
+    """Only a backup recovers a manually created secret, config, service, node label and overlay network.
 
-    The swarm is lost with every manager. In a new one the compose file brings back what it describes, and nothing else.
-    The restore brings back everything as it was, the cluster itself and what the secret holds too.
+    All managers lose the swarm. In a new swarm, the Compose file recreates only what it describes. The restore recovers
+    everything, including the cluster object and the secret's contents.
     """
     client, labelled, canaries = cluster.client, cluster.managers[-1].name, Canaries()
     with phase("deploy a stack and create other objects manually"):

@@ -28,10 +28,10 @@ from swarmdrill.workload.objects import label_node
     restarts=6,
 )
 def test_state_comparison(cluster: Cluster) -> None:
-    """Whatever a docker command can take from a swarm is taken, kind by kind, named field by field, and given back.
+    """Remove every setting that a docker command can remove, and check that the comparison reports each field.
 
-    Then nothing differs any more, so that no loss hides behind another. What a secret holds no manager tells: canaries
-    show that one has another content.
+    Each kind of object is tested in turn. Its losses are then undone and no differences may remain, so that one loss
+    cannot hide another. Managers never reveal a secret's contents, so canary tasks detect changes to them.
     """
     first, member = cluster.managers[0], cluster.followers()[-1]
     with phase("create objects with many settings"):
@@ -54,7 +54,7 @@ def test_state_comparison(cluster: Cluster) -> None:
     missed = [answer for named, answer in answers if not named]
     expect(
         (),
-        said("the comparison reports each loss, and nothing once it is undone"),
+        said("the comparison reports each loss, and no differences once the loss is undone"),
         holds=not missed,
         observed=in_turn(missed, none=said("{number} losses, all detected", number=sum(map(len, kinds.values())))),
     )

@@ -26,7 +26,10 @@ CHANGED, UNTOUCHED, SCORE = "changed", "untouched", 500
     ),
 )
 def test_option_that_an_older_engine_does_not_know(cluster: Cluster, drill_settings: Settings) -> None:
-    """An engine writes a service as a whole, and has no place for what it does not know."""
+    """Update a service on an older Docker version.
+
+    It rewrites the whole spec and drops options that it does not know.
+    """
     versions, manager = upgrade.back(drill_settings.engine), cluster.managers[0]
     upgrade.provide(cluster, versions.after)
     with phase("create two services with a new option"):
@@ -55,7 +58,8 @@ def test_option_that_an_older_engine_does_not_know(cluster: Cluster, drill_setti
         said("back on the newer engine, only the updated service has lost the option"),
         holds=(changed, untouched) == (0, SCORE),
         observed=said(
-            "{versions} and back: {changed} in the updated service, {untouched} in the other",
+            "OOM score adjustment after {versions} and back: {changed} in the updated service, {untouched} in the "
+            "other",
             versions=versions.describe(),
             changed=changed,
             untouched=untouched,

@@ -24,7 +24,10 @@ from swarmdrill.swarm.views import describe_members
     restarts=4,
 )
 def test_leader_upgraded_first(cluster: Cluster, drill_settings: Settings) -> None:
-    """Threads tell of a node that is listed with another one's id after it; who demotes it then loses the quorum."""
+    """Upgrade the leader first, and check whether a node is then listed with another node's ID.
+
+    Issue threads report this, and that demoting such a node loses the quorum.
+    """
     versions, limit = upgrade.to_newest(drill_settings.engine), upgrade.longest_leaderless(cluster)
     upgrade.provide(cluster, versions.after)
     leader, *others = cluster.led()

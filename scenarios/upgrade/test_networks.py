@@ -34,7 +34,7 @@ STRICT_SINCE = 25
     ),
 )
 def test_subnet_with_host_bits(cluster: Cluster, drill_settings: Settings) -> None:
-    """Engines before 25.0 took it for the network that it is in."""
+    """Upgrade with a network whose subnet has host bits set, which Docker ignored before 25.0."""
     versions, manager = upgrade.from_oldest(drill_settings.engine, STRICT_SINCE), cluster.managers[0]
     upgrade.provide(cluster, versions.after)
     create_network(manager.engine, NETWORK, SUBNET)

@@ -52,10 +52,10 @@ def path(id_: str, choose: Choose) -> object:
 def test_backup_of_another_version(
     cluster: Cluster, procedure: Procedure, stack: Stack, drill_settings: Settings, choose: Choose
 ) -> None:
-    """The managers are backed up, all get another engine, the stack is removed, and the backup is restored.
+    """Back up the managers, switch them to another Docker version, remove the stack and restore the backup.
 
-    Every copy has a snapshot of the log beside the log. If the swarm does not even go on with the other engine, that is
-    part of the evidence; the restore is tried all the same, since its state comes from the backup.
+    Every backup contains a Raft snapshot as well as the log. If the swarm stops working on the other version, that is
+    recorded as evidence. The restore is still attempted, because its state comes from the backup.
     """
     versions = choose(drill_settings.engine)
     upgrade.provide(cluster, versions.after)
@@ -68,7 +68,7 @@ def test_backup_of_another_version(
     with_snapshots = backup.with_snapshots()
     expect(
         (),
-        said("every copy has a snapshot of the log"),
+        said("every backup contains a Raft snapshot"),
         holds=len(with_snapshots) == len(cluster.managers),
         observed=said("{machines:,} have a snapshot", machines=with_snapshots),
     )
@@ -78,7 +78,7 @@ def test_backup_of_another_version(
         upgrade.change_engine(cluster, cluster.managers, versions.after)
         cluster.wait_ready()
         stack.take_away(cluster)
-        return said("the swarm goes on running with {version}", version=versions.after)
+        return said("the swarm keeps running on Docker {version}", version=versions.after)
 
     @crash_is_an_answer()
     def restore() -> Message:
@@ -128,10 +128,10 @@ REPLICATED, GLOBAL, PUBLISHED = "three", "everywhere", "port"
     restarts=4,
 )
 def test_rolling_upgrade(cluster: Cluster, drill_settings: Settings) -> None:
-    """One manager after another gets the newest engine, the leader last, and services run all the while.
+    """Upgrade the managers to the newest Docker version one at a time, the leader last, while services keep running.
 
-    After each step every manager has to be ready, the upgraded one has to take part in the ingress network, and the
-    services' tasks have to be where they should be. Only the last step, the leader's, needs an election.
+    After each step, every manager must be ready, the upgraded one must have joined the ingress network, and all tasks
+    must be on the expected nodes. Only the leader's upgrade needs an election.
     """
     versions = upgrade.to_newest(drill_settings.engine)
     upgrade.provide(cluster, versions.after)

@@ -68,7 +68,7 @@ def test_a_box_of_another_engine(product: Product, built: box.Box) -> None:
     assert not other.directory.exists(), "this checkout has that box, and the test needs its place"
     shutil.copytree(built.directory, other.directory, copy_function=os.link)
     try:
-        refused(product, f"is a box with Docker {DEFAULT_ENGINE}, not {OTHER_ENGINE}", f"--engine={OTHER_ENGINE}")
+        refused(product, f"has Docker {DEFAULT_ENGINE}, not {OTHER_ENGINE}", f"--engine={OTHER_ENGINE}")
     finally:
         shutil.rmtree(other.directory)
 
@@ -86,7 +86,7 @@ def test_a_half_written_box_is_built_again(product: Product, built: box.Box) -> 
         assert not built.directory.exists()
         run.signal(signal.SIGINT)
         assert run.wait() != 0
-        assert f"remove a half-written box, {built.version}" in run.text()
+        assert f"remove the incomplete box in {built.version}" in run.text()
         assert list(sandbox.building().iterdir()) == []
     finally:
         shutil.rmtree(built.directory, ignore_errors=True)

@@ -118,9 +118,9 @@ def left_alone(product: Product, planted: Iterable[tuple[Planted, str]], *there:
         assert done.returncode == 0, done.stderr
         for one, because in planted:
             (line,) = [line for line in done.stderr.splitlines() if one.name in line]
-            assert line.startswith("left alone: ")
+            assert line.startswith("not removed: ")
             assert because in line
-            assert f"swarmdrill clean --lab={one.lab} removes them, and no directory" in line
+            assert f"swarmdrill clean --lab={one.lab}, which deletes no directories" in line
             assert one.there() == [kind for kind, _ in one.made]
         assert [path.exists() for path in there] == [True] * len(there)
 
@@ -129,7 +129,7 @@ def test_a_directory_of_the_user_s(product: Product, plant: Callable[[str], Plan
     each = [plant(kind) for kind in KINDS]
     for kind, planted in zip(KINDS, each, strict=True):
         planted.plant(kind, str(data))
-    because = f"{data.parent} is not a labs directory"
+    because = f"{data.parent} is not a directory where swarmdrill stores labs"
     left_alone(product, [(planted, because) for planted in each], data / "thesis.txt")
     assert not data.with_name("data.lock").exists()
     for planted in each:
@@ -151,15 +151,15 @@ def through_a_link(data: Path, kept: Lab) -> tuple[str, str]:
 def a_link_to_a_lab(data: Path, kept: Lab) -> tuple[str, str]:
     link = kept.directory.with_name("linked")
     link.symlink_to(kept.directory)
-    return str(link), "the lab there is"
+    return str(link), "that directory belongs to lab"
 
 
 def another_lab(data: Path, kept: Lab) -> tuple[str, str]:
-    return str(kept.directory), f"the lab there is '{kept.id}'"
+    return str(kept.directory), f"that directory belongs to lab '{kept.id}'"
 
 
 def no_directory(data: Path, kept: Lab) -> tuple[str, str]:
-    return str(data / "gone" / "labs" / "default"), f"{data / 'gone'} does not exist here"
+    return str(data / "gone" / "labs" / "default"), f"{data / 'gone'} does not exist on this host"
 
 
 def test_a_path_that_is_not_what_it_says(
@@ -187,7 +187,7 @@ def test_a_lab_with_the_plan_of_another(product: Product, planted: Planted, kept
     kept.plan_file.write_text('{"id": "run-1-c0ffee42"}')
     planted.lab = kept.id
     planted.plant("network", str(kept.directory))
-    left_alone(product, [(planted, "is the plan of 'run-1-c0ffee42'")], kept.plan_file)
+    left_alone(product, [(planted, f"the plan in {kept.plan_file} belongs to lab 'run-1-c0ffee42'")], kept.plan_file)
 
 
 def test_a_lab_s_own_label_on_something_that_names_another_directory(
@@ -213,10 +213,10 @@ def test_a_lab_that_another_checkout_keeps_or_uses_stays(product: Product, plant
     planted.lab = kept.id
     planted.plant("volume", str(kept.directory))
     done = product.swarmdrill("clean", "--labs")
-    assert f"left alone: {kept.directory} is kept: `swarmdrill clean --everybody` removes it too" in done.stderr
+    assert f"not removed: {kept.directory} is a kept lab; remove it with `swarmdrill clean --everybody`" in done.stderr
     with kept.lock():
         done = product.swarmdrill("clean", "--labs")
-        assert f"left alone: {kept.directory} is in use" in done.stderr
+        assert f"not removed: {kept.directory} is in use" in done.stderr
     assert planted.there() == ["volume"]
     assert kept.plan_file.exists()
 
@@ -245,7 +245,7 @@ def test_an_image_that_inherits_the_label_stays_and_one_in_use_too(tmp_path: Pat
         host.docker("rm", "made-from-it")
         host.docker("create", "--name", "uses-it", used, "true")
         left = {
-            line.removeprefix("left alone: image ").split(": ")[0]: line for line in Containers(host).remove_built()
+            line.removeprefix("not removed: image ").split(": ")[0]: line for line in Containers(host).remove_built()
         }
         rows = host.docker("images", "--no-trunc", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}").splitlines()
     assert left.keys() == {"mine:1", nameless, used}

@@ -21,7 +21,7 @@ from swarmdrill.machines.lab import Lab
         (["--engine=19.03"], "'19.03' is not in the catalogue; choose one of"),
         (["--managers=0"], "--managers '0': a lab has 1, 3, 5 or 7 managers"),
         (["--managers=2"], "or set --even-managers"),
-        (["--managers=many"], "--managers 'many': is not a number"),
+        (["--managers=many"], "--managers 'many': expected a number"),
         (["--reports-dir=/dev/null/reports"], "--reports-dir /dev/null/reports"),
         (["--subnet=192.0.2.0/30"], "must be a private /24"),
         (["--reuse", "-n", "2"], "--reuse uses a single lab"),
@@ -57,7 +57,7 @@ def taken_subnet() -> Iterator[str]:
 
 
 def test_subnet_is_in_use(product: Product, taken_subnet: str) -> None:
-    refused(product, "this host already routes it", f"--subnet={taken_subnet}")
+    refused(product, "this host already has a route to that subnet", f"--subnet={taken_subnet}")
 
 
 def test_disk_is_full(product: Product, tmp_path: Path) -> None:
@@ -87,7 +87,7 @@ def test_lab_of_another_run_is_left_alone(product: Product) -> None:
         lab.directory.mkdir()
         done = product.swarmdrill("clean", "--labs")
         assert done.returncode == 1
-        assert f"left alone: {lab.directory} is in use" in done.stderr
+        assert f"not removed: {lab.directory} is in use" in done.stderr
         assert lab.directory.exists()
         lab.directory.rmdir()
 

@@ -112,8 +112,7 @@ def test_a_lab_on_a_second_engine(stage: Stage, tmp_path: Path) -> None:
     refused = stage.run("swarmdrill", "up", "--docker-host=unix:///var/run/docker.sock")
     assert refused.returncode == 2
     assert (
-        f"lab 'default' is on {stage.engine.address}, but the request is for unix:///var/run/docker.sock"
-        in refused.stdout
+        f"lab 'default' is on {stage.engine.address}, but you requested unix:///var/run/docker.sock" in refused.stdout
     )
 
     reports = tmp_path / "reports"

@@ -27,7 +27,7 @@ _WATCHED = {
     "down": said("docker does not run"),
     "crashed": said("the node booted after an unclean shutdown"),
     "hot": said("the state directory is read while Docker is running"),
-    "cold": said("the state directory is read while docker is stopped"),
+    "cold": said("the state directory is read while Docker is stopped"),
 }
 
 
@@ -96,7 +96,7 @@ class Evidence:
         for machine in self._reached.managers:
             for each in starts(self._logs[machine.name]):
                 text = said(
-                    "{time} it starts with {index} entries of term {term}, {commit} of them committed",
+                    "{time} Raft starts with {index} entries up to term {term}, {commit} of them committed",
                     time=_time(each.time),
                     index=each.last_index,
                     term=each.last_term,

@@ -106,7 +106,7 @@ def unknown_causes(course: Course, measured: Costs, health: LabHealth) -> Iterat
     else:
         yield from measuring.undecided(measured, course.drill.targets)
     if blamed == {Cause.TARGET_MISSED} and not _is_clearly_missed(course, measured):
-        yield said("The host was too busy to probe on time, so the target may have been met")
+        yield said("The host was too busy to send probes on time, so it is unknown whether the target was met")
 
 
 def _is_clearly_missed(course: Course, measured: Costs) -> bool:

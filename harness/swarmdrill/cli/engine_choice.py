@@ -40,7 +40,7 @@ def _adopted(engine: str | Path, base: str, settings: Settings) -> str:
         return adopted.adopt(engine) if isinstance(engine, Path) else releases.release(engine).name
     provider = registry.asked_for(settings)
     if provider.hypervisor is not None:
-        raise UsageProblem(said("--base is for containers: a virtual machine needs a kernel too"))
+        raise UsageProblem(said("--base works only with container nodes: a virtual machine also needs a kernel"))
     provider.require()
     inspect = ("image", "inspect", "--format={{.Id}}", base)
     try:

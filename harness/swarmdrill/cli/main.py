@@ -61,7 +61,7 @@ VERBS = {
     ),
     "up": Verb("labs.up", said("Start a lab and leave it running"), boots=True),
     "status": Verb("labs.status", said("Show each manager's view of the swarm")),
-    "watch": Verb("labs.watch", said("Show managers' roles, logs and backups live"), looks=True),
+    "watch": Verb("labs.watch", said("Show a live view of managers' roles, logs and backups"), looks=True),
     "ssh": Verb("labs.ssh", said("Open a shell or run a command on a lab node"), runs=True),
     "down": Verb("labs.down", said("Remove the labs that were left running")),
     "report": Verb("results.report", said("Build the HTML report of the last run")),

@@ -20,7 +20,7 @@ class Narration(NamedTuple):
 # The first that matches counts. A test demands one for every phase of every scenario.
 NARRATIONS = (
     Narration(
-        r"^(boot|build|download|hand) |golden",
+        r"^(boot|build|download|upload|add the box) |golden",
         said("The drill needs disposable nodes."),
         said("A manager consists of its Docker Engine, its log and its certificate."),
     ),
@@ -36,7 +36,7 @@ NARRATIONS = (
     ),
     Narration(
         r"^create a new swarm",
-        said("This is what an operator without a backup does: a new swarm, with a new log."),
+        said("Without a backup, an operator has to create a new swarm with an empty log."),
         said("What is missing because no Compose file describes it?"),
     ),
     Narration(
@@ -52,11 +52,11 @@ NARRATIONS = (
     Narration(
         r"while the engines run",
         said("A hot copy costs no downtime, but the log grows while it is read."),
-        said("The copies of the managers can end at different entries."),
+        said("Each manager's copy can end at a different log entry."),
     ),
     Narration(
         r"^delete the state directory",
-        said("cp -r onto a directory that exists would put the backup inside it."),
+        said("If the directory still existed, cp -r would put the backup inside it."),
         said("Without the directory a manager holds no state at all."),
     ),
     Narration(
@@ -114,13 +114,13 @@ NARRATIONS = (
     Narration(
         r"^(de|pro)mote|join|leave|is a worker|^remove \{|is \{change|^recreate the swarm|new cluster",
         said("The log also stores the membership, which determines the size of the quorum."),
-        said("How many managers count now, and how many of them run?"),
+        said("How many managers count towards the quorum now, and how many are running?"),
     ),
     Narration(
         r"remove|^(many |one more )?change|changes one|newest|"
         r"\bnew\b|\bgo(es)?\b|^rotate",
         said("This change is not in any earlier backup."),
-        said("Each change makes the log longer, and so newer."),
+        said("Each change adds entries to the log, which makes it newer."),
     ),
     Narration(
         r"deploy|^create |^write |^make |service|configs|volume",
@@ -141,9 +141,9 @@ EXPLANATIONS: Mapping[str, Message] = {
         "If the directory exists, cp -r creates swarm/swarm-bk. There is no error, and Docker ignores the copy."
     ),
     "D6": said(
-        "To Raft, a restored manager is one that has missed some entries. The others do not vote for its "
-        "older log, and their leader sends it what it lacks. That undoes the restore. "
-        "It takes a majority that has the newest state: if another manager is behind too, the old state can win."
+        "Raft treats a restored manager as one that has missed some entries. The others do not vote for it, and "
+        "their leader sends it the missing entries, which undoes the restore. This requires a majority with the "
+        "newest state: if another manager is also behind, the old state can win."
     ),
     "moby#29180": said(
         "The leader remembers how long this follower's log was and tells it to commit up to that entry. The restored"

@@ -67,7 +67,7 @@ class Page:
         if not (choice and self.solution):
             return None
         if choice == self.solution:
-            return said("You chose {choice}: right.", choice=choice)
+            return said("You chose {choice}, which is correct.", choice=choice)
         return said("You chose {choice}; in this run it was {solution}.", choice=choice, solution=self.solution)
 
 

@@ -14,7 +14,7 @@ _CHECKS = (
     "what the model allows",
     "inspection found nothing",
     "the restored state matches the backups",
-    "any manager whose log differs",
+    "every manager's log matches the leader's",
     "a leader is elected after",
     "eventually every node",
 )
@@ -33,8 +33,8 @@ def why_it_leads(leader: str, before: Machines, now: Machines) -> Message:
         return said("There was no election: a manager that starts does not unseat a leader.")
     ends = {name: end_of(each.log) for name, each in before.items() if each.log}
     if newer := [name for name, end in ends.items() if end > ends.get(leader, (0, 0))]:
-        return said("A newer log was on {names}, but the managers without one formed a majority.", names=newer)
-    return said("No manager had a newer log, so all of them could vote for it.")
+        return said("The log on {names} was newer, but the other managers formed a majority.", names=newer)
+    return said("No manager had a newer log, so all of them could vote for the winner.")
 
 
 def summary(verdicts: Sequence[VerdictGiven], claims: Mapping[str, Claim], *, has_passed: bool) -> Iterator[Message]:

@@ -42,7 +42,7 @@ _NEGATED = {
         "One manager was restored. Will any manager show something other than the newest state?"
     ),
     "every manager's own log has all of the newest state": said(
-        "Will any manager's own log be missing part of the newest state?"
+        "Will any manager's log be missing some of the latest changes?"
     ),
 }
 _NOBODY_TELLS = said("The result is unknown.")
@@ -166,7 +166,7 @@ class _Storyteller:
             return Page(PageKind.ANSWER, self._say(said("There is currently no leader.")), solution=len(held) + 1)
         if not is_known or len(leaders) > 1 or not (state := machines[leaders[0]].state):
             return Page(PageKind.ANSWER, self._say(_NOBODY_TELLS))
-        answer = said("{leader} leads, and holds state {state}.", leader=leaders[0], state=state)
+        answer = said("{leader} is the leader and holds state {state}.", leader=leaders[0], state=state)
         why = (
             why_it_leads(leaders[0], before, machines),
             said("A follower answers with its leader's state, whatever its own log holds."),

@@ -149,7 +149,10 @@ class StoryScreen(App[None]):
         return [
             *(said("state {letter}: {objects}", letter=letter, objects=objects) for letter, objects in states.items()),
             UNSAID,
-            said("The newest log, by the term and then the index of its last entry: {names}.", names=newest),
+            said(
+                "The newest log is on {names}. Logs are compared by the term of their last entry, then by its index.",
+                names=newest,
+            ),
             said("A leader needs a majority of the votes. No manager votes for a log older than its own."),
             said("A follower answers with its leader's state, whatever its own log holds."),
         ]

@@ -132,7 +132,7 @@ def undecided(found: Costs, targets: Targets) -> Iterator[Message]:
             yield said("{target} was not measured", target=name)
         elif figure.is_exceeded:
             yield said(
-                "{target} is {seconds} and was not observed in full, so its target cannot be checked",
+                "{target} is {seconds}, but the measurement is incomplete, so the target cannot be checked",
                 target=name,
                 seconds=figure.in_words,
             )

@@ -49,7 +49,7 @@ def begin(course: Course) -> None:
     furnishing.deploy(drill, order.stacks, cast, as_host=order.as_host)
     course.pulse.begin()
     observer = observer_of(course, since=0)
-    with trace.phase("wait until the stack serves"):
+    with trace.phase("wait until the stack serves requests"):
         try:
             wait_deployed(observer, partial(is_permanent, nodes_differ=drill.has_setup_steps))
             listed = partial(services.what_runs, cast.cluster, cast.cluster.managers[0])
@@ -66,7 +66,7 @@ def begin(course: Course) -> None:
         except ConditionNotMet as problem:
             require_healthy_lab(cast.cluster)
             raise UsageProblem(
-                said("the stack does not serve even before the backup: {why}", why=first_line_of(problem))
+                said("the stack does not serve requests even before the backup: {why}", why=first_line_of(problem))
             ) from None
         course.baseline = record_baseline(observer)
 

@@ -144,8 +144,8 @@ def _exposure(drill: ReadDrill, provider: Provider) -> Iterator[Message]:
     lab = drill.drill.lab
     if lab.network is None and not drill.file.path.is_relative_to(places.PACKAGE):
         yield said(
-            "The lab is not isolated, so your scripts and services can reach production. "
-            "Set lab.network in a drill file to isolated, or to open to accept that."
+            "The lab is not isolated, so your scripts and services can reach production. In a drill file, set "
+            "lab.network to `isolated`, or to `open` to accept the risk."
         )
     if lab.is_isolated and isinstance(provider, Isolating) and not provider.has_firewall:
         yield said("{name} labs can still reach this host, and blocked attempts are not listed.", name=provider.name)

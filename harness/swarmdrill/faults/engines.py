@@ -42,12 +42,12 @@ def lose_for_good(cluster: Cluster, machines: Sequence[Machine]) -> None:
 
 def forbid_start(machine: Machine) -> None:
     """Mask the docker service on a machine with systemd, on its disk as well: nothing starts it, not even a boot."""
-    machine.run("systemctl mask docker.service docker.socket && sync", why=said("the engine must not start at boot"))
+    machine.run("systemctl mask docker.service docker.socket && sync", why=said("prevent Docker from starting at boot"))
 
 
 def allow_start(machine: Machine) -> None:
     """Undo `forbid_start`."""
-    machine.run("systemctl unmask docker.service docker.socket", why=said("the engine may start again"))
+    machine.run("systemctl unmask docker.service docker.socket", why=said("allow Docker to start again"))
 
 
 @contextmanager

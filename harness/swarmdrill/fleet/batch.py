@@ -76,7 +76,7 @@ class BatchRecord:
     def lacking(self) -> list[Message]:
         """A sentence for each job of the profile that no shard has."""
         return [
-            said("the profile expects the job {name}, but the command does not name it", name=name)
+            said("the profile requires the job {name}, which is not on the command line", name=name)
             for name in self.profile
             if name not in self.requests
         ]

@@ -144,7 +144,7 @@ def require_same(what: str, values: Sequence[tuple[Path, str]]) -> None:
         if another != one:
             raise UsageProblem(
                 said(
-                    "{first} and {other} are from different runs: their {what} differs: {one} versus {another}",
+                    "{first} and {other} are from different runs ({what}: {one} versus {another})",
                     first=first,
                     other=other,
                     what=what,

@@ -33,6 +33,10 @@ def examine(host: Host) -> ToolFinding:
         needed = tools.dotted(MINIMUM)
         return ToolFinding(
             answer.version,
-            said("the engine is {version}, {needed} or later is needed", version=answer.version, needed=needed),
+            said(
+                "the engine is version {version}, but {needed} or later is needed",
+                version=answer.version,
+                needed=needed,
+            ),
         )
     return ToolFinding(answer.version)

@@ -34,7 +34,7 @@ def examine() -> ToolFinding:
     """Whether it is enough for any number of labs that a host of this kind carries."""
     there = limit()
     few = said(
-        "{there}, enough for {machines} nodes; raise it to {enough} for more",
+        "the limit is {there}, enough for {machines} nodes; raise it to {enough} to run more",
         there=there,
         machines=machines(),
         enough=ENOUGH,

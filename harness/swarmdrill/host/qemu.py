@@ -22,8 +22,8 @@ def because(acceleration: Acceleration) -> str:
     if acceleration.driver != "qemu":
         return said("older versions are untested")
     return said(
-        "older versions corrupt emulated VMs, and this host needs emulation ({reason}); with KVM, "
-        "{under_kvm} is enough",
+        "older versions corrupt emulated VMs, and this host needs emulation ({reason}); with KVM, version "
+        "{under_kvm} would be enough",
         reason=acceleration.reason,
         under_kvm=tools.dotted(UNDER_KVM),
     )
@@ -40,7 +40,7 @@ def examine(acceleration: Acceleration) -> ToolFinding:
         return ToolFinding(
             found.version,
             said(
-                "this is QEMU {version}, {oldest} or later is needed: {why}",
+                "QEMU {version} is installed, but {oldest} or later is needed: {why}",
                 version=found.version,
                 oldest=tools.dotted(oldest),
                 why=why,

@@ -126,8 +126,8 @@ def require_scratch() -> None:
     if free < SCRATCH_BYTES:
         raise UsageProblem(
             said(
-                "{place} has {free:.0f} MB free for temporary files, {needed:.0f} are needed: "
-                "free some space, or set TMPDIR to another directory",
+                "{place} has {free:.0f} MB free for temporary files, but {needed:.0f} MB are needed: free some "
+                "space, or set TMPDIR to another directory",
                 place=place,
                 free=free / 1e6,
                 needed=SCRATCH_BYTES / 1e6,

@@ -89,7 +89,7 @@ def examine(program: str, flag: str = "--version", minimum: Version = ()) -> Too
         return ToolFinding(
             version,
             said(
-                "{path} is version {version}, {minimum} or later is needed",
+                "{path} is version {version}, but {minimum} or later is needed",
                 path=path,
                 version=version,
                 minimum=dotted(minimum),

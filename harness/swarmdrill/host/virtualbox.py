@@ -26,7 +26,7 @@ def examine() -> ToolFinding:
         return ToolFinding(
             version,
             said(
-                "{path} is {version}, {minimum} or later is needed; {remedy}",
+                "{path} is version {version}, but {minimum} or later is needed; {remedy}",
                 path=path,
                 version=version or "broken",
                 minimum=tools.dotted(MINIMUM),

@@ -21,7 +21,9 @@ _OBJECT_SECONDS = 5
 
 
 def _unread(what: Message, now: Observation, section: str) -> NotChecked:
-    return NotChecked(what, now.unread.get(section) or said("The swarm had not recovered far enough"), required=True)
+    return NotChecked(
+        what, now.unread.get(section) or said("The swarm had not recovered enough for this check"), required=True
+    )
 
 
 def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:

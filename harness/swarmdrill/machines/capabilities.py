@@ -61,8 +61,8 @@ def of_virtual_machines(need: str) -> tuple[bool, str]:
     """The capabilities of virtual machines, under any hypervisor."""
     return {
         SERVICE_VIPS: (True, said("the machines' own kernel has IPVS")),
-        SNAPSHOTS: (True, said("disk and memory of all machines at one point in time")),
-        OWN_CLOCK: (True, said("each machine has its own")),
-        OWN_DISK: (True, said("each machine has its own")),
+        SNAPSHOTS: (True, said("a snapshot captures the disk and memory of all machines at once")),
+        OWN_CLOCK: (True, said("separate for each machine")),
+        OWN_DISK: (True, said("separate for each machine")),
         ENGINE_CHANGE: (False, said("the engine and its state are on the same disk")),
     }.get(need, (False, UNKNOWN))

@@ -58,7 +58,7 @@ def doubt(lab: str, directory: str) -> str:
     if not path.is_absolute() or path.parent == path or os.path.normpath(directory) != directory or "//" in directory:
         return said("that is not a normalised absolute path")
     if not directory.isprintable():
-        return said("that path has characters that cannot be shown")
+        return said("that path contains unprintable characters")
     try:
         with opened(path.parent) as labs:
             return _doubt(lab, path, labs)
@@ -72,7 +72,7 @@ def delete(lab: str, directory: Path) -> None:
         with opened(directory.parent) as labs:
             with opened_in(labs, directory) as inside:
                 if reason := _doubt_inside(lab, directory, labs, inside):
-                    raise LabBroken(said("{path} is not removed: {reason}", path=directory, reason=reason))
+                    raise LabBroken(said("{path} was not removed: {reason}", path=directory, reason=reason))
                 empty(inside)
             os.rmdir(directory.name, dir_fd=labs)
     except FileNotFoundError:
@@ -89,9 +89,9 @@ def _id(directory: Path, number: bytes) -> str:
 def _doubt(lab: str, path: Path, labs: int) -> str:
     number = _read(labs, NUMBER)
     if number is None or not _NUMBER.fullmatch(number):
-        return said("{path} is not a labs directory", path=path.parent)
+        return said("{path} is not a directory where swarmdrill stores labs", path=path.parent)
     if lab != (right := _id(path, number)):
-        return said("the lab there is '{lab}'", lab=right)
+        return said("that directory belongs to lab '{lab}'", lab=right)
     try:
         with opened_in(labs, path) as inside:
             return _doubt_inside(lab, path, labs, inside)
@@ -103,7 +103,7 @@ def _doubt_inside(lab: str, path: Path, labs: int, inside: int) -> str:
     if reason := _doubt_owner(path, inside):
         return reason
     if mounted_below(path):
-        return said("something is mounted below {path}", path=path)
+        return said("{path} contains a mount point", path=path)
     text = _read(inside, PLAN)
     try:
         plan = None if text is None else json.loads(text)
@@ -111,9 +111,9 @@ def _doubt_inside(lab: str, path: Path, labs: int, inside: int) -> str:
         plan = None
     if plan is None:
         half_made = _is_file(labs, f"{path.name}.lock") or not os.listdir(inside)
-        return "" if half_made else said("{path} has neither a plan nor a lock beside it", path=path)
+        return "" if half_made else said("{path} has no lab plan and no lock file", path=path)
     named = plan.get("id") if isinstance(plan, dict) else None
-    return "" if named == lab else said("{path} is the plan of '{lab}'", path=path / PLAN, lab=str(named))
+    return "" if named == lab else said("the plan in {path} belongs to lab '{lab}'", path=path / PLAN, lab=str(named))
 
 
 def _doubt_owner(path: Path, descriptor: int) -> str:
@@ -142,5 +142,5 @@ def _is_file(directory: int, name: str) -> bool:
 
 def _told(problem: OSError) -> str:
     if isinstance(problem, FileNotFoundError):
-        return said("{path} does not exist here", path=str(problem.filename))
+        return said("{path} does not exist on this host", path=str(problem.filename))
     return said("{path}: {problem}", path=str(problem.filename), problem=str(problem.strerror))

@@ -90,7 +90,8 @@ def require_shape(lab: Lab, settings: Settings) -> None:
     if asked != there:
         raise UsageProblem(
             said(
-                "lab '{lab}' is {there}, but the request is for {asked}: run `swarmdrill down` first",
+                "lab '{lab}' is running with different settings ({there}) from those requested ({asked}): run "
+                "`swarmdrill down` first",
                 lab=lab.directory.name,
                 there=_describe(there),
                 asked=_describe(asked),
@@ -99,7 +100,7 @@ def require_shape(lab: Lab, settings: Settings) -> None:
     if settings.docker_host != AUTO and (here := registry.of_lab(lab).service) != registry.asked_for(settings).service:
         raise UsageProblem(
             said(
-                "lab '{lab}' is on {here}, but the request is for {asked}: run `swarmdrill down` first",
+                "lab '{lab}' is on {here}, but you requested {asked}: run `swarmdrill down` first",
                 lab=lab.directory.name,
                 here=here,
                 asked=settings.docker_host,
@@ -108,7 +109,7 @@ def require_shape(lab: Lab, settings: Settings) -> None:
     if lab.other_engines:
         raise UsageProblem(
             said(
-                "lab '{lab}' has changed engines ({machines:,}): run `swarmdrill down` first",
+                "the Docker version was changed in lab '{lab}' ({machines:,}): run `swarmdrill down` first",
                 lab=lab.directory.name,
                 machines=lab.other_engines,
             )

@@ -43,18 +43,18 @@ class Stranger:
         """One line: what, where, why it is left alone, and what to do where it should go."""
         where = said("lab {lab!r} in {directory!r}", lab=self.lab, directory=self.directory)
         if not self.things:
-            return said("left alone: {where}: {reason}. {remedy}", where=where, reason=self.reason, remedy=self.remedy)
+            return said("not removed: {where}: {reason}. {remedy}", where=where, reason=self.reason, remedy=self.remedy)
         if not self.lab:
             things = ", ".join(self.things)
             return said(
-                "left alone: {things} in {directory!r}: it names no lab. Remove it by hand if nobody needs it.",
+                "not removed: {things} in {directory!r}: it has no lab ID. Remove it by hand if nobody needs it.",
                 things=things,
                 directory=self.directory,
             )
         command = shlex.join(["swarmdrill", "clean", f"--lab={self.lab}"])
         return said(
-            "left alone: {things:,} of {where}: {reason}. If nobody needs them: {command} removes them, and no "
-            "directory.",
+            "not removed: {things:,} of {where}: {reason}. If nobody needs them, run {command}, which deletes no "
+            "directories.",
             things=self.things,
             where=where,
             reason=self.reason,
@@ -78,7 +78,7 @@ def take_down(lab: Lab, clock: Clock) -> None:
                 vagrant.destroy(lab, clock)
             except LabBroken as problem:
                 trace.observe(
-                    said("vagrant destroy"), said("{problem}\nremoving the machines without it", problem=problem)
+                    said("vagrant destroy"), said("{problem}\nremoving the machines without Vagrant", problem=problem)
                 )
         remove(lab)
 
@@ -160,7 +160,7 @@ def reap(host: Host) -> tuple[Stranger, ...]:
                 continue
             with suppress(UsageProblem), lab.lock(Purpose.REMOVAL):
                 if not lab.kept:  # it may have been in use, and kept, until a moment ago
-                    with trace.phase("remove what lab '{lab}' left", lab=lab.directory.name):
+                    with trace.phase("remove the leftovers of lab '{lab}'", lab=lab.directory.name):
                         remove(lab)
         _remove_stale_locks()
     for lab in found.labs:
@@ -229,7 +229,9 @@ def remove_things(lab: str, host: Host, *, everybody: bool = False) -> None:
             if each.in_use():
                 raise UsageProblem(said("lab '{lab}' is in use: wait for it, or end the process that uses it", lab=lab))
             if _is_kept(each) and each.directory.parent != labs_dir() and not everybody:
-                raise UsageProblem(said("{directory} is kept: `--everybody` removes it too", directory=each.directory))
+                raise UsageProblem(
+                    said("{directory} is a kept lab; add `--everybody` to remove it", directory=each.directory)
+                )
             if ownership.doubt(lab, str(each.directory)):
                 continue
             locked.enter_context(each.lock(Purpose.REMOVAL))

@@ -190,7 +190,7 @@ class Remote:
             if self._connection is not connection:  # lost and opened anew meanwhile
                 listener.close()
                 raise MachineUnreachable(
-                    said("{name}: connection lost while {remote} was tunnelled", name=self, remote=remote)
+                    said("{name}: connection lost while tunnelling {remote}", name=self, remote=remote)
                 )
             self._tunnels[local] = listener
 

@@ -29,7 +29,11 @@ def checked(text: str, host: Host, origin: str = "--subnet") -> ipaddress.IPv4Ne
         )
     if any(subnet.overlaps(taken) for taken in _routes(host)):
         raise UsageProblem(
-            said("{origin} {text}: this host already routes it; choose another or auto", origin=origin, text=text)
+            said(
+                "{origin} {text}: this host already has a route to that subnet; choose another or auto",
+                origin=origin,
+                text=text,
+            )
         )
     return subnet
 

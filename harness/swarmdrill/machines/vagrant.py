@@ -138,7 +138,7 @@ def exchange(lab: Lab, machines: Sequence[str], clock: Clock) -> None:
         stdout="",
         stderr="",
         duration=time.monotonic() - started,
-        why=said("exchange the machines"),
+        why=said("replace the machines"),
     )
 
 
@@ -167,11 +167,13 @@ def _call(lab: Lab, clock: Clock, seconds: float, verb: str, call: Callable[[_Ti
     except ProgramFailed as problem:
         tail = _tail(lab.log.read_text(errors="replace"))
         if problem.returncode in (124, 137):
-            late = said("vagrant {verb} took more than {s:.0f} s; the end of {log}:", verb=verb, s=seconds, log=lab.log)
+            late = said(
+                "vagrant {verb} timed out after {s:.0f} s; last lines of {log}:", verb=verb, s=seconds, log=lab.log
+            )
             raise LabBroken(late, tail) from None
         said_last = _last_words(lab)
         raise LabBroken(
-            said("vagrant {verb} failed; the end of {log}:", verb=verb, log=lab.log), "\n".join([tail, *said_last])
+            said("vagrant {verb} failed; last lines of {log}:", verb=verb, log=lab.log), "\n".join([tail, *said_last])
         ) from None
 
 

@@ -107,7 +107,7 @@ def is_worker(through: Machine, member: Machine) -> Answer[None]:
         "info --format '{{.Swarm.ControlAvailable}}'", why=said("check whether the node is still a manager")
     )
     if reply.text != "false":
-        return NotYet(said("{member} says it is a manager: {text}", member=member, text=reply.text))
+        return NotYet(said("manager status reported by {member}: {text}", member=member, text=reply.text))
     role = pki.certificate(member).role
     if role == WORKER:
         return Done(None)
@@ -117,7 +117,7 @@ def is_worker(through: Machine, member: Machine) -> Answer[None]:
 def knows_only(member: Machine, manager: str) -> Answer[Message]:
     """The member knows one manager only, at the address and port `manager`."""
     reply = member.engine.typed(
-        "info --format '{{json .Swarm.RemoteManagers}}'", why=said("list the managers that it knows")
+        "info --format '{{json .Swarm.RemoteManagers}}'", why=said("list the managers known to the node")
     )
     known = [str(found["Addr"]) for found in json.loads(reply.text) or []] if reply.done else []
     seen = said("{member} knows managers at {addresses:,}", member=member, addresses=known or said("no address"))

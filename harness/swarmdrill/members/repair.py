@@ -70,10 +70,11 @@ def forget_swarm(machine: Machine) -> None:
     An engine whose swarm is in error refuses to force a new one (moby daemon/cluster: "not a swarm manager"); one that
     was in no swarm takes the state that lies there.
     """
-    with trace.step("{machine} forgets that it is in a swarm", machine=machine):
+    with trace.step("{machine} forgets its swarm membership", machine=machine):
         machine.stop_docker()
         machine.run(
-            f"mv {SWARM_DIR}/docker-state.json {SWARM_DIR}/docker-state.json.aside", why=said("forget the swarm")
+            f"mv {SWARM_DIR}/docker-state.json {SWARM_DIR}/docker-state.json.aside",
+            why=said("clear the node's swarm membership"),
         )
         machine.start_docker()
 

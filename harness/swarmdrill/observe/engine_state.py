@@ -106,7 +106,7 @@ def wait_said(cluster: Cluster, machine: Machine, mark: LogMark, words: str) -> 
     Raises ConditionNotMet with the last line of the log after 60 s (scaled).
     """
     return cluster.wait(
-        said("{machine}'s engine says {words!r}", machine=machine, words=words),
+        said("{machine}'s engine reports {words!r}", machine=machine, words=words),
         partial(has_logged, machine, mark, words),
         seconds=COMPLAINT_SECONDS,
     )

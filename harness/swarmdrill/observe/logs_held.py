@@ -171,7 +171,7 @@ def expect_newest(cluster: Cluster, newest: HeldLog) -> LogsHeld:
 def expect_alike(found: LogsHeld) -> None:
     """Give the verdict on R2. Raises ClaimRefuted, without a claim, when a manager is worse off than left behind."""
     seen, well = found.describe(), found.fate in (Fate.ALIKE, Fate.FROZEN)
-    expect((), said("any manager whose log differs from the leader's is merely behind"), holds=well, observed=seen)
+    expect((), said("every manager's log matches the leader's or is only behind it"), holds=well, observed=seen)
     expect(("R2",), said("all managers hold the same log"), holds=found.alike, observed=seen)
 
 

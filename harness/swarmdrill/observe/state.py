@@ -202,7 +202,7 @@ def changes(before: ClusterState, after: ClusterState) -> Message:
     """The changes between two states on one line, as evidence for a verdict. Reports get the full difference."""
     found = compared(before, after)
     if not found:
-        return said("{number} objects, the same in every field", number=len(after.objects))
+        return said("{number} objects, identical in every field", number=len(after.objects))
     trace.observe(said("what changed in the cluster's state"), said("{lines:lines}", lines=difference(before, after)))
     named = in_turn(each.shortly() for each in found[:NAMED])
     return said("{named}; and {number} more", named=named, number=len(found) - NAMED) if found[NAMED:] else named

@@ -30,7 +30,7 @@ def is_hot(machine: Machine, directory: str) -> bool:
 def files(machine: Machine) -> tuple[str, ...]:
     """Every file in the machine's state directory, by its path there, in order. Raises CommandFailed without one."""
     listed = machine.run(
-        f"cd {SWARM_DIR} && find . -type f -printf '%P\\n'", why=said("list what is left of the state")
+        f"cd {SWARM_DIR} && find . -type f -printf '%P\\n'", why=said("list the remaining state files")
     )
     return tuple(sorted(listed.stdout.splitlines()))
 
@@ -68,5 +68,5 @@ def snapshot_megabytes(machine: Machine) -> int:
 
 def snapshots_are(machine: Machine, count: int) -> Answer[Message]:
     """The machine has exactly `count` snapshots of the log."""
-    names = machine.run(f"ls {SWARM_DIR}/{SNAPSHOTS}", why=said("list the snapshots of the log")).stdout.split()
+    names = machine.run(f"ls {SWARM_DIR}/{SNAPSHOTS}", why=said("list the Raft snapshots")).stdout.split()
     return once(said("{number} snapshots: {names:,}", number=len(names), names=names), holds=len(names) == count)

@@ -107,7 +107,7 @@ def differences(foretold: Held, held: Held) -> Iterator[Message]:
         for what in now:
             if before[what] != now[what]:
                 yield said(
-                    "{kind}/{name} has {what} {now}, but {before} in its backup",
+                    "{kind}/{name} differs from its backup: {what} was {before} and is now {now}",
                     kind=key[0],
                     name=held[key].name,
                     what=what,

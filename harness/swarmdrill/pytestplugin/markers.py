@@ -68,7 +68,7 @@ class Shape:
             return said("{managers} managers: a lab has 1 to 7", managers=self.managers)
         if self.managers is not None and self.managers % 2 == 0 and not self.even_managers:
             return said(
-                "{managers} managers tolerate no more failures than {fewer}: set even_managers=True to allow it",
+                "{managers} managers tolerate no more failures than {fewer} would: set even_managers=True to allow it",
                 managers=self.managers,
                 fewer=self.managers - 1,
             )
@@ -226,7 +226,8 @@ def _unknown_claims(claims: tuple[str, ...]) -> Message:
     if own is not None:
         return said("claim {unknown:,} is neither in results/claims.toml nor in {own}", unknown=unknown, own=own)
     return said(
-        "claim {unknown:,} is not in results/claims.toml; `swarmdrill claims` lists them, --claims=FILE adds your own",
+        "claim {unknown:,} is not in results/claims.toml; list the claims with `swarmdrill claims`, or add your own "
+        "with --claims=FILE",
         unknown=unknown,
     )
 
@@ -258,7 +259,7 @@ def _unknown_needs(needs: tuple[str, ...]) -> Message:
     if not unknown:
         return UNSAID
     return said(
-        "unknown need {unknown:,}: choose from {known:,}", unknown=unknown, known=[repr(need) for need in NEEDS]
+        "unknown capability {unknown:,}: choose from {known:,}", unknown=unknown, known=[repr(need) for need in NEEDS]
     )
 
 

@@ -87,8 +87,8 @@ def _add(parser: pytest.Parser, *, unused: set[str]) -> None:
         default=[],
         help=localized(
             said(
-                "run only this scenario, by its id, with or without its case: restore-one, or "
-                "'restore-one[leader]'; may be repeated"
+                "run only the scenario with this ID (restore-one) or one of its cases ('restore-one[leader]'); may "
+                "be repeated"
             )
         ),
     )

@@ -67,4 +67,6 @@ def require_writable(directory: Path, origin: str) -> None:
             said("{origin} {directory}: {problem}", origin=origin, directory=directory, problem=why)
         ) from None
     if not os.access(directory, os.W_OK | os.X_OK):
-        raise UsageProblem(said("{origin} {directory}: is not writable", origin=origin, directory=directory))
+        raise UsageProblem(
+            said("{origin} {directory}: the directory is not writable", origin=origin, directory=directory)
+        )

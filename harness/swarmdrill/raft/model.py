@@ -174,9 +174,7 @@ def predict(logs: Mapping[str, Log]) -> Prediction:
         possible |= {StartOutcome(history, each) for each in fates | ({fate} if fate else set())}
     never = [name for name in logs if name not in able]
     if never:
-        text = said(
-            "{managers} cannot be elected: too few managers have logs that are as old or older.", managers=never
-        )
+        text = said("{managers} cannot be elected: too many other managers have newer logs.", managers=never)
         reasons[text] = None
     return Prediction(frozenset(usual), frozenset(possible), _lines([*_who(logs), *reasons]))
 

@@ -35,7 +35,8 @@ def predict_running(
     if leader in restored:
         after = predict(logs)
         why = said(
-            "{leader} was the leader. The others elect a new one, which has no record of its log position.\n{after}",
+            "{leader} was the leader. The others elect a new one, which has no record of the former leader's log "
+            "position.\n{after}",
             leader=leader,
             after=after.why,
         )

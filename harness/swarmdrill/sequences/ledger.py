@@ -35,7 +35,7 @@ class Holding:
         """One line: the marks that are surely there, and those that may be."""
         sure = sorted(self.sure) or said("nothing")
         if perhaps := sorted(self.perhaps - self.sure):
-            return said("{sure:,}, perhaps {perhaps:,}", sure=sure, perhaps=perhaps)
+            return said("{sure:,}, and possibly {perhaps:,}", sure=sure, perhaps=perhaps)
         return said("{sure:,}", sure=sure)
 
 

@@ -83,8 +83,8 @@ def authorise(packages: Sequence[str]) -> tuple[str, ...]:
     if tools.find("apt-get") is None:
         raise steps.UserMustAct(
             said(
-                "this system has no apt, so install these yourself, then run `{setup}` again (their names in Debian): "
-                "{names}",
+                "this system has no apt; install the equivalents of these Debian packages, then run `{setup}` again:"
+                " {names}",
                 setup=how_to("setup"),
                 names=" ".join(names),
             )

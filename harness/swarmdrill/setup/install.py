@@ -64,7 +64,7 @@ def _too_old(each: Requirement) -> Message:
     if tools.as_numbers(offered) >= each.minimum:
         return UNSAID
     return said(
-        "{needed} or later is needed, and this system's archive has {offered}",
+        "version {needed} or later is needed, but this system's package sources have {offered}",
         needed=tools.dotted(each.minimum),
         offered=offered or said("none"),
     )
@@ -168,7 +168,7 @@ def _make(each: Requirement, left_out: dict[str, Message]) -> None:
 def _all_there(findings: Mapping[str, ToolFinding], left_out: Mapping[str, Message]) -> Message:
     shown = {name: findings[name] for name in _SHOWN if name in findings}
     there = said("{tools:,}", tools=[f"{name} {found.version}" for name, found in shown.items() if found.ok])
-    without = [said("without {name}: {reason}", name=name, reason=reason) for name, reason in left_out.items()]
+    without = [said("{name} is unavailable: {reason}", name=name, reason=reason) for name, reason in left_out.items()]
     return said("nothing to set up: {each:;}", each=[there, *without])
 
 

@@ -103,7 +103,7 @@ def share_kvm() -> None:
         return
     if status.st_gid == owner and status.st_mode & 0o060 == 0o060:
         return
-    with steps.step("give {device} to the group kvm", device=KVM):
+    with steps.step("set the group of {device} to kvm", device=KVM):
         os.chown(KVM, -1, owner)
         KVM.chmod(0o660)
 

@@ -80,7 +80,9 @@ def _make_environment() -> None:
 def _of_own_engine(finding: ToolFinding, host: Host) -> ToolFinding:
     """What only an engine of this host needs is not missing where another one answers."""
     return (
-        ToolFinding(said("not needed, an engine answers")) if not finding.ok and not engine.ask(host).error else finding
+        ToolFinding(said("not needed: a Docker Engine is already running"))
+        if not finding.ok and not engine.ask(host).error
+        else finding
     )
 
 
@@ -91,7 +93,11 @@ def _ask_for_tun() -> None:
 def _libvirtd() -> ToolFinding:
     found = tools.examine("libvirtd")
     # Where libvirt is one daemon for each driver there is none of that name.
-    return ToolFinding(said("not needed, libvirt answers")) if not found.ok and not libvirt.ask().error else found
+    return (
+        ToolFinding(said("not needed: libvirt is already running"))
+        if not found.ok and not libvirt.ask().error
+        else found
+    )
 
 
 def _vagrant_libvirt() -> ToolFinding:
@@ -132,12 +138,15 @@ _ALWAYS: tuple[Requirement, ...] = (
     Requirement("Vagrant", said("boots the machines"), lambda: tools.examine("vagrant", minimum=VAGRANT), ("vagrant",)),
     Requirement(
         "Docker client",
-        said("talks to the engines"),
+        said("sends commands to Docker"),
         client.examine_any,
         ("docker-cli|docker.io",),
     ),
     Requirement(
-        "docker in use", said("pins the Docker client, regardless of PATH"), client.examine, make=setup_client.choose
+        "docker client pin",
+        said("makes swarmdrill use the same Docker client regardless of PATH"),
+        client.examine,
+        make=setup_client.choose,
     ),
     Requirement("iproute2", said("finds a free subnet"), lambda: tools.examine("ip", "-V"), ("iproute2",)),
     Requirement("OpenSSH client", said("connects to the nodes"), _ssh, ("openssh-client",)),
@@ -147,13 +156,13 @@ _ALWAYS: tuple[Requirement, ...] = (
         _mmdebstrap,
         ("mmdebstrap", "debian-archive-keyring", *(("uidmap",) if os.geteuid() != 0 else ())),
     ),
-    Requirement("Node.js", said("runs the report's generator"), _node, ("nodejs", "npm"), optional=True, minimum=NODE),
+    Requirement("Node.js", said("runs the report generator"), _node, ("nodejs", "npm"), optional=True, minimum=NODE),
     Requirement(
         "Python environment", said("contains swarmdrill and its dependencies"), _environment, make=_make_environment
     ),
     Requirement(
         "report generator",
-        said("makes the HTML report"),
+        said("builds the HTML report"),
         generator.examine,
         make=generator.install,
         optional=True,
@@ -184,7 +193,7 @@ def _docker(docker_host: str) -> tuple[Requirement, ...]:
         return _of_own_engine(tools.examine("iptables"), this_host(docker_host))
 
     return (
-        Requirement("dockerd", said("is this host's Docker Engine"), dockerd, ("docker.io",)),
+        Requirement("dockerd", said("provides this host's Docker Engine"), dockerd, ("docker.io",)),
         Requirement("iptables", said("connects container nodes"), iptables, ("iptables",)),
         Requirement(
             "inotify instances",
@@ -218,7 +227,7 @@ def _libvirt() -> tuple[Requirement, ...]:
     return (
         Requirement("libvirt client", said("controls libvirt"), lambda: tools.examine("virsh"), ("libvirt-clients",)),
         # It depends on iptables or nftables, whichever it works with.
-        Requirement("libvirtd", said("is this host's libvirt"), _libvirtd, ("libvirt-daemon-system",)),
+        Requirement("libvirtd", said("provides this host's libvirt daemon"), _libvirtd, ("libvirt-daemon-system",)),
         Requirement("dnsmasq", said("assigns addresses to VMs"), lambda: tools.examine("dnsmasq"), ("dnsmasq-base",)),
         Requirement(
             "QEMU",

@@ -34,8 +34,10 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
     """
     make_plan(lab, settings)
     machines = _COUNTS.get(settings.managers) or said("{number} managers", number=settings.managers)
-    if settings.workers:
-        machines = said("{managers} and {number} worker(s)", managers=machines, number=settings.workers)
+    if settings.workers == 1:
+        machines = said("{managers} and one worker", managers=machines)
+    elif settings.workers:
+        machines = said("{managers} and {number} workers", managers=machines, number=settings.workers)
     with trace.phase(
         "boot {machines} with Docker {engine} ({provider})",
         machines=machines,
@@ -59,7 +61,7 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
 
 def require_version(engine: Engine, version: str) -> None:
     """Raise LabBroken unless the engine says that it is of that version."""
-    server = engine.ask(lambda client: client.version().server, why=said("read the version of the engine"))
+    server = engine.ask(lambda client: client.version().server, why=said("read the Docker version"))
     found = str(server.version) if server else "nothing"
     if found.partition("+")[0] != version.partition("+")[0]:
         raise LabBroken(

@@ -118,7 +118,7 @@ class Engine:
             ended = programs.run([self._client, *options, *words], timeout=limit, more=LITTLE_GARBAGE)
         except FileNotFoundError:
             raise LabBroken(
-                said("the docker client of this host is missing: run `{setup}`", setup=how_to("setup"))
+                said("the docker client is missing on this host: run `{setup}`", setup=how_to("setup"))
             ) from None
         status, stderr, command = ended.status, ended.stderr, shlex.join(words)
         if status is None:

@@ -25,7 +25,7 @@ def read_manifest(machine: Machine, directory: str) -> Manifest:
         listed = machine.run(
             f"cd {directory} && find . -type f -printf '%P\\t%s\\t%m\\n' && echo && "
             "find . -type f -exec digest-files {} +",
-            why=said("manifest of the copy"),
+            why=said("record the manifest of the copy"),
         ).stdout.splitlines()
     border = listed.index("")
     sums = {}

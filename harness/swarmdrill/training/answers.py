@@ -94,7 +94,7 @@ def answers_of(machine: Machine) -> EngineAnswers:
     engine = machine.engine
     with ThreadPoolExecutor(2) as pool:
         view = meanwhile(pool, lambda: view_of(engine))
-        version = meanwhile(pool, lambda: _one(engine, _VERSION, said("read the version of the engine")))
+        version = meanwhile(pool, lambda: _one(engine, _VERSION, said("read the Docker version")))
         swarm = _one(engine, _SWARM, said("read the node's swarm status"))
     state = SwarmState(machine.name, swarm.get("LocalNodeState", ""), swarm.get("Error", ""))
     return EngineAnswers(version.result().get("Version", "").partition("+")[0], state, view.result())

@@ -92,7 +92,11 @@ class Checkup:
     def _of_engine(self, machine: Machine) -> Iterator[tuple[Message, Message, bool]]:
         facts = self._facts[machine.name]
         if not facts.runs:
-            yield said("Docker is not running: {unit}", unit=" ".join(facts.unit)), self._missing(machine), False
+            yield (
+                said("Docker is not running (docker.service: {unit})", unit=", ".join(dict.fromkeys(facts.unit))),
+                self._missing(machine),
+                False,
+            )
             return
         state = self._answers[machine.name].swarm
         if facts.expired:
@@ -102,12 +106,12 @@ class Checkup:
                 False,
             )
         elif not self._answers[machine.name].version:
-            yield said("docker does not answer yet"), said("its state is unknown"), True
+            yield said("Docker does not answer yet"), said("its state is unknown"), True
         elif state.says("locked"):
             yield said("its swarm is locked"), said("it stays inactive until it is unlocked"), False
         elif state.error and not (state.says("active") and leaderless(state.error)):
             # Only one that gave up does not come back.
-            yield said("docker says {error}", error=state.error), self._missing(machine), not state.says("error")
+            yield said("Docker reports: {error}", error=state.error), self._missing(machine), not state.says("error")
         elif facts.swarm and facts.swarm != self._before.cluster_id:
             yield said("it is in another swarm"), said("that swarm has none of your objects"), False
         elif state.error or not state.state:
@@ -127,7 +131,7 @@ class Checkup:
         if self._leader is None:
             return
         if not listed:
-            yield said("the leader does not list it"), said("it has no vote and gets no task"), False
+            yield said("the leader does not list it"), said("it cannot vote or receive tasks"), False
         elif len(listed) > 1:
             why = said("a stale entry counts as a node that is down, and may count towards the quorum")
             yield said("it is listed {number} times", number=len(listed)), why, False
@@ -139,8 +143,8 @@ class Checkup:
             )
         elif listed[0].availability != "active":
             yield (
-                said("it is set to {availability}", availability=listed[0].availability),
-                said("it gets no task"),
+                said("its availability is set to {availability}", availability=listed[0].availability),
+                said("no tasks are scheduled on it"),
                 False,
             )
         elif machine in self._cluster.managers and not listed[0].reachability:
@@ -171,10 +175,14 @@ class Checkup:
         facts = self._facts[machine.name]
         unfinished = said("its upgrade is not finished")
         if facts.by_hand:
-            yield said("docker was started by hand"), said("it will not restart after a crash or a reboot"), False
+            yield (
+                said("Docker was started by hand, outside systemd"),
+                said("it will not restart after a crash or a reboot"),
+                False,
+            )
         elif not facts.starts_again:
             yield (
-                said("the docker service is {unit}", unit=" ".join(facts.unit)),
+                said("docker.service is not enabled (status: {unit})", unit=", ".join(dict.fromkeys(facts.unit))),
                 said("it will not start at boot"),
                 False,
             )
@@ -189,7 +197,7 @@ class Checkup:
         elif facts.has_bad_settings:
             yield (
                 said("daemon.json is invalid JSON or enables live-restore"),
-                said("docker will not start again"),
+                said("Docker will fail at its next start"),
                 False,
             )
         elif facts.moves_its_data:
@@ -199,8 +207,8 @@ class Checkup:
                 False,
             )
         elif facts.refusal:
-            what = said("dockerd refuses daemon.json: {words}", words=facts.refusal)
-            yield what, said("docker will not start again"), False
+            what = said("dockerd rejects daemon.json: {words}", words=facts.refusal)
+            yield what, said("Docker will fail at its next start"), False
         elif facts.unconfigured:
             yield said("{packages} are half installed", packages=facts.unconfigured), unfinished, False
         elif self._version not in ("", version := self._answers[machine.name].version):
@@ -210,7 +218,7 @@ class Checkup:
         """Why it matters that a machine takes no part."""
         managers = self._cluster.managers
         if machine not in managers:
-            return said("its tasks run elsewhere, or nowhere")
+            return said("its tasks have moved to other nodes or stopped")
         return said(
             "{members} of {all} managers are active, and the quorum is {needed}",
             members=sum(map(self._is_member, managers)),
@@ -280,7 +288,7 @@ class Checkup:
         assert self._leader is not None
         with suppress(EngineError):
             for error in dict.fromkeys(task_errors(self._leader, self._service.name).values()):
-                yield said("docker says {error}", error=error)
+                yield said("Docker reports: {error}", error=error)
                 if LEFT_OVER in error:
                     line = "systemctl stop docker.socket docker; umount -l /run/docker/netns/*; systemctl start docker"
                     yield said("this is a Docker bug (libnetwork#1765); on that node, try: {line}", line=line)

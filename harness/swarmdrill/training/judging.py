@@ -56,7 +56,7 @@ def judge_unanswered(cluster: Cluster, begun: Begun, number: int, late: tuple[st
         return _judged(begun, Result((StillWrong("", what, why),), 0))
     denied = any(each.denies_a_leader for each in cluster.on_each(answers_of, hurried(cluster).managers).values())
     denied = denied or any(each.leaderless for each in facts.values())
-    why = said("no manager reports a leader") if denied else said("docker does not answer yet")
+    why = said("no manager reports a leader") if denied else said("Docker does not answer yet")
     youngest = min(each.seconds for each in facts.values())
     return _judged(begun, Result((StillWrong("", what, why, can_pass=True),), youngest, () if denied else late))
 

@@ -45,7 +45,9 @@ def tried(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
         yield _expect(cluster, begun, said("the fault is detected"), Outlook.WRONG)
         for deed in challenge.not_enough:
             stage.do(cluster, [deed])
-            yield _expect(cluster, begun, said("this is not enough: {deed}", deed=deed.run.strip()), Outlook.WRONG)
+            yield _expect(
+                cluster, begun, said("a partial repair is rejected: {deed}", deed=deed.run.strip()), Outlook.WRONG
+            )
         stage.do(cluster, challenge.solve)
         stage.free_networks(cluster)
     yield _expect(cluster, begun, said("the solution repairs the swarm"), Outlook.SOLVED)
@@ -126,7 +128,7 @@ def _steps(cluster: Cluster, challenge: Challenge) -> Iterator[Tried]:
 def _is_answered(cluster: Cluster, step: TrainingStep) -> Answer[tuple[str, ...]]:
     """The step's script ends in time everywhere; the value is where the step is undone."""
     seen = stage.look_at(cluster, step)
-    return NotYet(said("docker does not answer yet")) if seen.late else Done(seen.undone)
+    return NotYet(said("Docker does not answer yet")) if seen.late else Done(seen.undone)
 
 
 def _on(machines: Sequence[str]) -> Message:

@@ -154,7 +154,7 @@ class EngineInstaller:
 
     def restart(self, machines: Sequence[Machine]) -> None:
         """Restart containerd and Docker, and unlock. Raises ConditionNotMet if an engine does not start."""
-        with trace.phase("restart docker on {machines:,}", machines=machines):
+        with trace.phase("restart Docker on {machines:,}", machines=machines):
             self.cluster.stop_docker(machines)
             self.cluster.on_each(lambda machine: machine.run("systemctl restart containerd"), machines)
             self.start(machines)
@@ -168,7 +168,7 @@ class EngineInstaller:
             machine.start_docker()
             if not processes(machine):
                 words = ["", *machine.engine_log(0).strip().splitlines()][-1]
-                raise ConditionNotMet(said("docker does not start on {machine}: {words}", machine=machine, words=words))
+                raise ConditionNotMet(said("Docker does not start on {machine}: {words}", machine=machine, words=words))
             if not self.key or machine not in self.cluster.managers:
                 return
             reply = autolock.unlock(machine, self.key)

@@ -127,7 +127,7 @@ class Interrupter:
 
     def _half_installed(self) -> Message:
         names = self.machine.shell.quietly(_UNCONFIGURED).split()
-        runs = said("Docker is running") if processes(self.machine) else said("docker is down")
+        runs = said("Docker is running") if processes(self.machine) else said("Docker is down")
         return said("dpkg has not configured {packages:,}; {docker}", packages=names, docker=runs)
 
     def _power_cut(self) -> Message:

@@ -42,7 +42,7 @@ class Membership:
             if not now:
                 wrong.append(said("{machine} is not a member of the swarm", machine=name))
             elif now != [name]:
-                wrong.append(said("the id of {machine} is listed for {others:,}", machine=name, others=now))
+                wrong.append(said("the node ID of {machine} is listed for {others:,}", machine=name, others=now))
         return said("{problems:;}", problems=wrong) if wrong else ""
 
     def without_ingress(self, machines: Sequence[Machine]) -> str | None:

@@ -128,7 +128,7 @@ class Roster:
             if not found or not self.allows(moves):
                 form = "WHO[+WHO][:back][:mixed][:5s]"
                 what = said(
-                    "a move is {form} and must stay within the given versions; the roles are {parts:,}",
+                    "each step must have the form {form} and stay within the given versions; the roles are {parts:,}",
                     form=form,
                     parts=self.roles,
                 )

@@ -134,7 +134,9 @@ class RollbackTester:
         if course.same_ids and (left := later & judge.marks):
             return [
                 *procedure_failures(course),
-                Regression(said("it restored nothing: {n} changes made after the backup still exist", n=len(left))),
+                Regression(
+                    said("the restore had no effect: {n} changes made after the backup still exist", n=len(left))
+                ),
             ]
         require_procedure_at_fault(course, course.steps.runs[earlier:])
         return procedure_failures(course)

@@ -133,4 +133,4 @@ def _changes(stored: StoredObject, row: Row) -> Iterator[Message]:
     }
     for column, was in before.items():
         if column in row and row[column] != str(was):
-            yield said("{field} is {now}, and was {was}", field=column.lower(), now=row[column], was=was)
+            yield said("{field} was {was} and is now {now}", field=column.lower(), now=row[column], was=was)

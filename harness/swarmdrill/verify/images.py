@@ -82,9 +82,13 @@ def unpin(manager: Machine, service: StoredObject, images: ImagesHere) -> Messag
     # A new leader writes to services too. `typed` repeats an update that loses this race.
     reply = manager.engine.typed(shlex.join(words), why=said("remove the digest from the service's image"))
     if not reply.done:
-        return said("{service} keeps a digest that no image here has: {why}", service=service, why=reply.text)
+        return said(
+            "{service} is still pinned to a digest that no image in the lab has: {why}", service=service, why=reply.text
+        )
     if name in images.stand_ins:
-        return said("{service} is tried without its digest, on the stand-in", service=service)
+        return said("{service} is tested with the stand-in image instead of its pinned digest", service=service)
     return said(
-        "{service} is tried without its digest: {name} is here, but may be another build", service=service, name=name
+        "{service} is tested without its pinned digest: the lab's {name} may be a different build",
+        service=service,
+        name=name,
     )

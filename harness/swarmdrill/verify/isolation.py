@@ -76,7 +76,7 @@ def _isolate_from_outside(cluster: Cluster) -> None:
         try:
             provider.isolate(cluster.lab.plan(), cluster.lab.directory, ())
         except LabBroken as problem:
-            trace.observe(said("only the nodes' own rules isolate this lab"), problem.message)
+            trace.observe(said("this lab is isolated only by firewall rules on its nodes"), problem.message)
 
 
 def traffic(cluster: Cluster) -> Traffic:

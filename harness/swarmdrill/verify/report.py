@@ -67,7 +67,7 @@ class LookedAt:
         if self.certificate_from and self.certificate_until:
             swarm = [self.cluster, f"Docker {self.engine}"] if self.engine else [self.cluster]
             yield said(
-                "  swarm {swarm:,}, certificate from {first} until {last}",
+                "  swarm {swarm:,}, certificate valid from {first} until {last}",
                 swarm=swarm,
                 first=f"{self.certificate_from:%Y-%m-%d}",
                 last=f"{self.certificate_until:%Y-%m-%d}",

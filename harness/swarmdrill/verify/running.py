@@ -162,5 +162,5 @@ class TriedServices:
 
 
 def _of_stand_in(words: str) -> Lack:
-    what = said("the stand-in does not fit the service's command, user or health check: {words}", words=words)
+    what = said("the stand-in is incompatible with the service's command, user or health check: {words}", words=words)
     return Lack(LackKind.STAND_IN, what)

@@ -63,6 +63,8 @@ class Canaries:
         for path, content in self.contents.items():
             if read[path] != content:
                 raise ConditionNotMet(
-                    said("{path} holds {found!r}, was {content!r}", path=path, found=read[path], content=content)
+                    said(
+                        "{path} contains {found!r} instead of {content!r}", path=path, found=read[path], content=content
+                    )
                 )
         return said("{name} reads the original contents of {paths}", name=self.name, paths=list(read))

@@ -66,7 +66,7 @@ def create(
 
 def oom_score(machine: Machine, name: str) -> int:
     """The `oom_score` that a manager knows of a service, 0 where it knows none. Raises EngineRefused."""
-    why = said("read the option of {name}", name=name)
+    why = said("read the OOM score adjustment of {name}", name=name)
     specs = [found["Spec"] for found in listing.details(machine.engine, "service", why=why)]
     (template,) = (spec["TaskTemplate"] for spec in specs if spec["Name"] == name)
     return int(template["ContainerSpec"].get("OomScoreAdj", 0))

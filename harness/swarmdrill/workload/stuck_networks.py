@@ -83,7 +83,7 @@ def with_detached(answer: Message, detached: Sequence[Machine]) -> Message:
     if not detached:
         return answer
     return said(
-        "{answer}; on {machines:,} docker had to be restarted after the unlock (moby#34864)",
+        "{answer}; Docker had to be restarted on {machines:,} after the unlock (moby#34864)",
         answer=answer,
         machines=detached,
     )

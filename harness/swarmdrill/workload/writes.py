@@ -22,7 +22,7 @@ _LARGE = "/root/large"
 
 def written(machine: Machine) -> frozenset[str]:
     """Ids of the load's configs that the manager shows. Raises EngineRefused where it has no leader."""
-    found = machine.engine.listed(CONFIGS, {"name": PREFIX}, why=said("count what was written")).rows()
+    found = machine.engine.listed(CONFIGS, {"name": PREFIX}, why=said("count the completed writes")).rows()
     return frozenset(each["ID"] for each in found)
 
 

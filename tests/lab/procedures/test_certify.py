@@ -102,7 +102,7 @@ def test_a_stack_that_never_runs_is_a_bad_request(product: Product) -> None:
     drill = initialised(product, "{image: nginx, entrypoint: /no/such/program}")
     status, text = certified(product, drill, "--managers=1", "--disaster=stack-removed")
     assert status == 2, text
-    assert "the stack does not serve even before the backup" in text.splitlines()[-1]
+    assert "the stack does not serve requests even before the backup" in text.splitlines()[-1]
     assert "/no/such/program" in text.splitlines()[-1]
     assert not (product.tmp_path / "reports" / "certificate.json").exists()
 

@@ -153,7 +153,7 @@ def test_a_restore_that_restores_nothing_is_no_way_back(product: Product) -> Non
     drill = drill_with(product, restore=[{"run": "systemctl restart docker"}])
     found = upgraded(product, drill, "--order=together")
     assert (found["verdict"], found["causes"]) == ("no-go", ["no-way-back"])
-    assert "it restored nothing" in found["reasons"][0]
+    assert "the restore had no effect" in found["reasons"][0]
 
 
 def test_two_shards_merge_into_two_signed_decisions(product: Product) -> None:

@@ -146,8 +146,8 @@ def check_what_came_back(found: Mapping[str, Any], cluster_id: str) -> None:
         "a stand-in replaces these unavailable images: shop, shop:latest (supply them with --images DIR)"
         in found["notes"]
     )
-    assert "web is tried without its digest, on the stand-in" in found["notes"]
-    assert "given is tried without its digest: given:1 is here, but may be another build" in found["notes"]
+    assert "web is tested with the stand-in image instead of its pinned digest" in found["notes"]
+    assert "given is tested without its pinned digest: the lab's given:1 may be a different build" in found["notes"]
 
 
 @pytest.mark.parametrize("restored", [1, 2], ids=["one, forced", "two, locked"])

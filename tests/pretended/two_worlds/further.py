@@ -105,7 +105,7 @@ FURTHER: Mapping[str, Sequence[Happens | Turn]] = {
     "locked restart": [
         answered("node ls"),
         Turn("the key unlocks", refused("swarm unlock", "invalid key")),
-        Turn("it joins without", refused("swarm unlock-key .*")),
+        Turn("the node joins without", refused("swarm unlock-key .*")),
     ],
     "locked restore": [
         told(Lie.COPIES_LACK_OBJECTS),

@@ -49,7 +49,7 @@ def test_a_small_directory_for_temporary_files(tmp_path: Path, verb: str) -> Non
     assert said(script, tmp_path, TMPDIR=str(small)) == (
         2,
         [
-            f"{small} has 10 MB free for temporary files, 50 are needed: "
+            f"{small} has 10 MB free for temporary files, but 50 MB are needed: "
             "free some space, or set TMPDIR to another directory"
         ],
     )

@@ -159,7 +159,7 @@ def test_a_bad_certificate_that_is_gone_from_the_cache_is_red(runner: Path, job:
     for path in bad:
         path.unlink()
     done = job(runner, key=key)
-    assert (done.returncode, "was removed or exchanged" in done.stdout) == (1, True)
+    assert (done.returncode, "was removed or replaced" in done.stdout) == (1, True)
     assert job is gitlab or "did not pass their check" in text(runner / "summary")
 
 

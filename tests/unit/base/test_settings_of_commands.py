@@ -80,5 +80,5 @@ class TestCommands:
         finally:
             ini.write_text(before)
         assert (done.returncode, done.stdout) == (2, "")
-        assert done.stderr == "swarmdrill: swarmdrill_workers '99': 0 to 8 workers\n"
+        assert done.stderr == "swarmdrill: swarmdrill_workers '99': a lab has 0 to 8 workers\n"
         assert checkout.calls() == []

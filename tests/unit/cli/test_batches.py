@@ -116,27 +116,27 @@ def profile(*jobs: str) -> str:
 def test_a_stack_that_is_gone_is_red_in_each_shard_and_in_the_merge(verdicts: Verdicts, capsys: Printed) -> None:
     asked = profile("blog", "gone")
     assert (shard(1, asked), shard(2, asked), main(["merge", "1", "2"])) == (2, 2, 2)
-    assert capsys.readouterr().err.count("the profile expects the job gone,") == 3
+    assert capsys.readouterr().err.count("the profile requires the job gone,") == 3
     assert all("job gone" in Path(place, "junit/no-verdict.xml").read_text() for place in ("1", "2", "reports"))
     assert len(list(Path("reports").glob("jobs/*/certificate.json"))) == 3
     verdicts["shop"] = DrillVerdict.DOES_NOT
     assert (shard(1, asked), main(["merge", "1", "2"])) == (1, 1)
     assert (shard(1), main(["merge", "1", "2"])) == (1, 2)
-    assert "their profile differs: none versus blog, gone" in capsys.readouterr().err
+    assert "profile: none versus blog, gone" in capsys.readouterr().err
 
 
 def test_a_profile_counts_where_a_pattern_finds_one_stack(monkeypatch: pytest.MonkeyPatch, capsys: Printed) -> None:
     monkeypatch.setenv("SWARMDRILL_PROFILE", "nightly.toml")
     profile("blog", "wiki")
     assert main(["certify", DRILLS[0]]) == 2
-    assert "expects the job wiki" in capsys.readouterr().err
+    assert "requires the job wiki" in capsys.readouterr().err
     assert (main(["certify", *DRILLS[::2]]), main(["merge", "reports", "--reports-dir=all"])) == (0, 0)
 
 
 def test_the_plan_of_a_matrix_has_the_longest_pair_first_and_minds_the_profile(capsys: Printed) -> None:
     asked = ["upgrade", "--plan", profile("26.1.5-to-20.10.5")]
     assert main([*asked, "--from=26.1.5", "--to=28.5.2"]) == 2
-    assert "expects the job 26.1.5-to-20.10.5" in capsys.readouterr().out
+    assert "requires the job 26.1.5-to-20.10.5" in capsys.readouterr().out
     assert main([*asked, "--pair=26.1.5,20.10.24", "--pair=26.1.5,20.10.5", "--shard=1/2"]) == 0
     assert "1/2: 26.1.5-to-20.10.5\n" in capsys.readouterr().out
 

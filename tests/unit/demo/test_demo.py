@@ -156,7 +156,7 @@ PAGES = [
         (",b,,q,,", "a b a b"),
         ("s3,s1,", "a c a"),
         ("s99,", "a z"),
-        ("s3,,2,", "a c 1) x 2) y z You chose 2: right."),
+        ("s3,,2,", "a c 1) x 2) y z You chose 2, which is correct."),
         ("s3,,7,1,", "a c 1) x 2) y z You chose 1; in this run it was 2."),
     ],
 )

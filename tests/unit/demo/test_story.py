@@ -98,7 +98,7 @@ def test_a_claim_is_not_told_by_its_precondition() -> None:
     pages = told(recorded.named("restore-some-managers-2-of-3-not-the-second-follower").events, *PageKind)
     text = [line for page in pages for line in (*page.prose, *page.lines)]
     assert [line.split(":")[0] for line in text if "R1" in line] == ["In this run, R1 refuted"]
-    assert any(line.startswith("A newer log was on manager3") for line in text)
+    assert any(line.startswith("The log on manager3 was newer") for line in text)
     assert "manager1 $ docker config rm backed-up" in text
 
 
@@ -107,7 +107,7 @@ def test_a_claim_is_not_told_by_its_precondition() -> None:
     [
         ("create objects with many settings", "This creates the objects"),
         ("reboot {stuck:,}", "A restart reloads"),
-        ("create a new swarm and deploy the Compose file", "This is what an operator"),
+        ("create a new swarm and deploy the Compose file", "Without a backup, an operator"),
         ("extra step: remove the volume", "Volume data"),
     ],
 )

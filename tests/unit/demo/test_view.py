@@ -20,7 +20,7 @@ from swarmdrill.demo.view import StoryScreen
 def test_a_question_is_answered_explained_and_asked_again(language: str) -> None:
     pages = [*pages_of(recorded.named("restore-one-manager-and-another-was-stopped-before-it").events, {}, language)]
     screen = StoryScreen(Reel(iter(pages)), None, next(page.step for page in pages if len(page.choices) == 3))
-    right, term = said("You chose {choice}: right.", choice=1), said("term")
+    right, term = said("You chose {choice}, which is correct.", choice=1), said("term")
 
     async def after(pilot: Pilot[None], *keys: str) -> str:
         await pilot.press(*keys)

@@ -83,11 +83,11 @@ def test_the_same_shard_twice_is_refused_by_name(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("other", "told"),
     [
-        ({"commit": "decade"}, "their version differs: c0ffee versus decade"),
-        ({"clean": False}, "their version differs: c0ffee versus c0ffee and changes"),
-        ({"profile": ProfileRecord("other", {"a": 5})}, r"their profile differs: none versus other \({'a': 5}\)"),
-        ({"planned": (("a",), ("b", "c"), ("d", "e"))}, "their partition differs: "),
-        ({"shard": None}, "their partition differs: "),
+        ({"commit": "decade"}, "version: c0ffee versus decade"),
+        ({"clean": False}, "version: c0ffee versus c0ffee and changes"),
+        ({"profile": ProfileRecord("other", {"a": 5})}, r"profile: none versus other \({'a': 5}\)"),
+        ({"planned": (("a",), ("b", "c"), ("d", "e"))}, "partition: "),
+        ({"shard": None}, "partition: "),
     ],
     ids=["commit", "changes", "profile", "partition", "no shard"],
 )
@@ -99,7 +99,7 @@ def test_what_is_of_another_run_is_refused(tmp_path: Path, other: dict[str, Any]
 def test_packages_of_two_versions_are_no_run(tmp_path: Path) -> None:
     """Where swarmdrill is installed, no commit is known."""
     parts = [shard(tmp_path, number, commit="", clean=None, swarmdrill=f"0.{number}") for number in (1, 2)]
-    with pytest.raises(UsageProblem, match=r"their version differs: 0\.1 versus 0\.2"):
+    with pytest.raises(UsageProblem, match=r"version: 0\.1 versus 0\.2"):
         merge(parts)
 
 

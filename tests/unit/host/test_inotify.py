@@ -30,7 +30,7 @@ def test_more_are_refused_in_one_line_that_says_what_to_do() -> None:
 
 
 def test_set_up_has_something_to_do_until_there_are_enough() -> None:
-    assert inotify.examine().problem == "128, enough for 26 nodes; raise it to 1024 for more"
+    assert inotify.examine().problem == "the limit is 128, enough for 26 nodes; raise it to 1024 to run more"
     inotify.LIMIT.write_text("1024\n")
     assert inotify.examine().ok
 

@@ -26,7 +26,8 @@ def test_a_full_one_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     with pytest.raises(UsageProblem) as refused:
         resources.require_scratch()
     assert str(refused.value) == (
-        "/small has 1 MB free for temporary files, 50 are needed: free some space, or set TMPDIR to another directory"
+        "/small has 1 MB free for temporary files, but 50 MB are needed: free some space, or set TMPDIR to another "
+        "directory"
     )
 
 

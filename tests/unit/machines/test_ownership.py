@@ -62,7 +62,7 @@ class TestProof:
             lab.plan_file.write_text(plan, errors="surrogateescape")
         assert doubt(lab) == ""
         lab.lock_file.unlink()
-        assert doubt(lab) == f"{lab.directory} has neither a plan nor a lock beside it"
+        assert doubt(lab) == f"{lab.directory} has no lab plan and no lock file"
 
     def test_or_by_having_nothing_in_it(self, lab: Lab) -> None:
         shutil.rmtree(lab.directory)
@@ -74,7 +74,7 @@ class TestProof:
         ownership.delete(lab.id, lab.directory)
         assert doubt(lab) == ""
         shutil.rmtree(lab.directory.parent)
-        assert doubt(lab) == f"{lab.directory.parent} does not exist here"
+        assert doubt(lab) == f"{lab.directory.parent} does not exist on this host"
 
 
 class TestLabels:
@@ -82,7 +82,7 @@ class TestLabels:
 
     @pytest.mark.parametrize("lab_id", ["xyz", "data-12345678", "data"])
     def test_any_directory(self, data: Path, lab_id: str) -> None:
-        assert ownership.doubt(lab_id, str(data)) == f"{data.parent} is not a labs directory"
+        assert ownership.doubt(lab_id, str(data)) == f"{data.parent} is not a directory where swarmdrill stores labs"
 
     @pytest.mark.parametrize(
         "spelled",
@@ -94,7 +94,7 @@ class TestLabels:
 
     @pytest.mark.parametrize("character", ["\n", "\0", "\x1b"])
     def test_a_path_that_a_terminal_would_not_show(self, lab: Lab, character: str) -> None:
-        assert "cannot be shown" in ownership.doubt(lab.id, f"{lab.directory}{character}")
+        assert "unprintable characters" in ownership.doubt(lab.id, f"{lab.directory}{character}")
 
     def test_a_link_to_a_lab(self, lab: Lab, tmp_path: Path) -> None:
         link = lab.directory.with_name("link")
@@ -106,18 +106,18 @@ class TestLabels:
         assert ownership.doubt(ownership.lab_id(path), str(path)) == f"{beyond}: is a link"
 
     def test_another_lab_and_another_directory_of_the_same_labs(self, lab: Lab) -> None:
-        assert ownership.doubt("xyz", str(lab.directory)) == f"the lab there is {lab.id!r}"
+        assert ownership.doubt("xyz", str(lab.directory)) == f"that directory belongs to lab {lab.id!r}"
         other = Lab(lab.directory.with_name("precious"))
         other.directory.mkdir()
         (other.directory / "thesis.txt").touch()
-        assert doubt(other) == f"{other.directory} has neither a plan nor a lock beside it"
+        assert doubt(other) == f"{other.directory} has no lab plan and no lock file"
 
     @pytest.mark.parametrize(
         ("plan", "named"), [({"id": "run-8-12345678"}, "'run-8-12345678'"), ({}, "'None'"), ([], "'None'")]
     )
     def test_a_directory_with_a_plan_of_another(self, lab: Lab, plan: object, named: str) -> None:
         lab.plan_file.write_text(json.dumps(plan), encoding="utf-8")
-        assert doubt(lab) == f"{lab.plan_file} is the plan of {named}"
+        assert doubt(lab) == f"the plan in {lab.plan_file} belongs to lab {named}"
 
     def test_a_lab_of_another_user(self, lab: Lab, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(directories.pwd, "getpwuid", {os.getuid(): SimpleNamespace(pw_name="somebody")}.__getitem__)
@@ -147,8 +147,8 @@ class TestLabels:
     ) -> None:
         monkeypatch.setattr(directories, "MOUNTS", tmp_path / "mounts")
         (tmp_path / "mounts").write_text(f"/dev/vdb1 {lab.directory}/ssh ext4 rw 0 0\n")
-        assert doubt(lab) == f"something is mounted below {lab.directory}"
-        with pytest.raises(LabBroken, match="something is mounted below"):
+        assert doubt(lab) == f"{lab.directory} contains a mount point"
+        with pytest.raises(LabBroken, match="contains a mount point"):
             ownership.delete(lab.id, lab.directory)
         assert (lab.directory / "ssh" / "manager1").exists()
 
@@ -158,7 +158,7 @@ class TestLabels:
         (lab.directory.parent / ownership.NUMBER).unlink()
         ownership.settle(lab.directory.parent)
         assert lab.id != theirs
-        assert ownership.doubt(theirs, str(lab.directory)) == f"the lab there is {lab.id!r}"
+        assert ownership.doubt(theirs, str(lab.directory)) == f"that directory belongs to lab {lab.id!r}"
 
 
 class TestDeletion:
@@ -185,7 +185,7 @@ class TestDeletion:
         assert list(moved.iterdir()) == []
 
     def test_it_is_proven_again(self, lab: Lab) -> None:
-        with pytest.raises(LabBroken, match="is the plan of"):
+        with pytest.raises(LabBroken, match=r"the plan in .* belongs to lab"):
             ownership.delete("xyz", lab.directory)
         assert lab.plan_file.exists()
 

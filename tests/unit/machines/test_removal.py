@@ -160,8 +160,9 @@ class TestReap:
         assert (tmp_path / "data" / "thesis.txt").exists()
         assert [thing.what for thing in provider.things] == ["volume xyz", "network xyz", "container c"]
         assert first.describe() == (
-            f"left alone: volume xyz, network xyz of lab 'xyz' in '{tmp_path}/data': {tmp_path} is not a labs "
-            "directory. If nobody needs them: swarmdrill clean --lab=xyz removes them, and no directory."
+            f"not removed: volume xyz, network xyz of lab 'xyz' in '{tmp_path}/data': {tmp_path} is not a "
+            "directory where swarmdrill stores labs. If nobody needs them, run swarmdrill clean --lab=xyz, which "
+            "deletes no directories."
         )
         assert second.things == ("container c",)
         assert not (tmp_path / "data.lock").exists(), "to look is to leave nothing"
@@ -181,7 +182,7 @@ class TestReap:
         (here / "precious").mkdir()
         (here / "precious" / "thesis.txt").touch()
         (stranger,) = removal.reap(host())
-        assert stranger.describe().startswith(f"left alone: lab '{Lab(here / 'precious').id}' in '{here}/precious': ")
+        assert stranger.describe().startswith(f"not removed: lab '{Lab(here / 'precious').id}' in '{here}/precious': ")
         assert sorted(path.name for path in here.iterdir()) == ["identity", "precious"]
 
     def test_a_lab_whose_engine_is_silent_stays_with_its_directory(

@@ -210,7 +210,7 @@ class TestChanges:
         ]
 
     def test_nothing(self, state: ClusterState) -> None:
-        assert changes(state, state) == "7 objects, the same in every field"
+        assert changes(state, state) == "7 objects, identical in every field"
 
 
 class TestParts:

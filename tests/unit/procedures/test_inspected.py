@@ -24,7 +24,8 @@ class Done(StepsAround):
 
 
 @pytest.mark.parametrize(
-    ("added", "told"), [(0, "unchanged"), (1, "the backup of node n1 has changed: its last entry was 5 and is 6, ")]
+    ("added", "told"),
+    [(0, "unchanged"), (1, "the backup of node n1 has changed: its last entry changed from 5 to 6, ")],
 )
 def test_before_a_state_is_deleted_its_backup_is_compared_with_what_was_taken(added: int, told: str) -> None:
     def run(command: str) -> Completed:

@@ -93,8 +93,8 @@ def test_what_is_lost_refutes_the_claim_that_the_scenario_names(verdicts: list[V
         ([NODE], "service/web is missing"),
         ([NODE, service(), SECRET], "secret/tls is not in any backup"),
         ([NODE, service(), NETWORK], "network/mesh is not in any backup"),
-        ([NODE, service(replicas=2)], "service/web has replicas 2, but 0 in its backup"),
-        ([NODE, service("other")], "service/other has name other, but web in its backup"),
+        ([NODE, service(replicas=2)], "service/web differs from its backup: replicas was 0 and is now 2"),
+        ([NODE, service("other")], "service/other differs from its backup: name was web and is now other"),
     ],
 )
 def test_what_is_not_as_in_the_backup_is_named_and_the_scenario_goes_on(

@@ -25,7 +25,7 @@ ALLOWED = {
     # The machine outside of the swarm has no engine: its client asks a manager over ssh, as the user's own does.
     "drill/stage/furnishing.py": ["docker stack deploy --resolve-image never --with-registry-auth --compose-file "],
     # A name of something that is examined.
-    "setup/requirements.py": ["docker in use"],
+    "setup/requirements.py": ["docker client pin"],
 }
 RUNS = ("run", "quietly")
 TYPES = (*RUNS, "run_line")

@@ -30,7 +30,7 @@ def pytest_of_its_own(directory: Path, *arguments: str) -> subprocess.CompletedP
     ("decorator", "problem"),
     [
         ('@scenario(id="a", title="A", claims=("D1", "D99"))', "claim D99 is not in results/claims.toml"),
-        ('@scenario(id="a", title="A", needs=("wings",))', "unknown need 'wings': choose from 'snapshots'"),
+        ('@scenario(id="a", title="A", needs=("wings",))', "unknown capability 'wings': choose from 'snapshots'"),
         ('@scenario(id="A b", title="A")', "id 'A b': use lowercase letters, digits and hyphens"),
         ('@scenario(id="a", title=" ")', "scenario 'a' has no title"),
         ('@scenario(id="a", title="A", severity="fatal")', "severity 'fatal': choose one of blocker"),

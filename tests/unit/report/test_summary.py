@@ -67,8 +67,10 @@ def test_text() -> None:
 
 
 def test_text_says_why_there_is_no_report() -> None:
-    text = as_text([ALL_BACK], "Node is missing: install it")
-    assert text.endswith("  1 passed; scenario times add up to 48.2 s\n  no HTML report: Node is missing: install it\n")
+    text = as_text([ALL_BACK], "Node.js is missing: install it")
+    assert text.endswith(
+        "  1 passed; scenario times add up to 48.2 s\n  no HTML report: Node.js is missing: install it\n"
+    )
 
 
 def test_text_without_anything() -> None:
@@ -182,8 +184,8 @@ def test_trials_in_markdown() -> None:
 
 
 def test_markdown_without_anything() -> None:
-    assert as_markdown([], "Node is missing") == (
-        "## swarmdrill\n\nno scenario ran\n\n\nNo HTML report: Node is missing\n"
+    assert as_markdown([], "Node.js is missing") == (
+        "## swarmdrill\n\nno scenario ran\n\n\nNo HTML report: Node.js is missing\n"
     )
 
 

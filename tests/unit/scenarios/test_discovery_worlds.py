@@ -112,7 +112,9 @@ def test_cut_in_two_for_ever_is_refuted_and_fails(world: World) -> None:
     def cut() -> None:
         world.swarm.finds = same_role
 
-    with pytest.raises(ClaimRefuted, match="Observed: after the backup: not served; discovery whole: more than"):
+    with pytest.raises(
+        ClaimRefuted, match="Observed: after the backup: users are not served; discovery whole: more than"
+    ):
         world.drill(cut)
     assert world.verdicts == {"R10": Outcome.REFUTED, "libnetwork#1765": Outcome.REFUTED, "": Outcome.REFUTED}
     assert world.trials == ["not served in time"]

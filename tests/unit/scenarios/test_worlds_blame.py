@@ -102,7 +102,7 @@ def test_another_refusal_of_a_new_cluster_is_not_the_trouble(run: Run) -> None:
 )
 def test_users_lost_in_the_backup_say_nothing_of_the_restore(drill: str, claim: str, run: Run, after: After) -> None:
     drilled = run(drill, after(DocumentProcedure, "backup", told(Lie.TASKS_ARE_SILENT, Lie.NOBODY_FOLLOWS)))
-    assert "after the backup: not served" in drilled.record.reason
+    assert "after the backup: users are not served" in drilled.record.reason
     assert drilled.says(claim) is Outcome.UNKNOWN
 
 
@@ -110,7 +110,7 @@ def test_users_lost_in_the_backup_say_nothing_of_the_restore(drill: str, claim: 
     ("drill", "at", "refuted"),
     [
         ("new tokens", "the backup's join tokens", ""),
-        ("new root since", "it leaves and joins", ""),
+        ("new root since", "the worker leaves and joins", ""),
         ("new addresses", "the managers cannot reach", ""),
         ("minority", "once the managers return", "A16"),
     ],
@@ -171,7 +171,7 @@ def test_a_manager_left_behind_by_the_restore_of_all_refutes_only_r2(run: Run) -
 
 def test_a_locked_swarm_must_serve_users_after_the_backup(run: Run, after: After) -> None:
     drilled = run("locked restore", after(DocumentProcedure, "backup", SILENT))
-    assert "after the backup: not served" in drilled.record.reason
+    assert "after the backup: users are not served" in drilled.record.reason
     assert drilled.says("A10") is Outcome.UNKNOWN
 
 
@@ -183,7 +183,10 @@ def test_a_locked_swarm_is_helped_after_both_unlocks(run: Run) -> None:
 
 @pytest.mark.parametrize("drill", ["workers restarted", "managers in turn"])
 def test_another_order_of_restarts_must_serve_users(drill: str, run: Run, after: After) -> None:
-    assert "after the restore: not served" in run(drill, after(DocumentProcedure, "put_back", SILENT)).record.reason
+    assert (
+        "after the restore: users are not served"
+        in run(drill, after(DocumentProcedure, "put_back", SILENT)).record.reason
+    )
 
 
 def test_an_empty_list_of_tasks_must_do_no_harm(run: Run) -> None:

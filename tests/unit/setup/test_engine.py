@@ -195,7 +195,7 @@ def test_an_engine_that_answers_is_used_as_it_is(shim: Shim, dockerd: Daemon) ->
 
 def test_an_engine_that_is_too_old_is_the_users_to_upgrade(shim: Shim) -> None:
     shim("docker", "echo 19.03.15")
-    assert host_engine.examine(this_host()).problem == "the engine is 19.03.15, 20.10 or later is needed"
+    assert host_engine.examine(this_host()).problem == "the engine is version 19.03.15, but 20.10 or later is needed"
     with pytest.raises(steps.UserMustAct, match="upgrade this host's Docker Engine"):
         engine.start(this_host())
 

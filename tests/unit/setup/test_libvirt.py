@@ -168,7 +168,7 @@ class TestShareKvm:
     def test_it_is_given_to_its_group(self, device: Path, capsys: pytest.CaptureFixture[str]) -> None:
         libvirt.share_kvm()
         assert device.stat().st_mode & 0o777 == 0o660
-        assert f"give {device} to the group kvm" in capsys.readouterr().out
+        assert f"set the group of {device} to kvm" in capsys.readouterr().out
 
     def test_a_device_that_has_it_is_left_as_it_is(self, device: Path, capsys: pytest.CaptureFixture[str]) -> None:
         device.chmod(0o666)

@@ -135,7 +135,9 @@ def test_which_version_will_do_depends_on_the_acceleration(
 def test_an_old_one_is_refused_with_the_reason(shim: Shim) -> None:
     shim("qemu-system-x86_64", "echo QEMU emulator version 7.2.18")
     problem = qemu.examine(EMULATED).problem
-    assert problem.startswith("this is QEMU 7.2.18, 10.0 or later is needed: older versions corrupt emulated VMs")
+    assert problem.startswith(
+        "QEMU 7.2.18 is installed, but 10.0 or later is needed: older versions corrupt emulated VMs"
+    )
     assert "(no /dev/kvm)" in problem
 
 
@@ -177,7 +179,7 @@ def test_under_emulation_it_comes_from_backports_and_apt_stays_as_it_was(
     before = {path: path.stat().st_mtime_ns for top in (archive.parts, archive.lists) for path in (top, *top.iterdir())}
     install.set_up((archive.requirement(EMULATED),))
     said = capsys.readouterr().out
-    assert "missing: QEMU, which runs machines (this is QEMU 7.2.18, 10.0 or later is needed" in said
+    assert "missing: QEMU, which runs machines (QEMU 7.2.18 is installed, but 10.0 or later is needed" in said
     assert "✓ install qemu-system-x86, qemu-utils from bookworm-backports" in said
     plain, update, installed = archive.asked()
     assert plain == "update --quiet"
@@ -210,7 +212,8 @@ def test_where_backports_cannot_help_nothing_is_installed_and_the_reason_is_give
         install.set_up((archive.requirement(EMULATED),))
     said = str(refused.value)
     assert said.startswith(
-        "QEMU: 10.0 or later is needed, and this system's archive has 7.2+dfsg-7 (older versions corrupt"
+        "QEMU: version 10.0 or later is needed, but this system's package sources have 7.2+dfsg-7 (older versions "
+        "corrupt"
     )
     assert said.endswith("install QEMU 10.0 or later yourself, then run `make setup` again")
     assert [line.split()[0] for line in archive.asked()] == ["update", "update"]

@@ -76,7 +76,7 @@ def test_a_program_is_missing_broken_too_old_or_there(shim: Shim) -> None:
     shim("vagrant", "echo no libruby >&2; exit 127")
     assert "exited with status 127: no libruby" in tools.examine("vagrant").problem
     shim("vagrant", "echo Vagrant 2.2.14")
-    assert "is version 2.2.14, 2.3 or later is needed" in tools.examine("vagrant", minimum=(2, 3)).problem
+    assert "is version 2.2.14, but 2.3 or later is needed" in tools.examine("vagrant", minimum=(2, 3)).problem
     shim("vagrant", "echo Vagrant 2.10.0")
     assert tools.examine("vagrant", minimum=(2, 3)) == ToolFinding("2.10.0")
 
@@ -155,7 +155,10 @@ def test_what_is_optional_is_left_out_with_a_reason_and_changes_nothing(
     page = Requirement("page", "", lambda: missing, make=never, optional=True, needs="Node.js")
     install.set_up((there("Python"), node, page))
     said = capsys.readouterr().out
-    assert "without Node.js: 20.19 or later is needed, and this system's archive has 18.20.4" in said
+    assert (
+        "Node.js is unavailable: version 20.19 or later is needed, but this system's package sources have 18.20.4"
+        in said
+    )
     assert "without page: Node.js is missing" in said
     assert said.count("\n") == 1
     assert not archive.exists()

@@ -109,7 +109,7 @@ def test_a_machine_that_has_gone_meanwhile_is_not_its_daemons_silence(docker: Sh
 
 def test_a_client_that_is_missing_is_said(docker: Shim, engine: Engine) -> None:
     del docker
-    with pytest.raises(LabBroken, match="docker client of this host is missing"):
+    with pytest.raises(LabBroken, match="docker client is missing on this host"):
         engine.docker("node", "ls")
 
 

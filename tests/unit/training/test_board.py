@@ -64,7 +64,7 @@ def test_one_leads_and_the_others_follow_it(room: Room) -> None:
 def test_who_is_stopped_falls_behind_and_is_told_of(room: Room) -> None:
     away = room.cluster.followers()[-1]
     away.stop_docker()
-    assert f"{away.name}: docker was stopped" in room.look()
+    assert f"{away.name}: Docker was stopped" in room.look()
     room.write([f"late-{number}" for number in range(9)])
     room.look()
     assert room.part(away.name) is SwarmRole.STOPPED
@@ -75,7 +75,7 @@ def test_who_is_stopped_falls_behind_and_is_told_of(room: Room) -> None:
     assert 0 < behind.share < 1
     away.start_docker()
     room.cluster.wait_ready()
-    assert f"{away.name}: docker was started" in room.look()
+    assert f"{away.name}: Docker was started" in room.look()
     assert room.row(away.name, "swarm/").newest
 
 
@@ -104,7 +104,7 @@ def test_what_a_start_leads_to_is_said_only_where_nobody_runs(room: Room) -> Non
     room.look()
     first, *rest = room.board.explained()
     assert first == "0 of 3 managers are active; the quorum is 2."
-    assert rest[0] == "If docker is started on all of them now:"
+    assert rest[0] == "If Docker is started on all managers now:"
     assert "all managers hold the same log" in rest[1]
 
 

@@ -56,7 +56,7 @@ def swarm(monkeypatch: pytest.MonkeyPatch) -> OneManager:
         ({"settings": '{"data-root": "/srv/empty"}'}, "data-root"),
         ({"unit": ("not-found", "active")}, "not-found"),
         ({"by_hand": True}, "by hand"),
-        ({"refusal": "no such option: live_restore"}, "dockerd refuses"),
+        ({"refusal": "no such option: live_restore"}, "dockerd rejects"),
         ({"swarm": "theirs"}, "another swarm"),
     ],
 )

@@ -34,7 +34,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from=26.1.5 --to=28.5.2 --max-outage=", "--max-outage ''"),
         ("--from=26.1.5 --to=28.5.2 --engine=20.10.24", "specify --from=VERSION and --to=VERSION"),
         ("--from=26.1.5 --to={here}/docker.tgz", "is neither a directory nor a complete tar archive"),
-        ("--from=26.1.5 --to=28.5.2 --moves=follower3", "--moves 'follower3': a move is"),
+        ("--from=26.1.5 --to=28.5.2 --moves=follower3", "--moves 'follower3': each step must have the form"),
         ("--from=26.1.5 --to=28.5.2 --moves=leader --order=random", "use --order or --moves, not both"),
         ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: 1 or more, with --order=random"),
         ("--from=26.1.5 --to=28.5.2 --daemon-json={here}/none.json", "none.json cannot be read"),
@@ -79,7 +79,7 @@ def test_files_of_a_catalogue_for_another_architecture(
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("platform.machine", lambda: "x86_64")
     assert main.main([*UPGRADE, "--plan", "--to=28.1.1"]) == ExitStatus.BAD_REQUEST
-    assert "is for s390x" in capsys.readouterr().err
+    assert "is built for s390x" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("result", "status"), [(CheckResult.ERROR, 1), (CheckResult.WARNING, 2)])

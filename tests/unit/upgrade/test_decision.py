@@ -222,7 +222,10 @@ def test_what_nobody_tried_is_not_covered() -> None:
         ({1: (True, True), 2: (False, True)}, "Rollback works after every step."),
         ({2: (True, True)}, "Rollback works after step 2; other steps were not tested."),
         ({2: (False, False), 1: (True, False)}, "Point of no return: step 2 (manager2 to 28.5.2). No tested"),
-        ({2: (False, False)}, "Point of no return: step 2 (manager2 to 28.5.2) or earlier, which was not tried."),
+        (
+            {2: (False, False)},
+            "Point of no return: step 2 (manager2 to 28.5.2) or earlier (not all earlier steps were tested).",
+        ),
     ],
 )
 def test_the_point_of_no_return(works: dict[int, tuple[bool, bool]], words: str) -> None:
@@ -281,7 +284,7 @@ def test_the_decision_is_written_for_people_and_programs(tmp_path: Path) -> None
     assert "a &lt;b&gt; is lost" in html
     assert "rpc error: &lt;unknown&gt;" in html
     said_ = "\n".join(page.lines(found, tmp_path))
-    assert "✗ after step 1: scale, by manager1: rpc error" in said_
+    assert "✗ after step 1: scale, run on manager1: rpc error" in said_
     assert "new leader after 12 s, management outage 11.5 s, 12 of 900 requests failed" in said_
     assert found.advice["changed"] in said_
     page.remove(tmp_path)

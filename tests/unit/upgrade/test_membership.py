@@ -40,7 +40,7 @@ def test_a_machine_without_ingress(pretended_time: PretendedTime) -> None:
 
 def test_a_member_with_the_name_of_another(pretended_time: PretendedTime) -> None:
     members, ingress = after_two_steps(pretended_time, Lie.NAMES_ARE_MIXED)
-    assert ("the id of manager2 is listed for manager1" in members, ingress) == (True, "")
+    assert ("the node ID of manager2 is listed for manager1" in members, ingress) == (True, "")
 
 
 def test_a_member_that_is_gone_and_one_that_never_had_ingress(pretended_time: PretendedTime) -> None:

@@ -42,7 +42,7 @@ def test_most_random_moves_take_a_machine_back() -> None:
     "text", ["", "boss", "leader:back", "leader,leader", "leader+leader", "leader,leader+worker1:back", "leader:5"]
 )
 def test_moves_that_cannot_be_made(text: str) -> None:
-    with pytest.raises(UsageProblem, match="a move is WHO"):
+    with pytest.raises(UsageProblem, match="each step must have the form WHO"):
         ROSTER.read(text)
 
 
@@ -72,7 +72,7 @@ def test_the_plan_names_versions_and_elections() -> None:
     request = UpgradeRequest(("20.10.24", "26.1.5", "28.5.2"), roster.moves(MemberOrder.LEADER_FIRST))
     text = "\n".join(plan.lines(request, roster, ["http://{node}/"]))
     assert "leader to 26.1.5: one election;" in text
-    assert "follower1 to 26.1.5: an election if it has become the leader;" in text
+    assert "follower1 to 26.1.5: an election, if that node is the leader by then;" in text
     assert "worker1 to 26.1.5: no election;" in text
     assert "leader to 28.5.2: one election;" in text
     assert "downgrade to 20.10.24" in text

@@ -40,7 +40,10 @@ def test_changes_since_the_backup_began_may_go(monkeypatch: pytest.MonkeyPatch) 
 
 @pytest.mark.parametrize(
     ("has", "back", "words"),
-    [("", {"before"}, "could not be downgraded to Docker old"), ("old", {"before", "after"}, "it restored nothing")],
+    [
+        ("", {"before"}, "could not be downgraded to Docker old"),
+        ("old", {"before", "after"}, "the restore had no effect"),
+    ],
 )
 def test_what_is_no_way_back(has: str, back: set[str], words: str, monkeypatch: pytest.MonkeyPatch) -> None:
     way, _ = restored(monkeypatch, has, back)

@@ -69,14 +69,14 @@ def test_the_same_is_the_same() -> None:
     [
         ("secret", {"ID": "x2", "Name": "tls"}, "lost", "secret tls was not restored with its ID x1 on beta"),
         ("node", {"ID": "n2", "Name": "beta"}, "lost", "node alpha was not restored with its ID n1 on beta"),
-        ("secret", {"ID": "x1", "Name": "tls", "Version": "3"}, "changed", "with changes: version is 3, and was 4"),
+        ("secret", {"ID": "x1", "Name": "tls", "Version": "3"}, "changed", "with changes: version was 4 and is now 3"),
         (
             "service",
             WEB | {"Image": "old"},
             "changed",
-            "service web was restored with changes: image is old, and was shop",
+            "service web was restored with changes: image was shop and is now old",
         ),
-        ("service", WEB | {"Replicas": "1"}, "changed", "with changes: replicas is 1, and was 2"),
+        ("service", WEB | {"Replicas": "1"}, "changed", "with changes: replicas was 2 and is now 1"),
     ],
 )
 def test_what_differs_on_one_manager_is_found(listed: str, row: dict[str, str], state: str, problem: str) -> None:

@@ -186,9 +186,24 @@ def test_a_stand_in_is_one_under_each_of_its_names() -> None:
     [
         ("shop", ImagesHere(stand_ins=["shop"]), "", ""),
         ("shop@sha256:1", ImagesHere(exact=["shop@sha256:1"]), "", ""),
-        ("shop@sha256:1", ImagesHere(stand_ins=["shop"]), "", "web is tried without its digest, on the stand-in"),
-        ("shop@sha256:1", ImagesHere(), "", "web is tried without its digest: shop is here, but may be another build"),
-        ("shop@sha256:1", ImagesHere(), (1, "rpc error: no"), "web keeps a digest that no image here has: no"),
+        (
+            "shop@sha256:1",
+            ImagesHere(stand_ins=["shop"]),
+            "",
+            "web is tested with the stand-in image instead of its pinned digest",
+        ),
+        (
+            "shop@sha256:1",
+            ImagesHere(),
+            "",
+            "web is tested without its pinned digest: the lab's shop may be a different build",
+        ),
+        (
+            "shop@sha256:1",
+            ImagesHere(),
+            (1, "rpc error: no"),
+            "web is still pinned to a digest that no image in the lab has: no",
+        ),
     ],
 )
 def test_a_digest_goes_only_where_no_image_has_it(

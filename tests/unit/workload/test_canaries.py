@@ -30,7 +30,7 @@ def test_they_are_as_they_were(engine: PretendedEngine) -> None:
 @pytest.mark.parametrize("path", [SECRET_FILE, CONFIG_FILE])
 def test_one_that_holds_something_else_is_said(engine: PretendedEngine, path: str) -> None:
     engine.knows(f"exec c1 cat {path}", "another")
-    with pytest.raises(ConditionNotMet, match=f"{path} holds 'another', was '.* as at the backup'"):
+    with pytest.raises(ConditionNotMet, match=f"{path} contains 'another' instead of '.* as at the backup'"):
         Canaries().wait_intact(cluster(machine("manager1", engine)))
 
 

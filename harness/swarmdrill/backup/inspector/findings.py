@@ -171,7 +171,7 @@ def of_end(files: StateFiles, log: HeldLog) -> Iterator[Finding]:
         # The last writes of a crash can look like that, and a copy of a file that grows meanwhile.
         yield Finding(
             Weight.TROUBLE if is_hot(files) else Weight.FATAL,
-            said("its log has a false end marker and continues at {place}", place=log.lost),
+            said("its log has a premature end marker; more entries follow at {place}", place=log.lost),
             said("Docker silently drops the later entries, so the latest changes are lost"),
         )
     elif log.torn and is_hot(files):

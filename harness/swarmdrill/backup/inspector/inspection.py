@@ -172,7 +172,11 @@ class _Look:
         """The manager's log, None where there is none that can be read."""
         if not self._files.segments:
             if self.identity is None or self.identity.role != "worker":
-                self._find(Weight.FATAL, said("it has no log ({folder})", folder=WAL), said("so nothing is restored"))
+                self._find(
+                    Weight.FATAL,
+                    said("it has no log ({folder})", folder=WAL),
+                    said("without a log, nothing can be restored"),
+                )
             return None
         try:
             log = self._files.log
@@ -194,7 +198,7 @@ class _Look:
             self._find(
                 Weight.FATAL,
                 said(
-                    "its certificate belongs to node {one}, but its log to node {other}",
+                    "its certificate belongs to node {one}, but its log belongs to node {other}",
                     one=self.identity.node_id,
                     other=log.node_id,
                 ),

@@ -157,7 +157,7 @@ def _changes(then: Status, now: Status) -> list[Message]:
     if then.members is not None and now.members is not None:
         both.append(("list of managers", ", ".join(then.members), ", ".join(now.members)))
     changes = [
-        said("its {what} was {then} and is {now}", what=what, then=before, now=after)
+        said("its {what} changed from {then} to {now}", what=what, then=before, now=after)
         for what, before, after in both
         if before != after
     ]

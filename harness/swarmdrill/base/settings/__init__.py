@@ -177,7 +177,7 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         try:
             value = kind(values[name])
         except ValueError:
-            raise refuse(name, said("is not a number; {remedy}", remedy=remedy)) from None
+            raise refuse(name, said("expected a number; {remedy}", remedy=remedy)) from None
         if not lowest <= value <= highest:
             raise refuse(name, remedy)
         return value
@@ -210,18 +210,19 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         raise refuse(
             "managers",
             said(
-                "an even number tolerates no more failures than {fewer}; use 1, 3, 5 or 7, or set {even}",
+                "an even number of managers tolerates no more failures than {fewer} would; use 1, 3, 5 or 7, or set "
+                "{even}",
                 fewer=managers - 1,
                 even=origin["even_managers"],
             ),
         )
-    workers = number("workers", int, 0, 8, said("0 to 8 workers"))
+    workers = number("workers", int, 0, 8, said("a lab has 0 to 8 workers"))
     client = _packages(values["client"])
     if client and not all(map(_PACKAGE.fullmatch, client)):
         raise refuse("client", said("expected no, yes, or a comma-separated list of Debian packages"))
-    repeat = number("repeat", int, 1, 1000, said("1 to 1000 times"))
-    examples = number("examples", int, 1, 1000, said("1 to 1000 sequences"))
-    scale = number("timeout_scale", float, 0.1, 100, said("between 0.1 and 100"))
+    repeat = number("repeat", int, 1, 1000, said("the range is 1 to 1000 times"))
+    examples = number("examples", int, 1, 1000, said("the range is 1 to 1000 sequences"))
+    scale = number("timeout_scale", float, 0.1, 100, said("it must be between 0.1 and 100"))
     try:
         shard = _shard(values["shard"])
     except ValueError:

@@ -45,7 +45,7 @@ class Option:
         """The help text, with choices and default."""
         if self.added:
             return said(
-                "{help}: {choices:,}, or one that another package adds (default {default})",
+                "{help}: {choices:,}, or one from a plugin (default {default})",
                 help=self.help,
                 choices=self.choices,
                 default=self.default,
@@ -94,7 +94,9 @@ OPTIONS: tuple[Option, ...] = (
     Option(
         "pause",
         "never",
-        said("pause for debugging after a failure: failed waits up to 30 minutes for Enter, failed:5 up to 5"),
+        said(
+            "pause for debugging after a failure: `failed` waits up to 30 minutes for Enter, `failed:5` up to 5 minutes"
+        ),
     ),
     Option("reuse", "no", said("use the lab started by `swarmdrill up`, and leave it running"), is_flag=True),
     Option(
@@ -124,6 +126,9 @@ OPTIONS: tuple[Option, ...] = (
     Option(
         "profile",
         places.NO_FILE,
-        said("file that selects scenarios and their required counts; for certify and upgrade, the required jobs"),
+        said(
+            "file that lists the scenarios to run and how often each must run; for certify and upgrade, it lists the"
+            " required jobs"
+        ),
     ),
 )

@@ -95,7 +95,7 @@ def earlier(
         else:
             digests.add(statement.digests.get(NAME, ""))
             if beside not in (None, statement.digests.get(NAME)):
-                refused.append(said("{file} is not what was signed", file=plain))
+                refused.append(said("{file} does not match its signature", file=plain))
     unsigned = [path for path in _kept(directory) if not path.with_suffix(SIGNED).exists()]
     refused += [said("{file} has no signature file", file=path) for path in unsigned]
     # By what was signed: anybody can rename a file.

@@ -32,7 +32,9 @@ def of_trials(result: DisasterResult) -> Iterator[Message]:
     measured = result.measured
     # Without a probe, nobody asked for users.
     has_probes = any(each.services for each in measured)
-    served = said("until users were served again (RTO)") if has_probes else said("until services ran again (RTO)")
+    served = (
+        said("time until users were served again (RTO)") if has_probes else said("time until services ran again (RTO)")
+    )
     for name, figures in (
         (served, [rto(each) for each in measured]),
         (said("age of the last restored change (RPO)"), [rpo(each) for each in measured]),

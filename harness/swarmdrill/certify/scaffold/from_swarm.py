@@ -17,7 +17,7 @@ from swarmdrill.drill.stacks.substitutes import SSH_PORT
 def draft(live: LiveSwarm, engine: str, named: Sequence[Path]) -> Draft:
     """Return a drill whose lab resembles the swarm. `named` are the files of its only stack. Raises UsageProblem."""
     if not live.stacks:
-        raise UsageProblem(said("no stack runs on that swarm"))
+        raise UsageProblem(said("no stack is deployed on that swarm"))
     managers, workers = min(len(live.managers), MAX_MANAGERS), min(len(live.workers), MAX_WORKERS)
     managers -= managers % 2 == 0
     members = list(zip(lab_nodes(managers, workers, {}), (*live.managers[:managers], *live.workers), strict=False))

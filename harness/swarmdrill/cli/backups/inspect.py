@@ -101,7 +101,9 @@ def _at(
             problems.append(said("{backup}: {what}", backup=backup.name, what=what))
             is_later = backup.log is not None and entry > backup.log.last_index
             why = (
-                said("the backup is older than that") if is_later else said("that entry was compacted into a snapshot")
+                said("the backup ends before that entry")
+                if is_later
+                else said("that entry was compacted into a snapshot")
             )
             note = Finding(Weight.NOTE, what, why)
             found.append(replace(backup, state=None, findings=(*backup.findings, note)))

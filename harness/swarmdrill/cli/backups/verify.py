@@ -58,7 +58,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--policy", metavar="FILE", type=places.at_home, help=said("TOML file with requirements for the backups")
     )
     parser.add_argument("--json", action="store_true", help=said("print only the result, as JSON"))
-    parser.add_argument("--metrics", metavar="FILE", type=places.at_home, help=said("write the verdict for Prometheus"))
+    parser.add_argument(
+        "--metrics", metavar="FILE", type=places.at_home, help=said("write the verdict as Prometheus metrics")
+    )
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -128,7 +130,7 @@ def _engine(arguments: argparse.Namespace, settings: Settings, chosen: RestorePl
 
 def _too_old(engine: str, chosen: RestorePlan) -> Message:
     return said(
-        "Docker {engine} is older than the backup's {own} and may drop unknown settings",
+        "Docker {engine} is older than the backup's version ({own}) and may drop unknown settings",
         engine=engine,
         own=chosen.engine,
     )

@@ -89,11 +89,13 @@ def _about(backup: Inspection, now: datetime, before: Sequence[Inspection]) -> I
         yield said("engine"), said("Docker {engine}, inferred from its settings", engine=backup.engine)
     if backup.log:
         log = backup.log
-        snapshot = said("a snapshot up to {snapshot}", snapshot=log.snapshot) if log.snapshot else said("no snapshot")
+        snapshot = (
+            said("a snapshot up to entry {snapshot}", snapshot=log.snapshot) if log.snapshot else said("no snapshot")
+        )
         committed = (
             said("all committed")
             if log.committed >= log.last_index
-            else said("committed to {committed}", committed=log.committed)
+            else said("committed up to entry {committed}", committed=log.committed)
         )
         end = said("to entry {index} of term {term}", index=log.last_index, term=log.last_term)
         yield said("log"), said("{end}, {committed}; {snapshot}", end=end, committed=committed, snapshot=snapshot)
@@ -196,14 +198,15 @@ def of_all(all_: BackupSet, number: int, *, advise: bool = True) -> Iterator[str
         return
     if not all_.elects:
         yield said(
-            "    too few to elect a leader, but one backup is enough to force a new cluster and rejoin the others:"
+            "    there are too few backups to elect a leader, but one backup is enough to force a new cluster and "
+            "rejoin the others:"
         )
         yield said(
             "    keep a copy of the current state directory, restore this backup alone and run `docker swarm init "
             "--force-new-cluster` (never with autolock)"
         )
     elif all_.managers and all_.of_one_moment and number > 1:
-        yield said("    restoring every manager gives the same state, whichever is elected")
+        yield said("    restoring every manager gives the same state, whichever becomes the leader")
         if all_.pending:
             yield said(
                 "    the last {pending} entries of {newest} were still being replicated and may not be restored",

@@ -47,7 +47,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "which",
         nargs="?",
-        help=said("for start and try: its name, or a folder with a challenge.yaml; for check: a step"),
+        help=said("challenge name or folder with a challenge.yaml (`start`, `try`), or step number (`check`)"),
     )
 
 
@@ -192,7 +192,7 @@ def _conclude(lab: Lab, judged: Judged, teller: Teller) -> ExitStatus:
         case Outlook.SOLVED:
             scores.note(lab, begun, "solved")
             minutes = (time.time() - begun.at) / 60
-            teller.say(said("solved in {minutes:.0f} min with {hints} hint(s)", minutes=minutes, hints=begun.hints))
+            teller.say(said("solved in {minutes:.0f} min; hints used: {hints}", minutes=minutes, hints=begun.hints))
         case Outlook.HEALING:
             teller.say(
                 said("the swarm may still recover by itself ({seconds} s so far): check again", seconds=judged.healing)
@@ -245,7 +245,7 @@ def _hint(lab: Lab, begun: Begun, teller: Teller) -> None:
         begun.keep(lab)
     teller.say(begun.challenge.hints[begun.hints - 1])
     if begun.hints == HINTS:
-        teller.say(said("that was the last hint; `swarmdrill challenge solve` does it for you"))
+        teller.say(said("that was the last hint; `swarmdrill challenge solve` applies the solution"))
 
 
 def _solve(lab: Lab, begun: Begun, teller: Teller, settings: Settings) -> None:

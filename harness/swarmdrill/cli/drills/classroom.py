@@ -38,19 +38,27 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "{synopsis} [options]", synopsis=f"{parser.prog} {{up --labs=N | serve | start CHALLENGE | board | down}}"
     )
     add = parser.add_argument
-    what = said("up: boot the labs; serve the logins; start a challenge for all; show the board; down: end the class")
+    what = said(
+        "`up` boots the labs, `serve` accepts logins, `start` starts a challenge for everyone, `board` shows the "
+        "scores, `down` ends the class"
+    )
     add("what", nargs="?", default="board", choices=WORDS, metavar="WHAT", help=what)
-    add("which", nargs="?", metavar="CHALLENGE", help=said("for start: its name"))
-    add("--labs", type=int, metavar="N", help=said("for up: how many trainees there are"))
-    add("--memory", type=int, metavar="MIB", help=said("for up: memory limit per node (default 512)"))
-    add("--cpus", type=float, metavar="N", help=said("for up: CPU limit per node (default 1)"))
-    own = said("for up: offer a challenge of your own too; may be repeated")
+    add("which", nargs="?", metavar="CHALLENGE", help=said("with `start`: the challenge name"))
+    add("--labs", type=int, metavar="N", help=said("with `up`: number of labs, one per trainee"))
+    add("--memory", type=int, metavar="MIB", help=said("with `up`: memory limit per node (default 512)"))
+    add("--cpus", type=float, metavar="N", help=said("with `up`: CPU limit per node (default 1)"))
+    own = said("with `up`: add a custom challenge to the class; may be repeated")
     add("--offer", action="append", default=[], metavar="FOLDER", help=own)
-    where = said("for serve: address to listen on (default 127.0.0.1, local logins only)")
+    where = said("with `serve`: address to listen on (default 127.0.0.1, local logins only)")
     add("--listen", default="127.0.0.1", metavar="ADDRESS", help=where)
-    add("--port", type=int, default=2022, help=said("for serve: the port (default 2022; 0 takes a free one)"))
-    add("--follow", action="store_true", help=said("for board: keep it up to date until Ctrl-C"))
-    add("--csv", action="store_true", help=said("for board: every attempt, for a spreadsheet"))
+    add(
+        "--port",
+        type=int,
+        default=2022,
+        help=said("with `serve`: port to listen on (default 2022; 0 picks a free port)"),
+    )
+    add("--follow", action="store_true", help=said("with `board`: keep refreshing until Ctrl-C"))
+    add("--csv", action="store_true", help=said("with `board`: print every attempt as CSV"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -158,7 +166,8 @@ def _serve(listen: str, port: int, language: str) -> None:
             print(f"ssh -p {taken} {seat.login}@{host}")
         key = door.host_key().get_fingerprint()
         _say(
-            said("Give each trainee one line; it also acts as their password. The host key is {key}", key=key), language
+            said("Give each trainee one login command; it also acts as their password. The host key is {key}", key=key),
+            language,
         )
         _say(reach, language)
         _say(said("Ctrl-C closes the logins; the labs keep running."), language)

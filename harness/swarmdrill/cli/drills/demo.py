@@ -127,7 +127,7 @@ def _write(run_: RecordedRun, files: dict[str, Path]) -> None:
         texts[file] = lanes.as_svg(chronicle, run_.title, language)
     for file, text in texts.items():
         if file.exists() and file.read_bytes() != text.encode(errors="replace"):
-            raise UsageProblem(said("{file} already exists and has other contents", file=file))
+            raise UsageProblem(said("{file} already exists with different contents", file=file))
     if file := files.get("lesson"):
         texts[file] = lesson.as_html(run_, pages[language], all_claims(), language)
         last_run.remove_documents(file.parent, (file.name,), "--lesson")

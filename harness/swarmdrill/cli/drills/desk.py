@@ -27,7 +27,7 @@ HELP = {
     "ssh manager1": said("open a shell on that machine; `exit` comes back here"),
     "challenge check": said("show what is still wrong"),
     "challenge hint": said("show the next of three hints"),
-    "challenge explain | solve | reset": said("explain it, solve it for you, or start it again"),
+    "challenge explain | solve | reset": said("explain, solve or restart the current challenge"),
     "status | gameday | down": said("show your lab's status, run a game day, or remove your lab"),
     "lang en | ja": said("choose the language"),
     "exit": said("log out; your lab stays"),

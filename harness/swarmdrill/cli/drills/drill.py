@@ -27,7 +27,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--quick",
         action="store_true",
-        help=said("set this host up, then run the full flow and the restore of only one manager in parallel"),
+        help=said(
+            "set up this host, then run two scenarios in parallel: the full flow and the restore of only one manager"
+        ),
     )
     add_hosts(parser)
 

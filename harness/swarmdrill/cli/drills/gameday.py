@@ -36,7 +36,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """How long, and which fault."""
     parser.add_argument("--seed", type=int, help=said("repeat the fault and timing of an earlier game day"))
     parser.add_argument(
-        "--minutes", type=float, default=MINUTES, help=said("how long it lasts (default {minutes:g})", minutes=MINUTES)
+        "--minutes",
+        type=float,
+        default=MINUTES,
+        help=said("length of the game day in minutes (default {minutes:g})", minutes=MINUTES),
     )
     parser.add_argument("--debrief", metavar="DIR", help=said("show the debrief of a recorded game day"))
 

@@ -44,7 +44,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
             digest=contents.digest_of(file),
         ),
         said(
-            "on a computer with {system} and Python {python}: python3 {name}",
+            "to install it on a computer with {system} and Python {python}, run: python3 {name}",
             system=contents.this_system(),
             python=contents.this_python(),
             name=file.name,

@@ -117,7 +117,7 @@ def _stop_engine() -> None:
         print(
             localized(
                 said(
-                    "left alone: the Docker Engine that setup started has running containers: {running:,}",
+                    "not stopped: the Docker Engine that setup started has running containers: {running:,}",
                     running=running,
                 )
             ),
@@ -150,19 +150,19 @@ def _clean_lab(lab: Lab, *, everybody: bool) -> str:
         with lab.lock(Purpose.REMOVAL):
             if lab.kept and not everybody and lab.directory.parent != labs_dir():
                 return said(
-                    "left alone: {directory} is kept: `swarmdrill clean --everybody` removes it too",
+                    "not removed: {directory} is a kept lab; remove it with `swarmdrill clean --everybody`",
                     directory=lab.directory,
                 )
             if reason := removal.unreachable(lab):
-                return said("left alone: {directory}: {reason}", directory=lab.directory, reason=reason)
+                return said("not removed: {directory}: {reason}", directory=lab.directory, reason=reason)
             with _removing(lab):
                 removal.remove(lab)
     except UsageProblem:
-        return said("left alone: {directory} is in use", directory=lab.directory)
+        return said("not removed: {directory} is in use", directory=lab.directory)
     return ""
 
 
 def _removing(lab: Lab) -> AbstractContextManager[None]:
     if lab.kept:
-        return trace.phase("remove the lab in {directory}, which was kept", directory=lab.directory)
+        return trace.phase("remove the kept lab in {directory}", directory=lab.directory)
     return trace.phase("remove the lab in {directory}", directory=lab.directory)

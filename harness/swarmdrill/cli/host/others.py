@@ -32,7 +32,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "action",
         choices=("setup", "doctor", "clean"),
-        help=said("setup installs the requirements, doctor checks them, clean removes them"),
+        help=said("`setup` installs the requirements, `doctor` checks them, `clean` removes them"),
     )
     add_hosts(parser)
 

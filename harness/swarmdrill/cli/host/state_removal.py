@@ -142,7 +142,7 @@ def _doubt(path: Path, *, directory: bool) -> Message | None:
         return said("it is not the link that swarmdrill creates")
     if not (stat.S_ISDIR if directory else stat.S_ISREG)(found.st_mode):
         return said("it is not one of swarmdrill's files")
-    return said("something is mounted below it") if directory and mounted_below(path) else None
+    return said("it contains a mount point") if directory and mounted_below(path) else None
 
 
 def _locked(path: Path) -> Message | None:
@@ -159,9 +159,9 @@ def _used(directory: Path) -> Message | None:
             with locks.turn(directory, said("other image and box builds finish"), timeout=0):
                 return None
         except LabBroken:
-            return said("something is being built")
+            return said("a build is in progress")
     if directory.name == LABS and any(path.is_dir() or _locked(path) for path in directory.iterdir()):
-        return said("there are labs in it")
+        return said("it contains labs")
     if (proof := PROOF.get(directory.name)) and any(directory.iterdir()) and not (directory / proof).is_file():
         return said("there is no {file} in it", file=proof)
     return None
@@ -181,4 +181,4 @@ def _used_below(path: Path) -> Message | None:
 
 
 def _stays(path: Path, reason: Message) -> Message:
-    return said("left alone: {path}: {reason}", path=path, reason=reason)
+    return said("not removed: {path}: {reason}", path=path, reason=reason)

@@ -26,6 +26,6 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
             with lab.lock():
                 removal.take_down(lab, Clock(settings.timeout_scale))
         except UsageProblem as problem:
-            print(localized(said("left alone: {problem}", problem=problem)), file=sys.stderr)
+            print(localized(said("not removed: {problem}", problem=problem)), file=sys.stderr)
             status = ExitStatus.FAILED
     return status

@@ -27,14 +27,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=places.at_home,
         action="append",
         help=said(
-            "directory of stored runs, may be repeated (default docs/results and results in the reports directory)"
+            "directory of stored runs; may be repeated (default: docs/results, plus results/ in the reports directory)"
         ),
     )
     parser.add_argument(
         "--out",
         metavar="DIR",
         type=places.at_home,
-        help=said("where to write (default claims in the reports directory)"),
+        help=said("output directory (default: claims/ in the reports directory)"),
     )
     parser.add_argument(
         "--docs",

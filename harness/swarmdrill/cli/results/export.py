@@ -19,7 +19,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--out",
         metavar="DIR",
         type=places.at_home,
-        help=said("where to write (default export in the reports directory)"),
+        help=said("output directory (default: export/ in the reports directory)"),
     )
 
 

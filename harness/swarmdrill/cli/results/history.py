@@ -24,7 +24,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar="DIR",
         type=places.at_home,
         action="append",
-        help=said("directory of stored runs, may be repeated (default results in the reports directory)"),
+        help=said("directory of stored runs; may be repeated (default: results/ in the reports directory)"),
     )
     parser.add_argument(
         "--last", metavar="N", type=int, default=30, help=said("number of recent runs to show (default 30)")
@@ -33,7 +33,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--out",
         metavar="DIR",
         type=places.at_home,
-        help=said("where to write (default history in the reports directory)"),
+        help=said("output directory (default: history/ in the reports directory)"),
     )
 
 
@@ -86,12 +86,12 @@ def _say(found: grid.Grid) -> None:
             )
         )
     if len(changes) > SHOWN:
-        print(localized(said("changed: {number} more", number=len(changes) - SHOWN)))
+        print(localized(said("and {number} more changes", number=len(changes) - SHOWN)))
     for reason in found.broken[:SHOWN]:
         print(
             localized(
                 said(
-                    "broken {times} times: {example}",
+                    "the lab broke {times} times: {example}",
                     times=reason.times,
                     example=reason.example or said("no reason is known"),
                 )

@@ -62,7 +62,7 @@ def of_engines(watched: Watched, managers: Sequence[str], began: float, ended: f
             yield Reason(Cause.HOT_COPY, text, name)
     least = len(managers) // 2 + 1
     if (fewest := _fewest(watched, managers, began, ended)) < least:
-        text = said("at one point {number} of {all} managers were running", number=fewest, all=len(managers))
+        text = said("at one point only {number} of {all} managers were running", number=fewest, all=len(managers))
         yield Reason(Cause.QUORUM_LOST, text)
 
 

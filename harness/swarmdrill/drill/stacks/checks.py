@@ -66,7 +66,7 @@ def unschedulable(stack: ResolvedStack, lab: LabTraits) -> Iterator[Message]:
         is_known = all(each.is_valid and each.key != "node.ip" for each in placement.constraints_of(service))
         if count < needed and is_known and not placement.is_global(service):
             text = said(
-                "Only {count} of the {needed} nodes that {name} needs are eligible (constraints: {constraints}). "
+                "{name} needs {needed} eligible nodes, but the lab has only {count} (constraints: {constraints}). "
                 "Add labels or host names under lab.nodes, or raise lab.workers.",
                 count=count,
                 needed=needed,

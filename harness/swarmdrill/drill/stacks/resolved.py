@@ -73,7 +73,9 @@ def resolve(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Resolv
     """
     unset = {use.name: use for use in uses(sources) if use.fails(variables)}
     errors = [
-        use.file.problem(use.where, said("{name} is not set. Export it, or add it to variables.", name=name)).message
+        use.file.problem(
+            use.where, said("{name} is not set. Export it, or add it to `variables` in the drill file.", name=name)
+        ).message
         for name, use in unset.items()
     ]
     values = {**variables, **(placeholders(sources, variables) if unset else {})}
@@ -125,7 +127,9 @@ def _ask_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Mo
             text = said("Docker rejects this stack: {why}", why=why)
             raise UsageProblem(_locate(sources, _mentioned(sources, why), text))
     if len(sources) > 1:
-        raise sources[1].problem((), said("Override files need Docker CLI 23.0 or later. Upgrade it, or merge them."))
+        raise sources[1].problem(
+            (), said("Override files need Docker CLI 23.0 or later. Upgrade the CLI, or merge the files.")
+        )
     return None
 
 

@@ -90,7 +90,9 @@ def _secrets_removed(scene: Scene) -> Cast:
 def _remove(scene: Scene, kind: str, names: Sequence[str]) -> None:
     """Remove objects, and wait until a manager lists none of them: a network that is in use yet is refused."""
     gone = partial(_objects_removed, scene, kind, names)
-    scene.cast.cluster.wait(said("no {kind} of {names:,} is left", kind=kind, names=names), gone, seconds=GONE_SECONDS)
+    scene.cast.cluster.wait(
+        said("every {kind} is removed: {names:,}", kind=kind, names=names), gone, seconds=GONE_SECONDS
+    )
 
 
 def _objects_removed(scene: Scene, kind: str, names: Sequence[str]) -> Answer[None]:
@@ -122,7 +124,7 @@ def _services_down(scene: Scene, names: Sequence[str]) -> Answer[None]:
     if not isinstance(found, Done):
         return found
     left = [name for name in names if found.value.placement(name)]
-    return NotYet(said("{names:,} still run", names=left)) if left else Done(None)
+    return NotYet(said("still running: {names:,}", names=left)) if left else Done(None)
 
 
 def _swarm_left(scene: Scene) -> Cast:

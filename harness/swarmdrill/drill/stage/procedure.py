@@ -71,7 +71,7 @@ class CodedProcedure:
     def _run(self, phase: str, deed: Callable[[], None]) -> tuple[StepRun, ...]:
         step, began = Step(run=f"{self._name}.{phase}"), time.time()
         failed: Mapping[str, LineEnd] = {}
-        with trace.phase("the class {name}: {phase}", name=self._name, phase=phase):
+        with trace.phase("procedure class {name}: {phase}", name=self._name, phase=phase):
             try:
                 _to_its_end(deed)
             except (Exception, SystemExit) as problem:

@@ -80,7 +80,7 @@ class StepRunner:
         return tuple(self.runs[before:])
 
     def note(self, remark: Message) -> None:
-        trace.observe(said("a remark on the procedure"), remark)
+        trace.observe(said("note on the procedure"), remark)
         self.remarks.append(remark)
 
     def _on(self, phase: str, step: Step, machines: Sequence[Machine], cast: Cast) -> list[StepRun]:

@@ -146,6 +146,6 @@ def create_objects(drill: Drill, stacks: Mapping[str, ComposeFile], manager: Mac
 
 
 def _create(node: Machine, *words: str, stdin: str = "") -> None:
-    reply = node.engine.typed(shlex.join(words), why=said("create what the stack expects to exist"), stdin=stdin)
+    reply = node.engine.typed(shlex.join(words), why=said("create the stack's external resources"), stdin=stdin)
     if not reply.done:
         raise UsageProblem(said("{name}: {why}", name=shlex.join(["docker", *words]), why=reply.text))

@@ -73,7 +73,7 @@ def unreachable(drill: ReadDrill, stacks: Mapping[str, ComposeFile], *, mesh: st
 
 def images(cluster: Cluster, running: Running) -> dict[str, str]:
     """The ids of the images that the user's tasks run, by the names that their services have for them."""
-    found, why = dict[str, str](), said("see which images the tasks run")
+    found, why = dict[str, str](), said("list the tasks' images")
     for machine in cluster.machines:
         own = [each for each in running.containers if each.machine == machine.name and not each.service.startswith(OWN)]
         if own:

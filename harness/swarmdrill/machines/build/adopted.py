@@ -155,4 +155,8 @@ def _require_files(path: Path, files: Path) -> None:
 def _require_architecture(file: Path, found: str) -> None:
     here = _OF_HOSTS.get(platform.machine(), platform.machine())
     if found not in (here, "all"):
-        raise UsageProblem(said("{file} is for {found}, this host is {here}", file=file, found=found, here=here))
+        raise UsageProblem(
+            said(
+                "{file} is built for {found}, but this host's architecture is {here}", file=file, found=found, here=here
+            )
+        )

@@ -30,7 +30,7 @@ class Apt:
             refused = [line for line in problem.details.splitlines() if any(words in line for words in _UNSIGNED)]
             if self.release.repository and refused:
                 name, why = self.release.name, refused[-1]
-                text = said("the repository of Docker {name} is refused: {why}", name=name, why=why)
+                text = said("apt rejected the repository for Docker {name}: {why}", name=name, why=why)
                 raise UsageProblem(text) from None
             raise
 

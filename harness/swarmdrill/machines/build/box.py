@@ -79,7 +79,7 @@ class Box:
         if (found := self._content()["engine"]) != version:
             raise UsageProblem(
                 said(
-                    "{directory} is a box with Docker {found}, not {version}: remove it to have the right one built",
+                    "the box in {directory} has Docker {found}, not {version}: remove the directory to rebuild it",
                     directory=self.directory,
                     found=found,
                     version=version,
@@ -91,7 +91,7 @@ class Box:
         if _sum(self.part(name)) != self.checksum(name):
             raise LabBroken(
                 said(
-                    "{part} is damaged: remove {directory} to have it built again",
+                    "{part} is damaged: remove {directory} to rebuild the box",
                     part=self.part(name),
                     directory=self.directory,
                 )
@@ -135,7 +135,7 @@ def ensure(release: EngineRelease) -> Box:
             return found
     with sandbox.turn() as scratch:
         if found.directory.exists() and not found.complete():
-            with trace.phase("remove a half-written box, {directory}", directory=found.directory.name):
+            with trace.phase("remove the incomplete box in {directory}", directory=found.directory.name):
                 shutil.rmtree(found.directory)
         if not found.directory.exists():
             if shutil.disk_usage(places.boxes()).free < BUILD_BYTES:

@@ -51,7 +51,12 @@ def _download(release: EngineRelease, archive: str, scratch: Path) -> Path:
 def require_archive() -> str:
     """Return the Debian archive that this host's apt uses. Raises UsageProblem if there is none."""
     if not shutil.which("apt-get") or not (archive := rootfs.archive()):
-        raise UsageProblem(said("lab.packages needs a Debian archive in this host's apt. Use carry and provision."))
+        raise UsageProblem(
+            said(
+                "lab.packages requires apt with a Debian mirror on this host. Instead, copy the packages with "
+                "`carry` and install them with `provision`."
+            )
+        )
     return archive[0]
 
 

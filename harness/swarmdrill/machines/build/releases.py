@@ -114,7 +114,9 @@ def _read(file: Path) -> dict[str, EngineRelease]:
         return {version: _release(file, version, entry) for version, entry in table["engine"].items()}
     except (KeyError, AttributeError, TypeError):
         wanted = '[engine."28.1.1"]'
-        raise UsageProblem(said("{file}: each engine is a table such as {table}", file=file, table=wanted)) from None
+        raise UsageProblem(
+            said("{file}: each engine must be a TOML table, such as {table}", file=file, table=wanted)
+        ) from None
 
 
 def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineRelease:

@@ -95,7 +95,7 @@ def bootstrap(release: EngineRelease, recipe: Recipe, target: Path) -> None:
     if shutil.which("mmdebstrap") is None:
         raise UsageProblem(
             said(
-                "mmdebstrap is missing, and the machines' root file system is not built: run `{setup}`",
+                "cannot build the nodes' root file system because mmdebstrap is missing: run `{setup}`",
                 setup=how_to("setup"),
             )
         )

@@ -42,7 +42,7 @@ def remove(host: Host) -> list[Message]:
     ours = [each for each in found if _is_ours(each, host)]
     left = [
         said(
-            "left alone: image {image}: it has the label {label} but not a swarmdrill image name",
+            "not removed: image {image}: it has the label {label} but not a swarmdrill image name",
             image=str(each),
             label=LABEL,
         )
@@ -73,4 +73,4 @@ def _removed(images: list[_Image], host: Host) -> Iterator[Message]:
         try:
             host.docker("rmi", str(image))
         except ClientFailed as problem:
-            yield said("left alone: image {image}: {problem}", image=str(image), problem=problem.words)
+            yield said("not removed: image {image}: {problem}", image=str(image), problem=problem.words)

@@ -79,10 +79,10 @@ class Containers:
         return {
             SERVICE_VIPS: (
                 ipvs,
-                said("kernel has IPVS") if ipvs else said("no {ipvs}: the kernel has no IPVS", ipvs=IPVS),
+                said("kernel has IPVS") if ipvs else said("the kernel has no IPVS ({ipvs} is missing)", ipvs=IPVS),
             ),
-            SNAPSHOTS: (False, said("Vagrant's docker provider has none")),
-            OWN_CLOCK: (False, said("containers share the host's")),
+            SNAPSHOTS: (False, said("Vagrant's docker provider does not support snapshots")),
+            OWN_CLOCK: (False, said("containers share the host's kernel and clock")),
             ENGINE_CHANGE: (True, said("the container is recreated from another image and keeps its volume")),
         }.get(need, (False, UNKNOWN))
 
@@ -91,7 +91,9 @@ class Containers:
         known = abilities.remembered(self.host)
         if known.own_disk if known else LOOP.exists():
             return True, said("a fixed-size file on the host")
-        return False, said("a container gets no loop device here, so a full machine would fill the host's disk")
+        return False, said(
+            "containers have no loop device on this host, so filling a node's disk would fill the host's disk"
+        )
 
     def report(self) -> ProviderReport:
         """Usable where there is Vagrant, a client and an engine that answers."""
@@ -242,7 +244,7 @@ class Containers:
             for line in self.host.docker(*kind, "--format", row, "--filter", f"label={DIRECTORY_LABEL}").splitlines():
                 called, lab, directory = json.loads(line)
                 inherited = what == "container" and not called.startswith(_begins(lab))
-                doubt = said("it is not a lab node; it inherited its labels from an image of one")
+                doubt = said("it is not a lab node; it only inherited the labels from a node's image")
                 found.append(Label(lab, directory, f"{what} {called}", doubt if inherited else UNSAID))
         return found
 

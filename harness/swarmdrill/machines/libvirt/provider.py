@@ -136,7 +136,7 @@ class Libvirt:
     def _hand_to_vagrant(self, built: box.Box) -> None:
         if (self.vagrant_home() / "boxes" / box.NAME.replace("/", "-VAGRANTSLASH-") / built.version).exists():
             return
-        with trace.phase("hand the box to Vagrant"):
+        with trace.phase("add the box to Vagrant"):
             box.add(built.version, self.name, self.vagrant_home())
 
     def _hand_to_libvirt(self, built: box.Box) -> None:
@@ -145,7 +145,7 @@ class Libvirt:
         there = self._pool_volumes()
         for name, source in self._volumes(built).items():
             if name not in there:
-                with trace.phase("hand {source} to libvirt", source=source.name):
+                with trace.phase("upload {source} to libvirt", source=source.name):
                     built.require_intact(source.name)
                     self._upload(name, source)
 
@@ -296,7 +296,7 @@ class Libvirt:
                     self._virsh("pool-undefine", POOL)
         return [
             said(
-                "left alone: volume {volume} of libvirt's pool {pool}: {reason}",
+                "not removed: volume {volume} in libvirt pool {pool}: {reason}",
                 volume=name,
                 pool=POOL,
                 reason=said("another checkout is uploading it")

@@ -122,7 +122,7 @@ def _require_tools() -> None:
     if not found.ok:
         raise UsageProblem(
             said(
-                "the box for VirtualBox is not built: {problem}: run `{setup}`",
+                "cannot build the VirtualBox box: {problem}: run `{setup}`",
                 setup=how_to("setup", "virtualbox"),
                 problem=found.problem,
             )

@@ -106,7 +106,7 @@ class VirtualBox:
         built = disk.ensure(release)
         added = self.vagrant_home() / f"{built.version}.sha256"
         if not added.exists() or added.read_text(encoding="ascii") != built.checksum:
-            with trace.phase("hand the box to Vagrant"):
+            with trace.phase("add the box to Vagrant"):
                 # The same version can have been made anew with another boot loader or description.
                 box.add(built.version, self.name, self.vagrant_home(), "--force")
             added.write_text(built.checksum, encoding="ascii")

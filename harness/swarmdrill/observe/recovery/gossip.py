@@ -67,6 +67,8 @@ def delay_at_random(cluster: Cluster) -> Message:
     low = int(seconds) // RANGE_SECONDS * RANGE_SECONDS
     delay = said("{low} to {high} s", low=low, high=low + RANGE_SECONDS)
     stays(
-        said("wait a random time to vary the phase of the workers' rejoin timer"), lambda: Done(delay), seconds=seconds
+        said("wait a random time so that trials start at different points of the workers' rejoin interval"),
+        lambda: Done(delay),
+        seconds=seconds,
     )
     return delay

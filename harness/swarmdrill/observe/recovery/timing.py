@@ -114,7 +114,9 @@ class Recovery:
 
     def _describe(self) -> Message:
         if self.unended:
-            return said("after {what}: not served; {unended}", what=self.after, unended=self.unended.describe())
+            return said(
+                "after {what}: users are not served; {unended}", what=self.after, unended=self.unended.describe()
+            )
         return said(
             "after {what}: served after {seconds:.1f} s, including {find} for service discovery ({first}); the "
             "gossip cluster converged after {met}",
@@ -203,7 +205,7 @@ class Recovery:
             return
         met = meetings(self._cluster, self._restarts.mark.since())
         lines = [meeting.after(self._began) for meeting in met]
-        trace.observe(said("gossip cluster joins"), said("{lines:lines}", lines=lines))
+        trace.observe(said("when nodes joined the gossip cluster"), said("{lines:lines}", lines=lines))
         if met:
             self._met = said("{seconds:.1f} s", seconds=met[-1].time - self._began)
 

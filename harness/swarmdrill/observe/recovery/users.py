@@ -63,7 +63,9 @@ class Users:
             yield
         expect(
             ("moby#34864",),
-            said("an unlocked engine rejects every task on the overlay network, as if it were in no swarm"),
+            said(
+                "after an unlock, Docker rejects every task on the overlay network as if the node were not in a swarm"
+            ),
             holds=bool(recovery.detached) if recovery.is_ready else None,
             observed=recovery.describe(),
         )

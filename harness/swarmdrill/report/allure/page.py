@@ -45,7 +45,7 @@ def generate(
     if shutil.which("node") is None:
         raise ReportError(
             said(
-                "Node is missing: install Node.js 20.19 or later for the HTML report; the results are in {results}",
+                "Node.js is missing: install Node.js 20.19 or later for the HTML report; the results are in {results}",
                 results=results,
             )
         )
@@ -109,7 +109,7 @@ def _run(generator: Path, results: Path, work: Path, history: Path | None, timeo
     def failed(because: Message, details: str = "") -> ReportError:
         return ReportError(
             said(
-                "`{command}` failed; the results are in {results}: {because}",
+                "the raw results are in {results}, but `{command}` could not build the report: {because}",
                 command=" ".join(command),
                 results=results,
                 because=because,
@@ -129,5 +129,5 @@ def _run(generator: Path, results: Path, work: Path, history: Path | None, timeo
     page = work / "report" / "index.html"
     # An error in a plugin is only printed, and the exit status is 0 (@allurereport/core 3.18, report.js).
     if not page.is_file():
-        raise failed(said("it wrote no page"), printed)
+        raise failed(said("it produced no HTML page"), printed)
     return page.read_text(encoding="utf-8")

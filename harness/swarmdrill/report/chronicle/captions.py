@@ -18,7 +18,7 @@ def captioned(chronicle: Chronicle, kinds: tuple[str, ...] = ()) -> list[tuple[R
 def _done(scene: RunScene) -> Message | None:
     match scene.kind:
         case "down":
-            return said("docker was stopped")
+            return said("Docker was stopped")
         case "killed" if scene.before.engine not in DOWN:
             return said("its engine is killed")
         case "panic" if scene.before.engine not in DOWN:

@@ -128,7 +128,7 @@ def amount_of_evidence(row: ClaimRow) -> str:
     trials = sum(cell.counts.seen for cell in row.cells)
     return (
         said(
-            "{trials} of {scenarios}",
+            "{trials} in {scenarios}",
             trials=amount(trials, "trial"),
             scenarios=amount(len(scenarios), "scenario"),
         )

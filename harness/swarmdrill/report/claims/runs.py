@@ -16,8 +16,9 @@ RULE = (
     "The outcome of a trial has no part in this rule."
 )
 FAILURES = said(
-    "A trial can fail a precondition without refuting a claim; its claims are then unknown, not unexpected. A trial "
-    "is broken if the lab or the harness failed. Only refutations and known issues found before that point count."
+    "If a trial fails a precondition, its claims count as unknown, not as refuted or unexpected. A trial is broken "
+    "if the lab or the harness failed. From such trials, only refutations and known issues found before the failure "
+    "are counted."
 )
 _HEAD = ["run", "commit", "load at start", "scenarios", "failed", "broken", "current evidence"]
 
@@ -70,7 +71,7 @@ def commit(entry: LedgerEntry) -> str:
     run = entry.found.run
     if not run.commit:
         return said("not known")
-    return run.commit[:7] if run.clean else said("{commit}, changed", commit=run.commit[:7])
+    return run.commit[:7] if run.clean else said("{commit} with local changes", commit=run.commit[:7])
 
 
 def _row(entry: LedgerEntry, procedure: str) -> list[str]:

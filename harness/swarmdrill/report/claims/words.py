@@ -124,11 +124,11 @@ def failures(matrix: Matrix) -> str:
 
     A failure is often followed by a change that outdates it, so today's alone look better than the drills were.
     """
-    today = said("Current evidence: of {trials}, {ended}", trials=_trials(matrix.runs), ended=_ended(matrix.runs))
+    today = said("Current evidence: {trials}, of which {ended}", trials=_trials(matrix.runs), ended=_ended(matrix.runs))
     if not matrix.former:
         return today
     return said(
-        "{today}; outdated evidence: of {trials}, {ended}",
+        "{today}; outdated evidence: {trials}, of which {ended}",
         today=today,
         trials=_trials(matrix.former),
         ended=_ended(matrix.former),
@@ -153,8 +153,8 @@ def uncompared(matrix: Matrix) -> str:
     if not number:
         return ""
     return said(
-        "Of {amount} expected to vary, {number} cannot be tested for a change: they have too few trials, or are the "
-        "baseline for later runs.",
+        "Of {amount} expected to vary, {number} cannot be compared with earlier results: they have too few trials, "
+        "or are themselves the baseline.",
         amount=amount(len(varying), "cell"),
         number=number,
     )
@@ -217,7 +217,7 @@ def written(row: ClaimRow) -> str:
     if when.since:
         day = said("{since} (commit {commit})", since=when.since, commit=when.commit) if when.commit else when.since
         parts.append(
-            said("Written on {day}, after it had been observed.", day=day)
+            said("Written on {day}, after the outcome had been observed.", day=day)
             if when.hindsight
             else said("Written on {day}.", day=day)
         )

@@ -53,7 +53,10 @@ def main(file: str, parts: str, options: Sequence[str]) -> int:
     if not status:
         print(
             localized(
-                said("in each new terminal, in this directory: . {directory}/bin/activate", directory=ENVIRONMENT)
+                said(
+                    "in each new terminal, run this from the current directory: . {directory}/bin/activate",
+                    directory=ENVIRONMENT,
+                )
             )
         )
     return status

@@ -42,7 +42,10 @@ def table(file: Path, index: BundleIndex, docker_host: str) -> list[Requirement]
             elif not each.examine().ok:
                 print(
                     localized(
-                        said("skipped: the HTML report, which needs Node.js and Allure; a class does not need it")
+                        said(
+                            "skipped: the HTML report, which needs Node.js and Allure (not required for training "
+                            "classes)"
+                        )
                     )
                 )
         elif not each.packages or each.examine().ok:

@@ -102,9 +102,9 @@ class Board:
         if before is None or SwarmRole.UNREACHABLE in (before.part, now.part):
             return
         if now.part is SwarmRole.STOPPED and before.part is not SwarmRole.STOPPED:
-            yield said("docker was stopped")
+            yield said("Docker was stopped")
         elif before.part is SwarmRole.STOPPED and now.part is not SwarmRole.STOPPED:
-            yield said("docker was started")
+            yield said("Docker was started")
         for directory in sorted(before.logs.keys() - now.logs.keys()):
             yield said("{directory}/ is gone", directory=directory)
         for directory, log in now.logs.items():
@@ -138,7 +138,7 @@ class Board:
         if not logs or any(each.part is not SwarmRole.STOPPED for each in managers.values()):
             return
         prediction = predict({name: self._model(log, frozenset(managers)) for name, log in logs.items()})
-        yield said("If docker is started on all of them now:")
+        yield said("If Docker is started on all managers now:")
         yield from sorted(outcome.describe() for outcome in prediction.usual)
         yield prediction.why
 

@@ -79,14 +79,14 @@ def rollback_summary(found: UpgradeOutcome) -> str:
             else said("step {number}", number=number)
         )
         is_known = all(any(each.after == earlier for each in found.way_back) for earlier in range(1, number))
-        when = step if is_known else said("{step} or earlier, which was not tried", step=step)
+        when = step if is_known else said("{step} or earlier (not all earlier steps were tested)", step=step)
         return said("Point of no return: {when}. No tested rollback works after it.", when=when)
     steps = sorted({each.after for each in found.way_back if each.works})
     if len(steps) < len(found.steps):
         others = (
             said("other steps were not tested")
             if {each.after for each in found.way_back} == {*steps}
-            else said("none is known to work after other steps")
+            else said("no rollback is known to work after other steps")
         )
         return said("Rollback works after step {steps:,}; {others}.", steps=steps, others=others) if steps else ""
     return said("Rollback works after every step.") if steps else ""
@@ -152,7 +152,7 @@ def _refused(found: UpgradeOutcome) -> Iterator[str]:
     for number, step in enumerate(found.steps, 1):
         yield from (
             said(
-                "✗ after step {number}: {name}, by {through}: {problem}",
+                "✗ after step {number}: {name}, run on {through}: {problem}",
                 number=number,
                 name=c.name,
                 through=c.through,
@@ -247,7 +247,7 @@ def _markdown(found: UpgradeOutcome) -> Iterator[str]:
         said("While versions are mixed"): _calls(found),
         said("After the upgrade"): _afterwards(found),
         said("Rollback"): [*_rollbacks(found), *filter(None, [rollback_summary(found)])],
-        said("Interrupted"): _interruptions(found),
+        said("Interrupted upgrades"): _interruptions(found),
         said("Not covered"): [*not_checked_lines(found.not_checked), *found.not_covered],
         said("Engines"): [f"{name}: {source}" for name, source in found.engines.items()],
     }

@@ -79,5 +79,5 @@ def _elections(move: Move, roster: Roster, *, leader_is_known: bool) -> Message:
     if 2 * len(managers) >= roster.managers and managers:
         return said("one election, with a management outage")
     if managers and not leader_is_known:
-        return said("an election if it has become the leader")
+        return said("an election, if that node is the leader by then")
     return said("one election") if LEADER in managers else said("no election")

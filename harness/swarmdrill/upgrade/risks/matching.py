@@ -64,7 +64,12 @@ def _check_source(
     if checks or not matches(target, rule_set.covers):
         return checks
     return [
-        Check(KNOWN_RISKS, CheckResult.PASSING, said("no rule for Docker {version} matches", version=target), of=source)
+        Check(
+            KNOWN_RISKS,
+            CheckResult.PASSING,
+            said("no known risk of Docker {version} applies", version=target),
+            of=source,
+        )
     ]
 
 

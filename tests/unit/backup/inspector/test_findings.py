@@ -120,13 +120,13 @@ def cut_off(end: int) -> Callable[[dict[str, bytes]], None]:
             "worker/tasks.db is damaged: it is not a database",
         ),
         (with_content(AUTHORITY, authority("swarm1", days=-1)[0].public_bytes(Encoding.PEM)), "or out of date"),
-        (without_a_length, "its log has a false end marker and continues at 0000000000000000-"),
+        (without_a_length, "its log has a premature end marker; more entries follow at 0000000000000000-"),
         (without(NODE_CERTIFICATE), "swarm-node.crt is missing"),
         (without(NODE_KEY), "swarm-node.key is missing"),
         (without("docker-state.json"), "docker-state.json is missing"),
         (without_log, "it has no log"),
         (with_flipped_byte, "its log is damaged: 0000000000000000-0000000000000000.wal, byte "),
-        (with_another_log, "its certificate belongs to node n1, but its log to node n2"),
+        (with_another_log, "its certificate belongs to node n1, but its log belongs to node n2"),
         (with_another_key, "its log cannot be opened: no key in this backup decrypts it"),
     ],
 )
@@ -189,7 +189,7 @@ def test_what_was_lost_while_it_was_copied_from_a_running_engine_is_no_more_than
     files = {**WrittenBackup().all(), f"{WAL}/0.tmp": b""}
     without_a_length(files)
     found = inspect(StateFiles("it", files, NOW), NOW)
-    assert any("its log has a false end marker" in each.what for each in found.findings)
+    assert any("its log has a premature end marker" in each.what for each in found.findings)
 
 
 def test_a_certificate_of_a_time_to_come() -> None:

@@ -250,7 +250,8 @@ class TestKnownAgain:
 
     def test_another_is_not(self, since: Callable[..., list[str]]) -> None:
         assert since(a_backup("n1", 2)) == [
-            "the backup of node n1 has changed: its last entry was 5 and is 6, its last committed entry was 5 and is 6"
+            "the backup of node n1 has changed: its last entry changed from 5 to 6, its last committed entry changed"
+            " from 5 to 6"
         ]
         assert since(a_backup("n2")) == [
             "the backup of node n1 is missing",

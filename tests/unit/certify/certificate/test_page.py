@@ -78,7 +78,7 @@ def test_each_trial_has_its_picture_its_verdict_and_its_digests(certify: Certify
 @pytest.mark.parametrize(
     "line",
     [
-        "until users were served again (RTO): median more than 50.0 s, lowest 10.0 s, highest more than 90.0 s",
+        "time until users were served again (RTO): median more than 50.0 s, lowest 10.0 s, highest more than 90.0 s",
         "(RPO): median 3.0 s, lowest 2.0 s, highest 4.0 s",
         "management outage during backups: median 7.0 s, lowest 5.0 s, highest 9.0 s",
         "degraded service during backups: median more than 8.0 s, lowest 7.0 s, highest more than 9.0 s",

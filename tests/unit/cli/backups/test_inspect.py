@@ -166,7 +166,7 @@ def test_an_entry_that_a_backup_does_not_have_yet(capsys: pytest.CaptureFixture[
     older = WrittenBackup("n2", days=FOR_EVER).put(backup.parent / "older")
     _, text = said_by(capsys, "inspect", backup, older, "--at", "5")
     assert "its state at entry 5 is not known: " in text
-    assert "the backup is older than that" in text
+    assert "the backup ends before that entry" in text
 
 
 def test_what_another_option_printed_is_no_status(capsys: pytest.CaptureFixture[str], backup: Path) -> None:

@@ -106,14 +106,14 @@ def test_swarm_engine_and_certificate_are_told(capsys: pytest.CaptureFixture[str
     valid = [datetime.fromisoformat(one[name]) - NOW for name in ("certificate_from", "certificate_until")]
     assert (one["cluster"], one["engine"], valid) == ("swarm1", "27.0.3", [timedelta(-90), timedelta(36500)])
     main(["verify", "--offline", str(backup)])
-    assert "swarm swarm1, Docker 27.0.3, certificate from 2026-09-02 until 2126-11-07" in capsys.readouterr().out
+    assert "swarm swarm1, Docker 27.0.3, certificate valid from 2026-09-02 until 2126-11-07" in capsys.readouterr().out
 
 
 def test_an_engine_that_is_too_old_is_named(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     backup = with_engines(tmp_path / "backup", manager="99.0.1", worker="99.0.1")
-    assert "28.5.2 is older than the backup's 99.0.1" in verified(capsys, backup)[1]["notes"][0]
+    assert "28.5.2 is older than the backup's version (99.0.1)" in verified(capsys, backup)[1]["notes"][0]
     assert main(["verify", "--offline", "--engine=26.1.5", str(backup)]) == ExitStatus.BAD_REQUEST
-    assert "26.1.5 is older than the backup's 99.0.1" in capsys.readouterr().err
+    assert "26.1.5 is older than the backup's version (99.0.1)" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize(("hours", "words"), [(-30, "hours old; the limit is 26"), (30, "in the future")])

@@ -68,7 +68,7 @@ class TestClean:
         assert [thing.lab for thing in provider.things] == [kept.id]
         assert provider.built, "the lab that stays may need the images"
         assert capsys.readouterr().err.splitlines() == [
-            f"left alone: {kept.directory} is kept: `swarmdrill clean --everybody` removes it too",
+            f"not removed: {kept.directory} is a kept lab; remove it with `swarmdrill clean --everybody`",
             f"kept the node images, the engine and {here.parent}, because the skipped items may need them",
         ]
 
@@ -80,8 +80,8 @@ class TestClean:
             assert clean("--everybody", "--labs") == 0
         assert [lab.directory.exists() for lab in (kept, used)] == [False, True]
         said = capsys.readouterr()
-        assert f"remove the lab in {kept.directory}, which was kept" in said.out
-        assert said.err == f"left alone: {used.directory} is in use\n"
+        assert f"remove the kept lab in {kept.directory}" in said.out
+        assert said.err == f"not removed: {used.directory} is in use\n"
 
     def test_it_says_with_its_status_that_one_of_this_checkout_had_to_stay(
         self, provider: PretendedProvider, here: Path
@@ -110,7 +110,7 @@ class TestClean:
         assert len(provider.things) == 3
         alpha, beta, nameless = capsys.readouterr().err.splitlines()
         assert ("--lab=alpha" in alpha, "--lab=beta" in beta) == (True, True)
-        assert nameless.endswith("it names no lab. Remove it by hand if nobody needs it.")
+        assert nameless.endswith("it has no lab ID. Remove it by hand if nobody needs it.")
 
     def test_one_whose_engine_is_silent_stays_and_is_a_failure(
         self,
@@ -124,7 +124,7 @@ class TestClean:
         assert clean() == 1
         assert lab.plan_file.exists()
         assert provider.built
-        assert f"left alone: {lab.directory}: the engine does not answer" in capsys.readouterr().err
+        assert f"not removed: {lab.directory}: the engine does not answer" in capsys.readouterr().err
 
     def test_engines_that_do_not_answer_any_more_are_named_once(
         self,
@@ -211,14 +211,14 @@ class TestBuilt:
         (here.parent / "docker-hosts").touch()
         assert clean() == 1
         assert [path.name for path in here.parent.iterdir()] == ["thesis.txt"]
-        assert f"left alone: {here.parent}/thesis.txt: it is not one of swarmdrill's files" in capsys.readouterr().err
+        assert f"not removed: {here.parent}/thesis.txt: it is not one of swarmdrill's files" in capsys.readouterr().err
 
     def test_what_providers_leave_alone_is_said(
         self, provider: PretendedProvider, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
     ) -> None:
-        monkeypatch.setattr(provider, "remove_built", lambda: [said("left alone: image mine")])
+        monkeypatch.setattr(provider, "remove_built", lambda: [said("not removed: image mine")])
         assert clean() == 0
-        assert capsys.readouterr().err == "left alone: image mine\n"
+        assert capsys.readouterr().err == "not removed: image mine\n"
 
 
 class TestOneLab:
@@ -253,12 +253,12 @@ class TestOneLab:
 
     def test_one_that_is_kept_elsewhere_takes_everybody(self, provider: PretendedProvider, elsewhere: Path) -> None:
         lab = made(provider, elsewhere, "default", kept=True)
-        with pytest.raises(UsageProblem, match="is kept: `--everybody` removes it too"):
+        with pytest.raises(UsageProblem, match="is a kept lab; add `--everybody` to remove it"):
             clean(f"--lab={lab.id}")
         # Of another user's nothing can be proved, and it is kept all the same.
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(removal.ownership, "doubt", lambda *_: said("it belongs to somebody else"))
-            with pytest.raises(UsageProblem, match="is kept: `--everybody` removes it too"):
+            with pytest.raises(UsageProblem, match="is a kept lab; add `--everybody` to remove it"):
                 clean(f"--lab={lab.id}")
         assert clean(f"--lab={lab.id}", "--everybody") == 0
         assert provider.things == []

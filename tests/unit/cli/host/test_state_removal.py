@@ -102,39 +102,39 @@ def test_what_is_not_of_this_product_stays_alone_and_is_named(state: Path, plant
     (state / planted).parent.mkdir(exist_ok=True)
     (state / planted).touch()
     (line,) = remove()
-    assert line.startswith(f"left alone: {state}/{planted.partition('/')[0]}")
+    assert line.startswith(f"not removed: {state}/{planted.partition('/')[0]}")
     assert sorted(path for path in state.rglob("*") if not path.is_dir()) == [state / STATE_MARK, state / planted]
 
 
 def test_nothing_goes_from_a_directory_that_is_not_marked(state: Path) -> None:
     (state / STATE_MARK).unlink()
     before = sorted(state.rglob("*"))
-    assert remove() == [f"left alone: {state}: swarmdrill did not create it"]
+    assert remove() == [f"not removed: {state}: swarmdrill did not create it"]
     assert sorted(state.rglob("*")) == before
 
 
 def test_a_docker_client_of_somebody_s_stays(state: Path) -> None:
     (state / "bin" / "docker").unlink()
     (state / "bin" / "docker").touch()
-    assert remove() == [f"left alone: {state / 'bin' / 'docker'}: it is not the link that swarmdrill creates"]
+    assert remove() == [f"not removed: {state / 'bin' / 'docker'}: it is not the link that swarmdrill creates"]
 
 
 @pytest.mark.parametrize("name", ["boxes", "bench", "uv"])
 def test_a_link_stays_with_what_it_names(state: Path, tmp_path: Path, name: str) -> None:
     (state / name).rename(tmp_path / name)
     (state / name).symlink_to(tmp_path / name)
-    assert remove() == [f"left alone: {state / name}: it is a link"]
+    assert remove() == [f"not removed: {state / name}: it is a link"]
     assert any((tmp_path / name).iterdir())
 
 
 def test_a_directory_with_a_common_name_is_ours_only_with_what_proves_it(state: Path) -> None:
     (state / "tox" / "CACHEDIR.TAG").unlink()
-    assert remove() == [f"left alone: {state / 'tox'}: there is no CACHEDIR.TAG in it"]
+    assert remove() == [f"not removed: {state / 'tox'}: there is no CACHEDIR.TAG in it"]
 
 
 def test_labs_stay_whoever_made_them_meanwhile(state: Path) -> None:
     (state / "labs" / "default").mkdir()
-    assert remove() == [f"left alone: {state / 'labs'}: there are labs in it"]
+    assert remove() == [f"not removed: {state / 'labs'}: it contains labs"]
     assert (state / "labs" / "identity").exists(), "without it they are no labs"
 
 
@@ -143,7 +143,7 @@ def test_what_is_in_use_stays(state: Path, name: str) -> None:
     in_use = state / name
     with locks.held(in_use, said("it")) if in_use.is_file() else locks.turn(in_use, said("it"), timeout=0):
         (line,) = remove()
-    assert line.startswith(f"left alone: {state / name.partition('/')[0]}: ")
+    assert line.startswith(f"not removed: {state / name.partition('/')[0]}: ")
     assert (state / name).exists()
 
 
@@ -157,7 +157,7 @@ def test_the_record_of_a_daemon_that_runs_stays_whoever_started_it(
     record.parent.mkdir(exist_ok=True)
     record.write_text("71 4711\n")
     (line,) = remove()
-    assert line.startswith(f"left alone: {state / '/'.join(name.split('/')[:2])}: ")
+    assert line.startswith(f"not removed: {state / '/'.join(name.split('/')[:2])}: ")
     assert record.exists()
 
 
@@ -176,12 +176,12 @@ def test_what_another_user_made_stays(state: Path, monkeypatch: pytest.MonkeyPat
     before = sorted(state.rglob("*"))
     left = remove()
     there = (path for path in sorted(state.iterdir()) if path.name != STATE_MARK)
-    assert left == [f"left alone: {path}: it belongs to somebody" for path in there]
+    assert left == [f"not removed: {path}: it belongs to somebody" for path in there]
     assert sorted(state.rglob("*")) == before
 
 
 def test_what_something_is_mounted_below_stays(state: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(directories, "MOUNTS", tmp_path / "mounts")
     (tmp_path / "mounts").write_text(f"/dev/vdb1 {state}/vagrant-home/boxes ext4 rw 0 0\n")
-    assert remove() == [f"left alone: {state / 'vagrant-home'}: something is mounted below it"]
+    assert remove() == [f"not removed: {state / 'vagrant-home'}: it contains a mount point"]
     assert (state / "vagrant-home" / "boxes" / "metadata").exists()

@@ -21,7 +21,7 @@ from swarmdrill.judge.reasons import DrillVerdict
 
 REPORTS = Path("reports")
 CHECK = ["certificates", "--key=ops.key.pub", "--metrics=drill.prom"]
-GAP = "was removed or exchanged"
+GAP = "was removed or replaced"
 
 
 @pytest.fixture(autouse=True)
@@ -106,12 +106,14 @@ def test_a_good_one_in_the_place_of_a_bad_one_is_found(key: str, capsys: pytest.
     assert GAP in capsys.readouterr().out
 
 
-@pytest.mark.parametrize("how", ["has no signature", "is not what was signed", "not in its original canonical form"])
+@pytest.mark.parametrize(
+    "how", ["has no signature", "does not match its signature", "not in its original canonical form"]
+)
 def test_a_bad_newest_one_is_not_hidden_by_half(how: str, capsys: pytest.CaptureFixture[str]) -> None:
     plain, envelope = kept("ops", "ops")[1]
     if how == "has no signature":
         envelope.unlink()
-    elif how == "is not what was signed":
+    elif how == "does not match its signature":
         plain.write_bytes(plain.read_bytes().replace(b"does-not-restore", b"restores"))
     else:
         key_id = json.loads(envelope.read_bytes())["signatures"][0]["keyid"]

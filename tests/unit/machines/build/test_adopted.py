@@ -79,9 +79,9 @@ def test_another_base_is_another_engine() -> None:
     ("names", "content", "words"),
     [
         (PROGRAMS[1:], AMD64, "has no .deb files, and no dockerd"),
-        (PROGRAMS, ARM64, "dockerd is for arm64, this host is amd64"),
+        (PROGRAMS, ARM64, "dockerd is built for arm64, but this host's architecture is amd64"),
         (PROGRAMS, AMD64, "rename that path to docker-VERSION"),
-        ([DOCKERS.replace("amd64", "arm64")], b"a", "is for arm64, this host is amd64"),
+        ([DOCKERS.replace("amd64", "arm64")], b"a", "is built for arm64, but this host's architecture is amd64"),
         (["containerd.io_1.7.27-1_amd64.deb"], b"a", "has 0 engine packages"),
         ([DOCKERS], b"", "is not a Debian package"),
         (["docker-ce_28.1.1-1~ubuntu.24.04~noble_amd64.deb"], b"a", "is not a Debian package"),

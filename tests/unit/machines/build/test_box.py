@@ -106,7 +106,9 @@ def test_another_engine_is_another_box(built: Box) -> None:
 def test_a_box_of_another_engine_in_its_place_is_refused(built: Box) -> None:
     other = box.box(releases.release("20.10.24"))
     shutil.copytree(built.directory, other.directory)
-    with pytest.raises(UsageProblem, match=f"{other.directory} is a box with Docker 26.1.5, not 20.10.24: remove it"):
+    with pytest.raises(
+        UsageProblem, match=f"the box in {other.directory} has Docker 26.1.5, not 20.10.24: remove the directory"
+    ):
         box.ensure(releases.release("20.10.24"))
 
 

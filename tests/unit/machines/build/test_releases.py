@@ -93,7 +93,7 @@ class TestOwn:
             ('[engine."1.0.0"]\nsuite = "sid"', "there is nothing to install"),
             ('[engine."1.0.0"]\nsuite = "sid"\nfiles = "none"', "there are neither .deb files nor a dockerd in"),
             ('[engine."1.0.0"]\nsuite = "sid"\npackage = "x"', "there is no field package; there are base, expired"),
-            ("engine = 1", "each engine is a table such as"),
+            ("engine = 1", "each engine must be a TOML table, such as"),
             ("[engine", "Expected ']'"),
         ],
     )

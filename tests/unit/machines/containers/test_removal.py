@@ -112,7 +112,7 @@ class TestImages:
         engine.add_image(NODE, "sha256:1", "node", IMPORT)
         engine.add_image(name, "sha256:2", "node", ["", *IMPORT])
         (line,) = Containers(host()).remove_built()
-        assert line.startswith(f"left alone: image {name}: it has the label swarmdrill.image")
+        assert line.startswith(f"not removed: image {name}: it has the label swarmdrill.image")
         assert engine.removed() == [f"rmi {NODE}"]
 
     def test_of_those_without_a_name_only_what_was_imported_goes(self, engine: PretendedEngine) -> None:
@@ -134,7 +134,7 @@ class TestImages:
         engine.add_image("<none>:<none>", "sha256:1-used", "node", IMPORT)
         engine.add_image(NODE, "sha256:2", "node", IMPORT)
         assert Containers(host()).remove_built() == [
-            "left alone: image sha256:1-used: conflict: container 1 is using it"
+            "not removed: image sha256:1-used: conflict: container 1 is using it"
         ]
         assert engine.removed() == [f"rmi {NODE}"]
 

@@ -71,7 +71,7 @@ def test_a_volume_of_somebody_else_stays_with_the_pool_and_is_named(
 ) -> None:
     called, (line,) = removed(monkeypatch, foreign, *MADE)
     assert called == [f"vol-delete {name} --pool swarmdrill" for name in MADE]
-    assert line.startswith(f"left alone: volume {foreign} of libvirt's pool swarmdrill: ")
+    assert line.startswith(f"not removed: volume {foreign} in libvirt pool swarmdrill: ")
 
 
 def test_what_another_checkout_just_uploads_stays(monkeypatch: pytest.MonkeyPatch) -> None:

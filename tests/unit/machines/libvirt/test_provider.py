@@ -87,7 +87,8 @@ class TestNeeds:
     def test_what_containers_lack_is_named(self) -> None:
         said = capabilities.lacking(Containers(host()), (capabilities.SNAPSHOTS, capabilities.OWN_CLOCK))
         assert (
-            said == "snapshots: Vagrant's docker provider has none; own kernel and clock: containers share the host's"
+            said == "snapshots: Vagrant's docker provider does not support snapshots; "
+            "own kernel and clock: containers share the host's kernel and clock"
         )
 
     def test_machines_have_all(self) -> None:

@@ -187,4 +187,4 @@ def test_what_a_restart_changes_is_no_loss(pretended_engine: PretendedEngine, pl
     plant(swarm)
     after = state_of(swarm.tell(pretended_engine))
     assert (difference(before, after), after) == ((), before)
-    assert changes(before, after) == "7 objects, the same in every field"
+    assert changes(before, after) == "7 objects, identical in every field"

@@ -164,7 +164,7 @@ def test_a_phase_that_never_ends_is_observed_with_a_bound_and_those_before_are_t
     assert not recovery.is_served
     assert recovery.found_at_once is (True if "discovery whole" in ended else None)
     assert (
-        f"after the restore: not served; {phase}: more than {seconds} s (timed out waiting until "
+        f"after the restore: users are not served; {phase}: more than {seconds} s (timed out waiting until "
         in recovery.describe()
     )
     assert why in recovery.describe()
@@ -195,7 +195,7 @@ def test_an_engine_that_is_in_no_swarm_is_helped_only_after_an_unlock(
     with recovering(swarm.cluster, Probed("web", "mesh"), said("the restore"), unlocked=unlocked) as recovery:
         restart(time)
     assert recovery.is_served is unlocked
-    assert ("on worker1 docker had to be restarted after the unlock" in recovery.describe()) is unlocked
+    assert ("Docker had to be restarted on worker1 after the unlock" in recovery.describe()) is unlocked
     assert not recovery.freed
 
 

@@ -72,7 +72,7 @@ def test_history_is_configured_only_where_it_is_wanted(results: Path, generator:
     ("text", "said"),
     [
         ("echo no such plugin >&2; exit 3", r"exit 3\nno such plugin"),
-        ("echo plugin awesome error", r"it wrote no page\nplugin awesome error"),
+        ("echo plugin awesome error", r"it produced no HTML page\nplugin awesome error"),
         ("exec sleep 20", "timed out after 1 s"),
     ],
 )
@@ -87,7 +87,7 @@ def test_a_generator_that_fails_is_reported_with_what_it_said(
 
 def test_a_missing_node_is_said(results: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(allure_page.ReportError, match=r"Node is missing.*the results are in") as caught:
+    with pytest.raises(allure_page.ReportError, match=r"Node.js is missing.*the results are in") as caught:
         allure_page.generate(results, tmp_path / "out", None)
     assert str(results) in str(caught.value)
 

@@ -15,7 +15,11 @@ def test_a_failure_without_a_verdict_is_on_both_pages() -> None:
     older = a_run(record(status="failed", reason="of other sources"), id=run_id(2))
     matrix = build([a_claim()], [today], outdated=[older])
     for page in (markdown.as_markdown(matrix), html.as_html(matrix)):
-        for part in ("Current evidence: of 3 trials, 1 failed and 1 broke", "nobody was served", "the disk is full"):
+        for part in (
+            "Current evidence: 3 trials, of which 1 failed and 1 broke",
+            "nobody was served",
+            "the disk is full",
+        ):
             assert part in page
     assert [each.name for _, each in matrix.failures] == ["drill-b", "drill-c"]
 
@@ -24,7 +28,7 @@ def test_a_failure_that_was_outdated_is_still_counted() -> None:
     older = a_run(record(status="failed", reason="of other sources"), id=run_id(2))
     matrix = build([a_claim()], [a_run(record(says("D1", HELD)))], outdated=[older])
     for page in (markdown.as_markdown(matrix), html.as_html(matrix)):
-        assert "0 failed and 0 broke; outdated evidence: of 1 trial, 1 failed and 0 broke" in page
+        assert "0 failed and 0 broke; outdated evidence: 1 trial, of which 1 failed and 0 broke" in page
 
 
 def test_without_a_failure_there_is_no_such_section() -> None:
@@ -45,4 +49,4 @@ def test_a_share_with_nothing_to_compare_with_is_said_to_be_so() -> None:
         matrix = build([claim], [today], outdated=[earlier])
         assert only_cell(matrix).uncompared is uncompared
         for page in (markdown.as_markdown(matrix), html.as_html(matrix)):
-            assert ("Of 1 cell expected to vary, 1 cannot be tested for a change" in page) is uncompared
+            assert ("Of 1 cell expected to vary, 1 cannot be compared with earlier results" in page) is uncompared

@@ -100,7 +100,7 @@ class TestPage:
         assert cells == ["20.10.5", "26.1.5"]
         assert body.count("! unexpected") == 2
         assert body.index('data-engine="26.1.5"') < body.index("! unexpected")
-        assert "! unexpected: held was expected" in body
+        assert "! unexpected (expected outcome: held)" in body
 
     def test_what_is_expected_is_not(self) -> None:
         matrix = build([a_claim()], [a_run(record(says("D1", HELD)))])

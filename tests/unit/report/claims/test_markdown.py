@@ -166,7 +166,7 @@ class TestClaims:
         page = markdown.as_markdown(
             build([a_claim(expected=VARIED, written=written)], [a_run(record(says("D1", HELD)))])
         )
-        assert "Written on 2026-11-24 (commit f963c40), after it had been observed." in page
+        assert "Written on 2026-11-24 (commit f963c40), after the outcome had been observed." in page
         assert f"It is based on {run_id(1)}. Never seen to vary: no stored run has the opposite outcome." in page
         assert "- **Expected to vary and never seen to: 1.** [D1](#D1)." in page
 
