@@ -40,6 +40,11 @@ def that_answers(settings: Settings) -> Host:
     return host
 
 
+def without_engine() -> Host:
+    """Return this host for client-only commands. It reaches no engine: the user's context may be production."""
+    return this_host("unix:///dev/null")
+
+
 def of_lab(lab: Lab) -> Host:
     """The host that the lab was made on. Raises UsageProblem where it was never planned, or its plan cannot be read."""
     return this_host(lab.plan().docker_host or AUTO)

@@ -52,7 +52,7 @@ def test_enter_goes_on(monkeypatch: pytest.MonkeyPatch) -> None:
         pause.until_looked_at(SimpleNamespace(pluginmanager=terminal), LAB, 30)
     first, about, enter, *_ = terminal.told
     assert (first, enter, terminal.told[-1]) == ("capture ends", ENTER, "capture begins")
-    assert "for 30 minutes" in about
+    assert "for up to 30 minutes" in about
 
 
 def test_nobody_presses_a_key(monkeypatch: pytest.MonkeyPatch) -> None:

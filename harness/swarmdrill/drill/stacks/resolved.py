@@ -18,7 +18,7 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.drill.request.compose_file import ComposeFile, long_ports
 from swarmdrill.drill.request.variables import FREE_TEXT, interpolate, placeholders, uses
-from swarmdrill.host import client
+from swarmdrill.machines import hosts
 from swarmdrill.workload.stack import as_option
 
 Model = dict[str, Any]
@@ -108,7 +108,7 @@ def _ask_docker(sources: Sequence[YamlFile], variables: Mapping[str, str]) -> Mo
     """Return None if the client has no `stack config`. Raises UsageProblem if it rejects the files."""
     directory = sources[0].path.parent
     absent = [_absent_env_files(each, variables, directory) for each in sources]
-    if Path(client.path()).is_absolute():
+    if Path(hosts.without_engine().client).is_absolute():
         # Docker reads env files at once, so those that the lab replaces are hidden from it.
         texts = [
             each.rewritten(dict.fromkeys(files, os.devnull)) if files else read_text(each.path)
@@ -139,8 +139,7 @@ def _stack_config(texts: Sequence[str], variables: Mapping[str, str], directory:
         files = [Path(scratch, f"{number}.yaml") for number in range(len(texts))]
         for file, text in zip(files, texts, strict=True):
             file.write_text(text, encoding="utf-8")
-        # No engine is needed, and the user's current context may be production.
-        command = [client.path(), f"--config={scratch}", "--host=unix:///dev/null", "stack", "config", *more]
+        command = hosts.without_engine().docker_command(f"--config={scratch}", "stack", "config", *more)
         command += [f"--compose-file={each}" for each in ("-", *map(as_option, files[1:]))]
         # With PWD, Docker keeps the links in the directory's path.
         environment = {"HOME": _HOME, "PWD": _absolute(".", directory), **variables}
