@@ -1,4 +1,4 @@
-"""What was seen behind each reason, in lines for its reader: the certificate has them beside the reason."""
+"""Collects the evidence that the certificate shows for each finding."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -32,13 +32,13 @@ _WATCHED = {
 
 
 class Evidence:
-    """Collects it at the end of a drill. It only looks, and each thing once; `logs` are the engines' by machine."""
+    """Collects evidence at the end of a drill, reading each source once. `logs` are the engine logs by machine."""
 
     def __init__(self, course: Course, logs: Mapping[str, EngineLog]) -> None:
         self._course, self._logs = course, {name: log.text for name, log in logs.items()}
 
     def of(self, reason: Reason) -> Sequence[str]:
-        """What its detector saw; else the last `MOST_LINES` lines of its kind, of its machine where it has one."""
+        """Return a finding's own evidence, or else the last `MOST_LINES` relevant lines."""
         if reason.evidence:
             return reason.evidence[:MOST_LINES]
         lines: _Lines = ()
@@ -90,7 +90,7 @@ class Evidence:
 
     @cached_property
     def _started(self) -> _Lines:
-        """Where the log of each manager stood at each start, and which node it is now."""
+        """Each manager's Raft position at each start, and its current node id."""
         found = []
         ids = node_ids(self._reached)
         for machine in self._reached.managers:
@@ -107,7 +107,7 @@ class Evidence:
         return found
 
     def _answers(self) -> Iterator[tuple[str, Message]]:
-        """When the answer to each probe changed, and that to the question who leads."""
+        """When each probe's result changed, and when the leader did."""
         pulse, changes = self._course.pulse, []
         for name, answers in {**pulse.samples(), "docker node ls": pulse.management}.items():
             earlier = (None, *(each.good for each in answers))
@@ -118,7 +118,7 @@ class Evidence:
 
     @cached_property
     def _views(self) -> _Lines:
-        """What each manager lists, and the line with which its engine or its swarm last gave up, if it did."""
+        """Each manager's node list and last fatal error."""
         found = []
         for view in views(self._reached):
             name = view.manager

@@ -1,4 +1,4 @@
-"""One drill: the user's stack, his two backups, a disaster, his restore, and what became of all that."""
+"""Runs one drill: deployment, two backups, a disaster, the restore and the verdict."""
 
 import hashlib
 import time
@@ -10,17 +10,17 @@ from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.certify.evidence import Evidence
 from swarmdrill.drill import measuring
-from swarmdrill.drill.backup import back_up, look_at_backups
+from swarmdrill.drill.backup import back_up, check_backups
 from swarmdrill.drill.course import Course, Order
 from swarmdrill.drill.docker_failures import engine_logs
 from swarmdrill.drill.health import drill_health
-from swarmdrill.drill.origin import begin
+from swarmdrill.drill.origin import deploy_stacks
 from swarmdrill.drill.outcome import Costs, DrillOutcome, StoredPhase, StoredReason, StoredStep
 from swarmdrill.drill.recovery import not_checked
 from swarmdrill.drill.request.drill_file import Disaster
-from swarmdrill.drill.restore import known, restore
+from swarmdrill.drill.restore import record_restore_point, restore
 from swarmdrill.drill.stage.cast import leader_of
-from swarmdrill.drill.stage.disasters import Scene, strike
+from swarmdrill.drill.stage.disasters import Scene, cause_disaster
 from swarmdrill.judge.attribution import LabHealth, MachineHealth, attribute
 from swarmdrill.judge.reasons import Cause, DrillVerdict, Reason, Severity, verdict
 from swarmdrill.judge.recording import Recording
@@ -32,33 +32,32 @@ MARKED_SECONDS = 30
 _STATE_GOES_ON = (Disaster.STACK_REMOVED, Disaster.SECRETS_REMOVED, Disaster.BAD_UPDATE)
 
 
-def carry_out(order: Order, disaster: Disaster, cluster: Cluster, client: Machine) -> DrillOutcome:
-    """Drill one disaster on these machines, which nobody can use afterwards.
+def run_drill(order: Order, disaster: Disaster, cluster: Cluster, client: Machine) -> DrillOutcome:
+    """Drill one disaster. The machines cannot be reused afterwards.
 
-    Raises:
-        UsageProblem: the stack does not run or the preparation fails, before anything is backed up.
+    Raises UsageProblem if the stack does not start or a preparation step fails.
     """
     began, measured = time.time(), Costs()
     course = Course.of(order, cluster, client)
     try:
-        begin(course)
+        deploy_stacks(course)
         if back_up(course, 1, restored=False) and back_up(course, 2, restored=True):
-            look_at_backups(course)
-            measured = _bring_back(course, disaster)
+            check_backups(course)
+            measured = _disaster_and_restore(course, disaster)
     except (ConditionNotMet, LabBroken) as problem:
-        _blame(course, problem)
+        _record_abort(course, problem)
     finally:
         course.pulse.end()
     return _outcome(course, disaster, measured, time.time() - began)
 
 
-def _bring_back(course: Course, disaster: Disaster) -> Costs:
-    """The disaster, the user's restore, and the judge."""
+def _disaster_and_restore(course: Course, disaster: Disaster) -> Costs:
+    """Cause the disaster, run the restore and measure the recovery."""
     since, what = course.backups[-1].began, said("a write succeeds after the backup began")
     course.cast.cluster.wait(what, partial(course.pulse.marked_since, since), seconds=MARKED_SECONDS)
-    before, struck = known(course), time.time()
+    before, struck = record_restore_point(course), time.time()
     course.struck = True
-    course.cast = strike(disaster, Scene(course.cast, tuple(course.order.stacks), before.state))
+    course.cast = cause_disaster(disaster, Scene(course.cast, tuple(course.order.stacks), before.state))
     course.pulse.cluster = course.cast.cluster
     course.pulse.watch_tasks()
     judge = restore(course, before, state_goes_on=disaster in _STATE_GOES_ON)
@@ -71,7 +70,7 @@ def _bring_back(course: Course, disaster: Disaster) -> Costs:
     return measured
 
 
-def _blame(course: Course, problem: ConditionNotMet | LabBroken) -> None:
+def _record_abort(course: Course, problem: ConditionNotMet | LabBroken) -> None:
     """Record why the drill cannot continue. The findings so far are kept."""
     stopped = said("the drill could not continue: {why}", why=first_line_of(problem))
     runs = [run for run in course.steps.runs if run.phase != "prepare"]

@@ -12,8 +12,8 @@ from swarmdrill.drill.course import Course
 from swarmdrill.drill.health import drill_health
 from swarmdrill.drill.outcome import Costs
 from swarmdrill.drill.recovery_times import RecoveryTimes
-from swarmdrill.drill.restore import Before, baseline_of
-from swarmdrill.drill.stage.cast import Cast, through
+from swarmdrill.drill.restore import RestorePoint, baseline_of
+from swarmdrill.drill.stage.cast import Cast, working_manager
 from swarmdrill.drill.starts import StartsSince
 from swarmdrill.drill.watch import serving
 from swarmdrill.judge.attribution import DockerFailure, LabHealth, MachineHealth
@@ -40,7 +40,7 @@ class Judge:
     """Judges one restore against `before`, which has no task counts or network paths to compare."""
 
     def __init__(
-        self, before: Before, cast: Cast, way_back: WayBack, started: StartsSince | None, *, same_ids: bool
+        self, before: RestorePoint, cast: Cast, way_back: WayBack, started: StartsSince | None, *, same_ids: bool
     ) -> None:
         self._before, self._cast, self._way_back, self._started = before, cast, way_back, started
         self._same_ids = same_ids
@@ -84,7 +84,7 @@ def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
     running = [
         each for machine in cluster.machines if processes(machine) for each in TaskReader().running_on(machine, 0)
     ]
-    contents = mounted_contents(cluster, running, through(cluster).engine.listed(TASKS.whole).documents())
+    contents = mounted_contents(cluster, running, working_manager(cluster).engine.listed(TASKS.whole).documents())
     return {each.name: contents[str(each)][0] for each in state.beginning("secret/") if str(each) in contents}
 
 

@@ -11,7 +11,7 @@ from swarmdrill.base.events import Span
 from swarmdrill.base.messages import Message, first_line_of, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill.compat.serving import none_idle
-from swarmdrill.drill.stage.cast import leading, views
+from swarmdrill.drill.stage.cast import views, wait_for_leader
 from swarmdrill.drill.watch.pulse import OWN, Pulse
 from swarmdrill.drill.watch.serving import good_now
 from swarmdrill.observe.engine_state import processes, swarm_state
@@ -152,5 +152,5 @@ def active(cluster: Cluster) -> Cluster:
 
 def led_first(cluster: Cluster) -> Cluster:
     """The same machines, the leader first: it is managed through that, and others may be no members any more."""
-    leader = leading(cluster)
+    leader = wait_for_leader(cluster)
     return cluster.of_machines(sorted(cluster.machines, key=lambda machine: machine != leader))

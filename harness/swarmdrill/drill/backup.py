@@ -12,7 +12,7 @@ from swarmdrill.drill.backups.kept import TakenBackup
 from swarmdrill.drill.course import Course
 from swarmdrill.drill.health import drill_health
 from swarmdrill.drill.recovery import observer_of, recover
-from swarmdrill.drill.stage.cast import Cast, leading
+from swarmdrill.drill.stage.cast import Cast, wait_for_leader
 from swarmdrill.judge.attribution import attribute
 from swarmdrill.judge.checks import WORKLOAD_CHECKS, check_engines, check_leader
 from swarmdrill.judge.objects import changed_by_backup
@@ -27,25 +27,25 @@ _STABLE_SECONDS = 2
 
 
 def back_up(course: Course, number: int, *, restored: bool) -> bool:
-    """Run the user's backup, the first or the second, and say what it changed; one that is `restored` is carried off.
+    """Run backup `number` and report what it changed. If it will be `restored`, download its files.
 
-    Returns whether the swarm can be managed after it. Raises ConditionNotMet where it cannot be read any more.
+    Returns whether the swarm still has a leader. Raises ConditionNotMet if its state cannot be read.
     """
     cluster = course.cast.cluster
     course.cast = Cast.now(cluster, course.client, course.cast.any_follower)
     paths, to = course.drill.keep if restored else (), cluster.lab.directory / "kept" / str(number)
-    earlier = cluster.on_each(partial(kept.listed, paths=paths), course.cast.everybody) if paths else {}
-    before, began = users_state(leading(cluster)).without(course.aside), time.time()
+    earlier = cluster.on_each(partial(kept.list_files, paths=paths), course.cast.everybody) if paths else {}
+    before, began = users_state(wait_for_leader(cluster)).without(course.aside), time.time()
     with trace.phase("backup {number}", number=number):
-        course.found += flaws.of_steps(course.procedure.backup(course.cast))
+        course.found += flaws.check_steps(course.procedure.backup(course.cast))
         ended = time.time()
     # Before the wait: tasks take some seconds to start again, whatever is done meanwhile.
-    copies = kept.carry_off(course.cast.everybody, paths, to, earlier) if paths else {}
+    copies = kept.download(course.cast.everybody, paths, to, earlier) if paths else {}
     course.backups.append(TakenBackup(before, began, ended, copies))
     with trace.phase("wait until the swarm is healthy after backup {number}", number=number):
         seen = _check_recovery(course, number, began)
     if seen.leader:
-        after = seen.state or users_state(leading(cluster)).without(course.aside)
+        after = seen.state or users_state(wait_for_leader(cluster)).without(course.aside)
         course.found += changed_by_backup(before, after, number)
     return bool(seen.leader)
 
@@ -80,19 +80,19 @@ def backup_reasons(checkpoint: Checkpoint, number: int) -> Iterator[Reason]:
             yield replace(each, cause=Cause.CHANGED_THE_SWARM, text=text)
 
 
-def look_at_backups(course: Course) -> None:
+def check_backups(course: Course) -> None:
     """Report how the two backups affected the engines, and the flaws in the files of the second backup."""
     course.watched = flaws.watched(course.cast.cluster)
     managers = [machine.name for machine in course.cast.cluster.managers]
     of_engines: dict[tuple[Cause, str], Reason] = {}
     for taken in course.backups:
-        for reason in flaws.of_engines(course.watched, managers, taken.began, taken.ended):
+        for reason in flaws.check_engine_stops(course.watched, managers, taken.began, taken.ended):
             of_engines.setdefault((reason.cause, reason.machine), reason)
     second = course.backups[-1]
     if course.drill.keep:
-        course.found += flaws.of_copies(second.copies, state_expected=course.same_ids)
-        looked = on_each(lambda each: kept.look_into(second.copies[each.name]), course.cast.everybody)
-        course.found += flaws.of_contents(looked)
-        for reason in flaws.copied_hot(looked, course.watched, second.began, second.ended):
+        course.found += flaws.check_copies(second.copies, state_expected=course.same_ids)
+        looked = on_each(lambda each: kept.inspect_copy(second.copies[each.name]), course.cast.everybody)
+        course.found += flaws.check_contents(looked)
+        for reason in flaws.check_hot_copies(looked, course.watched, second.began, second.ended):
             of_engines.setdefault((reason.cause, reason.machine), reason)
     course.found += of_engines.values()

@@ -1,4 +1,4 @@
-"""The course of one drill: what is drilled, who plays which part, what was found so far."""
+"""The state of a running drill: its request, machines and findings."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -11,7 +11,7 @@ from swarmdrill.drill.request.coded import CodedBackup
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import Drill, ReadDrill
 from swarmdrill.drill.stage.cast import Cast
-from swarmdrill.drill.stage.procedure import DrilledProcedure, drilled
+from swarmdrill.drill.stage.procedure import DrilledProcedure, procedure_of
 from swarmdrill.drill.stage.steps import StepRunner
 from swarmdrill.drill.watch import probes, serving
 from swarmdrill.drill.watch.canary import DrawnCanaries
@@ -30,7 +30,7 @@ RUNNING_SECONDS = 120
 
 @dataclass(frozen=True)
 class Order:
-    """The user's drill, with its compose files by stack and the class that it names; `environment` has passwords."""
+    """A parsed request: the drill, its Compose files by stack and its Python procedure. `environment` has passwords."""
 
     drill: ReadDrill
     stacks: Mapping[str, ComposeFile]
@@ -41,18 +41,19 @@ class Order:
 
 @dataclass
 class Course:
-    """A drill that goes on.
+    """The state of a running drill.
 
     Args:
-        cast: which machine plays which part; it changes when backups begin and machines are lost.
-        service: the harness's own, with a task on every machine: whether tasks find each other is asked there.
-        canaries: what that service reads; None where the procedure makes objects anew, since it knows only the user's.
-        images: the ids of the images that the user's services ran before the backup, by name.
-        expected: how many answers of each probe have to be good.
+        cast: each machine's role. It changes when a backup begins or a machine is replaced.
+        service: swarmdrill's global service, which tests service discovery.
+        canaries: what that service mounts; None if the procedure recreates only the user's objects.
+        images: the image ids of the user's services before the backup, by image name.
+        expected: how many responses must pass, by probe.
         struck: whether the disaster has begun.
-        found: the reasons so far.
-        doubts: why this drill cannot say whether the procedure is good, so far.
-        aside: the fields of objects that are never compared: where engines differ, whoever leads shows its own.
+        way_back: the recovery's timings, once the restore has begun.
+        found: the findings so far.
+        doubts: the causes of an unknown verdict so far.
+        aside: object fields that are not compared, because they depend on the leader's Docker version.
         baseline: what worked before the first action.
         checkpoints: the result of each recovery wait so far.
     """
@@ -80,7 +81,7 @@ class Course:
 
     @classmethod
     def of(cls, order: Order, cluster: Cluster, client: Machine) -> "Course":
-        """The course of a drill that begins on these machines."""
+        """Create the initial state of a drill on these machines."""
         drill = order.drill.drill
 
         def full_names(service: str) -> tuple[str, ...]:
@@ -90,20 +91,20 @@ class Course:
             cluster, client, probes.runnable(drill.probes, order.stacks), full_names, cluster.lab.directory / "mark"
         )
         steps = StepRunner(drill.variables)
-        return cls(order, client, Cast.now(cluster, client), steps, drilled(drill, order.coded, steps), pulse)
+        return cls(order, client, Cast.now(cluster, client), steps, procedure_of(drill, order.coded, steps), pulse)
 
     @property
     def drill(self) -> Drill:
-        """What the user's file says."""
+        """The parsed `drill.yaml`."""
         return self.order.drill.drill
 
     @property
     def same_ids(self) -> bool:
-        """Whether objects have to keep their ids: a restore, and no re-creation."""
+        """Whether objects must keep their ids, as they do when restored rather than recreated."""
         return self.drill.judge.ids == "same"
 
     def wait_good(self, seconds: float = RUNNING_SECONDS) -> None:
-        """Wait until as many probes are good as have to be. Raises ConditionNotMet after `seconds` (scaled)."""
+        """Wait until the probes pass. Raises ConditionNotMet after `seconds` (scaled)."""
         if self.expected:
             wait, expected = self.cast.cluster.wait, self.expected
             what = said("the probes pass")

@@ -1,4 +1,4 @@
-"""Failures of Docker's own, which no procedure can help: by the engine's own line, with what each can bring about."""
+"""Recognises Docker bugs that no procedure can avoid, and the failures that each can cause."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -26,14 +26,14 @@ _HALF_RESTORED = _WITHOUT_NETWORKS | {Cause.STEP_FAILED, Cause.NODES_LOST, Cause
 
 @dataclass(frozen=True)
 class EngineLog:
-    """What an engine has logged, and what time it was then by its machine's clock, in seconds since the epoch."""
+    """An engine's log, and the machine's time when it was read, in seconds since the epoch."""
 
     text: str
     read_at: float
 
 
 def engine_logs(cluster: Cluster) -> Mapping[str, EngineLog]:
-    """The log of each machine that can be reached, by its name: a procedure can cut one off."""
+    """Read the engine log of each reachable machine, by name."""
 
     def log(machine: Machine) -> EngineLog | None:
         try:
@@ -45,11 +45,11 @@ def engine_logs(cluster: Cluster) -> Mapping[str, EngineLog]:
 
 
 def in_logs(logs: Mapping[str, EngineLog]) -> Iterator[DockerFailure]:
-    """Engines that could not make their networks (libnetwork#1765, moby#34864).
+    """Find engines that could not create their networks (libnetwork#1765, moby#34864).
 
-    An interface in the way explains something where the engine has said so in the last `STILL_SECONDS`.
-    Every engine may say for a moment that its swarm is not active. One that says it again after `STILL_SECONDS`
-    stays so until it is restarted, though it says so less and less often: it gets fewer tasks.
+    A conflicting interface counts if it was logged in the last `STILL_SECONDS`. Any engine may briefly log that its
+    swarm is not active. One that repeats this after `STILL_SECONDS` stays broken until it is restarted, although it
+    logs it less often as it gets fewer tasks.
     """
     for name, log in logs.items():
         if in_the_way := [line for line in log.text.splitlines() if LEFT_OVER in line]:
@@ -65,7 +65,7 @@ def _told(machine: str, line: str) -> Message:
 
 
 def in_steps(runs: Sequence[StepRun]) -> Iterator[DockerFailure]:
-    """A leader that lost its office under the command of a restore, where no other step failed."""
+    """Find a restore command that failed because leadership changed, provided no other step failed."""
     failed = [run for run in runs if not run.done and not run.step.allow_failure]
     last = [(run, (run.result.output.strip().splitlines() or [""])[-1]) for run in failed]
     if all(run.phase == "restore" and CUT_ELECTION in line for run, line in last):

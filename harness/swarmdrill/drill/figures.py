@@ -1,4 +1,4 @@
-"""What a drill measured, as figures of which some are known only as "more than"."""
+"""A drill's measurements, some of which are only lower bounds."""
 
 import math
 from dataclasses import dataclass
@@ -9,14 +9,14 @@ from swarmdrill.drill.outcome import Costs, Outage
 
 @dataclass(frozen=True, order=True)
 class Figure:
-    """Seconds. Where nobody saw the end, `is_exceeded` says that the true figure is higher."""
+    """A duration in seconds. With `is_exceeded`, its end was not observed and it is a lower bound."""
 
     seconds: float
     is_exceeded: bool = False
 
     @property
     def in_words(self) -> Message:
-        """A plain number only where it was measured to its end."""
+        """Format the duration, marking a lower bound as such."""
         if math.isinf(self.seconds):
             return said("unbounded (no change was restored)")
         if self.is_exceeded:
@@ -25,25 +25,25 @@ class Figure:
 
 
 def rto(costs: Costs) -> Figure | None:
-    """How long the recovery took, or how long it was waited for."""
+    """Return the recovery time, or how long the drill waited for it."""
     if costs.rto is not None:
         return Figure(costs.rto)
     return None if costs.more_than is None else Figure(costs.more_than, is_exceeded=True)
 
 
 def rpo(costs: Costs) -> Figure | None:
-    """How old the last change was that came back; infinite where none did."""
+    """Return the age of the newest restored write; infinite if none was restored."""
     if costs.rpo is not None:
         return Figure(costs.rpo)
     return Figure(math.inf) if costs.changes_lost else None
 
 
 def longest(outage: Outage | None) -> Figure | None:
-    """The longest time without an answer."""
+    """Return the longest outage."""
     return Figure(outage.longest, is_exceeded=not outage.ended or outage.not_observed > 0) if outage else None
 
 
 def by_target(costs: Costs) -> dict[str, Figure]:
-    """What was measured, by the name of its target in a drill."""
+    """Return the measurements by target name."""
     outages = {"management_outage": longest(costs.management), "service_outage": longest(costs.services)}
     return {name: figure for name, figure in {"rto": rto(costs), "rpo": rpo(costs), **outages}.items() if figure}

@@ -25,7 +25,7 @@ OVERLOADED_SECONDS = 2.0
 
 
 def overloaded(cluster: Cluster) -> Sequence[str]:
-    """The machines that take seconds to list their processes, twice in turn: such managers lose their leader."""
+    """Find machines that twice take seconds to list their processes. Such managers lose their leader."""
 
     def is_slow(machine: Machine) -> bool:
         began = time.monotonic()
@@ -40,9 +40,9 @@ def overloaded(cluster: Cluster) -> Sequence[str]:
 
 
 def crashed(cluster: Cluster, earlier: Mapping[str, Sequence[tuple[float, str]]]) -> Sequence[str]:
-    """The machines that went off without a shutdown, as their watchers say now or said `earlier`; by name.
+    """Find machines that stopped without a shutdown, from their current and `earlier` watcher logs.
 
-    What an unreachable machine says now is left out.
+    For an unreachable machine, only the earlier log counts.
     """
 
     def has_crashed(machine: Machine) -> bool:

@@ -1,4 +1,4 @@
-"""What a drill cost and what it lost: changes, seconds without service, seconds until all was back."""
+"""Computes lost writes, outages and recovery time from a drill's samples."""
 
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -29,10 +29,9 @@ def measured(
     struck: float,
     back: Collection[str],
 ) -> Costs:
-    """Add up what was asked all the while.
+    """Summarise the samples.
 
-    `struck` is when the disaster began, `expected` how many probes were good before it,
-    `back` the marks that are there now.
+    `struck` is when the disaster began, `expected` the passing responses before it, and `back` the restored marks.
     """
     trace.timed(said("recovery after the restore"), recovery.spans)
     served = together(pulse.samples(), expected) if expected else []
@@ -62,7 +61,7 @@ def measured(
 
 
 def last_change(samples: Sequence[Sample]) -> float:
-    """When the answer came with which a probe was good for good; the first sample's time where it always was."""
+    """Return when a probe began to pass continuously, or the first sample's time if it never failed."""
     last = samples[0].at if samples else 0.0
     for before, after in pairwise(samples):
         if after.good and not before.good:
@@ -71,7 +70,7 @@ def last_change(samples: Sequence[Sample]) -> float:
 
 
 def _rpo(later: Sequence[object], lost: Sequence[object], restored: Sequence[float], struck: float) -> float | None:
-    """None where no change was made that could have been lost, or none came back."""
+    """Return None if no write was at risk, or none was restored."""
     if not lost:
         return 0.0 if later else None
     return round(struck - max(restored), 1) if restored else None
@@ -83,7 +82,7 @@ def _size(taken: TakenBackup) -> int | None:
 
 
 def _outage(samples: Sequence[Sample], taken: Sequence[TakenBackup], struck: float) -> Outage:
-    """When answers were no good from the first step of each backup until the next one, or the disaster."""
+    """Measure failed responses from the start of each backup until the next backup or the disaster."""
     found = []
     for since, until in _windows(taken, struck):
         found += outages(samples, since, until)
@@ -114,7 +113,7 @@ def _windows(taken: Sequence[TakenBackup], struck: float) -> list[availability.P
 
 
 def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
-    """The targets of the drill that were not met, each with by how much."""
+    """Report each missed target and its margin."""
     for name, figure in by_target(found).items():
         target, words = getattr(targets, name), figure.in_words
         if target is not None and figure.seconds > target:
@@ -125,7 +124,7 @@ def missed(found: Costs, targets: Targets) -> Iterator[Reason]:
 
 
 def undecided(found: Costs, targets: Targets) -> Iterator[Message]:
-    """The targets of which nobody knows whether they are met: without a figure, or with one that had no end."""
+    """Name the targets that cannot be judged, because the measurement is missing or only a lower bound."""
     known = by_target(found)
     for name in (name for name, target in targets if target is not None):
         if (figure := known.get(name)) is None:

@@ -1,4 +1,4 @@
-"""The beginning of every drill of a user's swarm: his stacks run, serve, and are watched from then on."""
+"""The first stage of a drill: deploys the user's stacks, starts monitoring and records the baseline."""
 
 import re
 from functools import partial
@@ -9,7 +9,7 @@ from swarmdrill.base.messages import first_line_of, said
 from swarmdrill.drill.course import RUNNING_SECONDS, Course
 from swarmdrill.drill.health import require_healthy_lab
 from swarmdrill.drill.recovery import observer_of, record_baseline, wait_deployed
-from swarmdrill.drill.stage import furnishing, logins, network, supplies
+from swarmdrill.drill.stage import logins, network, provisioning, supplies
 from swarmdrill.drill.stage.steps import require_done
 from swarmdrill.drill.watch import probes, serving
 from swarmdrill.drill.watch.canary import CANARY, DrawnCanaries
@@ -30,10 +30,10 @@ def is_permanent(error: str, *, nodes_differ: bool) -> bool:
     return bool(_ON_ANY_NODE.search(error) or (not nodes_differ and _ON_THIS_NODE.search(error)))
 
 
-def begin(course: Course) -> None:
-    """Deploy the user's stacks and wait until they serve.
+def deploy_stacks(course: Course) -> None:
+    """Deploy the user's stacks, wait until they serve requests, and record the baseline.
 
-    Raises UsageProblem where they do not, or the preparation fails.
+    Raises UsageProblem if they do not, or if a preparation step fails.
     """
     cast, drill, order = course.cast, course.drill, course.order
     if drill.lab.at_init:
@@ -41,12 +41,12 @@ def begin(course: Course) -> None:
     if drill.lab.autolock:
         cast.cluster.client.typed("swarm update --autolock=true", why=said("enable autolock")).or_raise()
     network.isolate(drill.lab, cast.cluster.lab)
-    furnishing.furnish(order.drill, cast, cast.everybody, stacks=order.stacks)
+    provisioning.provision(order.drill, cast, cast.everybody, stacks=order.stacks)
     supplies.create_objects(drill, order.stacks, cast.cluster.managers[0])
     require_done(course.steps.run("prepare", drill.prepare, cast))
     logins.log_in(order.drill, cast, order.environment)
-    _create_own(course)
-    furnishing.deploy(drill, order.stacks, cast, as_host=order.as_host)
+    _create_probe_service(course)
+    provisioning.deploy(drill, order.stacks, cast, as_host=order.as_host)
     course.pulse.begin()
     observer = observer_of(course, since=0)
     with trace.phase("wait until the stack serves requests"):
@@ -71,8 +71,8 @@ def begin(course: Course) -> None:
         course.baseline = record_baseline(observer)
 
 
-def _create_own(course: Course) -> None:
-    """Create the harness's own service, with a task on every machine, and the canaries that it reads."""
+def _create_probe_service(course: Course) -> None:
+    """Create swarmdrill's global service and the canary secret and config that it mounts."""
     first, service = course.cast.cluster.managers[0], course.service
     if course.same_ids:
         course.canaries = DrawnCanaries()

@@ -1,4 +1,4 @@
-"""What one drill found, as it travels from the process that drilled to the one that certifies, and as JSON has it."""
+"""A drill's result, as passed between processes and stored in JSON."""
 
 from collections.abc import Sequence
 from dataclasses import field
@@ -21,10 +21,9 @@ _STRICT = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
 @dataclass(frozen=True, config=_STRICT)
 class StoredReason:
-    """A reason by its id in the public format; `machine` is empty where it is of the whole swarm.
+    """A finding with its public reason id. `machine` is empty if it concerns the whole swarm.
 
-    `evidence` has lines of what was seen: the output of a step, the files that were kept, what each manager says.
-    Two trials that found the same reason have found one, whatever their evidence.
+    `evidence` has supporting lines, such as a step's output. It is ignored when findings are compared.
     """
 
     id: str
@@ -37,7 +36,7 @@ class StoredReason:
 
     @classmethod
     def of(cls, reason: Reason, disaster: Disaster, evidence: Sequence[str] = ()) -> "StoredReason":
-        """The same as it is stored."""
+        """Convert a finding to its stored form."""
         return cls(
             reason.cause.value,
             reason.severity,
@@ -51,7 +50,7 @@ class StoredReason:
 
 @dataclass(frozen=True, config=_STRICT)
 class StoredPhase:
-    """A part of the recovery, in seconds from the first step of the restore."""
+    """A phase of the recovery, in seconds from the start of the restore."""
 
     name: ShownText
     began: float
@@ -60,7 +59,7 @@ class StoredPhase:
 
 @dataclass(frozen=True, config=_STRICT)
 class Outage:
-    """For how long something did not answer, in seconds, in all and at the longest; and whether that had an end."""
+    """The total and longest time without a response, in seconds, and whether the outage ended."""
 
     total: float
     longest: float
@@ -71,14 +70,14 @@ class Outage:
 
 @dataclass(frozen=True, config=_STRICT)
 class Costs:
-    """What a drill cost. Seconds, None where there is nothing to measure.
+    """A drill's measurements. Times are in seconds, and None if there was nothing to measure.
 
     Args:
-        rto: from the first step of the restore until every probe was good for good.
-        more_than: the same where that did not come about: how long it was waited for.
-        changes_lost: changes after the second backup that did not come back, of `changes`, made at known times.
-        rpo: seconds from the last change that came back until the disaster.
-        management: when nobody could manage the swarm, during both backups.
+        rto: from the start of the restore until every probe passed continuously.
+        more_than: how long the drill waited, if that never happened.
+        changes_lost: how many of the `changes`, the timed writes after the second backup, were not restored.
+        rpo: from the newest restored write to the disaster.
+        management: when the swarm could not be managed, during both backups.
         services: degraded service (fewer nodes answer than before) during both backups; None without probes.
         service_outage: when no node answered a probe, during both backups; None without probes.
         backup_bytes: the size of the files that the second backup wrote, on all machines; None without `keep`.
@@ -97,7 +96,7 @@ class Costs:
 
 @dataclass(frozen=True, config=_STRICT)
 class StoredStep:
-    """A step on a machine: its exit status, None where it was ended since it was late, and its seconds."""
+    """A step on one machine: its exit code (None if it timed out) and duration in seconds."""
 
     phase: str
     machine: str
@@ -108,7 +107,7 @@ class StoredStep:
 
 @dataclass(frozen=True, config=_STRICT)
 class StoredTimeline:
-    """What the timeline of the machines is drawn from. `steps` are in seconds since the epoch, like all else in it."""
+    """The data behind the timeline chart. All times are in seconds since the epoch."""
 
     began: LooksBegan
     looks: Sequence[Looked]
@@ -117,14 +116,14 @@ class StoredTimeline:
 
 @dataclass(frozen=True, config=_STRICT)
 class DrillOutcome:
-    """What became of one disaster.
+    """The result of one disaster.
 
     Args:
-        docker: lines of engines that say that Docker itself failed; what they explain is no reason.
-        remarks: what else a reader should know.
+        docker: log lines that show a failure of Docker itself.
+        remarks: notes that do not affect the verdict.
         recording: the observations, as JSON for `judge.recording.write_recordings`.
-        artifacts: digests of what the second backup left, by machine.
-        images: the ids (digests of their configurations) of the images that the user's services ran, by name.
+        artifacts: digests of the second backup's files, by machine.
+        images: the image ids of the user's services, by image name.
     """
 
     disaster: Disaster

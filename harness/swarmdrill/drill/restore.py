@@ -12,8 +12,8 @@ from swarmdrill.drill.backups import flaws, kept
 from swarmdrill.drill.course import Course
 from swarmdrill.drill.recovery import observer_of, recover
 from swarmdrill.drill.recovery_times import RecoveryTimes
-from swarmdrill.drill.stage import furnishing
-from swarmdrill.drill.stage.cast import Cast, leading
+from swarmdrill.drill.stage import provisioning
+from swarmdrill.drill.stage.cast import Cast, wait_for_leader
 from swarmdrill.drill.starts import StartsSince
 from swarmdrill.drill.watch.canary import DrawnCanaries
 from swarmdrill.judge.observation import Baseline, Observation
@@ -26,18 +26,18 @@ from swarmdrill.swarm.machine import Machine
 
 
 @dataclass(frozen=True)
-class Before:
-    """What was known before the disaster.
+class RestorePoint:
+    """What a restore must bring back, recorded before the disaster.
 
     Args:
-        state: when the second backup's first step began: all of it has to be back.
-        secrets: digests of what secrets hold, where that can be seen, by their names.
-        marks: the changes whose time is known that existed by then.
-        nodes: the node id of each machine, by its name.
-        newest: term and index up to which the log went when the disaster came.
-        expected: how many probes were good.
-        canaries: what the harness's own service has to read; None where a procedure makes objects anew.
-        aside: the fields that are not compared, and that `state` does not have either.
+        state: the objects at the start of the second backup.
+        secrets: digests of the readable secrets, by name.
+        marks: the timed writes acknowledged by then.
+        nodes: each machine's node id, by name.
+        newest: the Raft log's last term and index before the disaster.
+        expected: how many responses passed, by probe.
+        canaries: what swarmdrill's service must read; None if the procedure recreates objects.
+        aside: the fields that are not compared. `state` omits them too.
     """
 
     state: ClusterState
@@ -58,12 +58,12 @@ class RestoreResult:
     marks: frozenset[str]
 
 
-def known(course: Course) -> Before:
-    """The facts to check after a restore: the state when the last backup began, node ids, and counts of good probes."""
+def record_restore_point(course: Course) -> RestorePoint:
+    """Record what a restore of the last backup must bring back."""
     last, cluster = course.backups[-1], course.cast.cluster
-    newest = held_by(leading(cluster)).newness
+    newest = held_by(wait_for_leader(cluster)).newness
     contents = course.baseline.contents or {}
-    return Before(
+    return RestorePoint(
         last.state,
         {name.removeprefix("secret/"): each[0] for name, each in contents.items() if name.startswith("secret/")},
         [each.name for each in course.pulse.marks if each.acknowledged < last.began],
@@ -75,24 +75,24 @@ def known(course: Course) -> Before:
     )
 
 
-def restore(course: Course, before: Before, *, state_goes_on: bool) -> RestoreResult:
-    """Run the user's restore on the last backup, and judge it; what is found is among the course's reasons too.
+def restore(course: Course, before: RestorePoint, *, state_goes_on: bool) -> RestoreResult:
+    """Restore the last backup and check the result. The findings are also added to `course`.
 
-    `state_goes_on` is whether the managers still have a state, which the restore replaces.
+    `state_goes_on` is whether the managers still have a state for the restore to replace.
     """
     with trace.phase("copy the backup back to the nodes"):
-        _lay(course)
+        _upload_backup(course)
     cluster = course.cast.cluster
     started = StartsSince.now(cluster)
     # A class may check that the managers hold what its backup has and no more, as the document's does.
     quiet = course.pulse.without_marks() if course.order.coded else nullcontext()
     with quiet, trace.phase("restore"):
         course.way_back = times = RecoveryTimes(time.time())
-        course.found += flaws.of_steps(course.procedure.restore(course.cast))
-    course.found += flaws.of_starts(started.first_with_a_log())
+        course.found += flaws.check_steps(course.procedure.restore(course.cast))
+    course.found += flaws.check_log_positions(started.first_with_a_log())
     if state_goes_on:
         names = [each.name for each in cluster.managers]
-        course.found += flaws.of_restarts(flaws.watched(cluster), names, course.way_back.began)
+        course.found += flaws.check_restart_order(flaws.watched(cluster), names, course.way_back.began)
     baseline = baseline_of(before, course.baseline, course.cast, same_ids=course.same_ids)
     observer = observer_of(course, times.began)
     if state_goes_on:
@@ -114,25 +114,25 @@ def _reported_after_backups(course: Course) -> set[str]:
     return {each.key for each in failures if (each.machine, each.subject) in blamed}
 
 
-def baseline_of(before: Before, worked: Observation, cast: Cast, *, same_ids: bool) -> Baseline:
+def baseline_of(before: RestorePoint, worked: Observation, cast: Cast, *, same_ids: bool) -> Baseline:
     """Combine what `worked` at the start with the objects and node ids at the time of the backup."""
     hosts = {name: replace(host, node_id=before.nodes.get(name, "")) for name, host in worked.hosts.items()}
     seen = replace(worked, hosts=hosts, state=before.state, marks=tuple(before.marks))
     return Baseline(seen, same_ids, {new: old for new, (old, _) in cast.former.items()})
 
 
-def _lay(course: Course) -> None:
-    """Machines that were rebuilt get the procedure's files, and each gets back what it kept."""
+def _upload_backup(course: Course) -> None:
+    """Provision replacement machines, and upload each machine's backup files."""
     cast, copies = course.cast, course.backups[-1].copies
     rebuilt = [machine for machine in cast.cluster.machines if machine.name in cast.rebuilt]
     if rebuilt:
-        furnishing.furnish(course.order.drill, cast, rebuilt, stacks=course.order.stacks)
+        provisioning.provision(course.order.drill, cast, rebuilt, stacks=course.order.stacks)
     if cast.former:
         course.pulse.ask_pages()
 
     def give_back(machine: Machine) -> None:
         old, _ = cast.former.get(machine.name, (machine.name, ""))
         if old in copies:
-            kept.lay(machine, copies[old], course.drill.keep)
+            kept.upload(machine, copies[old], course.drill.keep)
 
     cast.cluster.on_each(give_back, cast.everybody)

@@ -1,4 +1,4 @@
-"""What the managers' engines were started on since a restore began, by their own logs."""
+"""Reads from the engine logs which Raft state each manager started with during a restore."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -9,24 +9,24 @@ from swarmdrill.swarm.cluster import Cluster
 
 @dataclass(frozen=True)
 class StartsSince:
-    """Tells later starts from those in the `earlier` logs, whatever became of a machine's clock between them."""
+    """Finds the starts that are not in the `earlier` logs, even if a machine's clock has jumped."""
 
     cluster: Cluster
     earlier: Mapping[str, str]
 
     @classmethod
     def now(cls, cluster: Cluster) -> "StartsSince":
-        """Count from this moment on. Raises LabBroken."""
+        """Start counting now. Raises LabBroken."""
         return cls(cluster, _logged(cluster))
 
     def read(self) -> Mapping[str, Sequence[StartPosition]]:
-        """The starts since then in their order, by manager. Raises LabBroken."""
+        """Return each manager's starts since then, in order. Raises LabBroken."""
         known = {name: tuple(starts(log)) for name, log in self.earlier.items()}
         logs = _logged(self.cluster)
         return {name: [each for each in starts(log) if each not in known[name]] for name, log in logs.items()}
 
     def put_back(self) -> Collection[str]:
-        """The managers that were put back as a whole, as to a snapshot: their logs lack lines. Raises LabBroken."""
+        """Return the managers that were reverted to a snapshot, whose logs have lost lines. Raises LabBroken."""
         return [name for name, log in _logged(self.cluster).items() if not log.startswith(self.earlier[name])]
 
     def unrestored(self, newest: tuple[int, int]) -> Mapping[str, bool]:
@@ -39,7 +39,7 @@ class StartsSince:
         }
 
     def first_with_a_log(self) -> Mapping[str, StartPosition]:
-        """Where the log of each manager stood at its first start since; not of one without any. Raises LabBroken."""
+        """Return each manager's Raft position at its first start with a Raft log. Raises LabBroken."""
         with_log = {name: [each for each in found if each.last_index] for name, found in self.read().items()}
         return {name: found[0] for name, found in with_log.items() if found}
 

@@ -1,4 +1,4 @@
-"""Where two JSON documents differ, field by field, and how that is said: complete, or short enough for a line."""
+"""Compares two JSON documents field by field, and describes the differences."""
 
 import json
 from collections.abc import Iterator, Mapping
@@ -17,9 +17,9 @@ _LEAD = 12
 
 @dataclass(frozen=True)
 class Difference:
-    """A field that differs: `path` with dots, and with a number for one of a list; None is a field that is not there.
+    """A field that differs. `path` is dotted, with indexes for lists, and None is an absent value.
 
-    `subject` is whose field it is, such as `service/web`. Without a `path` it is the subject that came or went.
+    `subject` is the object, such as `service/web`. An empty `path` means that it was added or removed.
     """
 
     subject: str
@@ -31,7 +31,7 @@ class Difference:
         return f"{self.subject} {self.path}".strip()
 
     def concerns(self, field: str) -> bool:
-        """Whether it is that field, `service/web Spec.Labels`, one below it, or one above it with all that it had."""
+        """Whether it affects that field, such as `service/web Spec.Labels`, a child of it, or a whole parent."""
         own, other = (f"{each}.".replace("[", ".[") for each in (str(self), field))
         return own.startswith(other) or (bool(self.path) and other.startswith(own))
 
@@ -40,14 +40,14 @@ class Difference:
         return _line(self, _text(self.was), _text(self.now))
 
     def shortly(self) -> Message:
-        """Both values from where they begin to differ, cut off."""
+        """Both values, shortened to where they begin to differ."""
         was, now = _text(self.was), _text(self.now)
         same = sum(1 for _ in takewhile(lambda pair: pair[0] == pair[1], zip(was, now, strict=False)))
         return _line(self, _cut(was, same), _cut(now, same))
 
 
 def differences(subject: str, was: Any, now: Any, path: str = "") -> Iterator[Difference]:
-    """Every field in which two documents differ, the uppermost where all below it came or went."""
+    """List the fields that differ. An added or removed subtree is one difference."""
     if isinstance(was, Mapping) and isinstance(now, Mapping):
         for name in sorted(was.keys() | now.keys()):
             yield from differences(subject, was.get(name), now.get(name), f"{path}.{name}" if path else name)
@@ -59,7 +59,7 @@ def differences(subject: str, was: Any, now: Any, path: str = "") -> Iterator[Di
 
 
 def _listed(value: Any) -> bool:
-    """Whether it is a list of documents: one of texts, such as `Env`, is said whole."""
+    """Whether it is a list of documents. A list of strings, such as `Env`, is compared whole."""
     return isinstance(value, list) and all(isinstance(each, Mapping) for each in value)
 
 
@@ -80,7 +80,7 @@ def _text(value: Any) -> str:
 
 
 def _cut(text: str, same: int) -> str:
-    """At most `SHORT` signs of the text, without most of the `same` ones that it begins with where it is longer."""
+    """Shorten text to `SHORT` characters, skipping most of the `same` leading ones."""
     if len(text) <= SHORT:
         return text
     start = max(same - _LEAD, 0)

@@ -23,7 +23,7 @@ _SHOWN = 3
 
 
 def compare(before: ClusterState, after: ClusterState, *, same_ids: bool) -> Iterator[Reason]:
-    """What became of the user's objects, a reason for each that is lost, changed or new; nodes are another matter."""
+    """Report each lost, changed or new object, except nodes."""
     was, now = (_objects(state, same_ids=same_ids) for state in (before, after))
     for name, earlier in was.items():
         if name not in now:
@@ -58,7 +58,7 @@ def _objects(state: ClusterState, *, same_ids: bool) -> Mapping[str, Mapping[str
 
 
 def _by_name(value: Any, names: Mapping[str, str]) -> Any:
-    """The same with names in the place of the ids of other objects."""
+    """Replace the ids of other objects with their names."""
     if isinstance(value, Mapping):
         return {key: _by_name(each, names) for key, each in value.items()}
     if isinstance(value, list):
@@ -67,7 +67,7 @@ def _by_name(value: Any, names: Mapping[str, str]) -> Any:
 
 
 def _changed(name: str, was: Mapping[str, Any], now: Mapping[str, Any]) -> Message | None:
-    """What differs in an object, in one line; None where nothing does."""
+    """Describe an object's changes in one line, or return None."""
     if was.get(_ID) != now.get(_ID) or was.get("Id") != now.get("Id"):
         return said("{object} was recreated with a different ID", object=name)
     found = list(differences(name, was, now))
@@ -80,7 +80,7 @@ def _changed(name: str, was: Mapping[str, Any], now: Mapping[str, Any]) -> Messa
 
 
 def changed_by_backup(before: ClusterState, after: ClusterState, which: int) -> Iterator[Reason]:
-    """What a backup changed in the swarm, which it should leave as it was; `which` of the two backups."""
+    """Report what backup number `which` changed in the swarm."""
     members = _changed_members(before, after)
     for reason in (*compare(before, after, same_ids=True), *_changed_nodes(before, after, {}), *members):
         what = said("backup {number}: {change}", number=which, change=reason.text)
@@ -105,7 +105,7 @@ def _changed_members(before: ClusterState, after: ClusterState) -> Iterator[Reas
 
 
 def changed_nodes(before: ClusterState, after: ClusterState, former: Mapping[str, str]) -> Iterator[Reason]:
-    """The members whose role or labels are others than at the backup."""
+    """Report the nodes whose role or labels changed since the backup."""
     return _changed_nodes(before, after, former, without=("Availability",))
 
 

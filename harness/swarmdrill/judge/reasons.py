@@ -9,7 +9,7 @@ from swarmdrill.base.messages import Message, said
 
 
 class DrillVerdict(StrEnum):
-    """What a drill says of a procedure, the best first; UNKNOWN where the lab broke, or this run cannot say."""
+    """The verdicts, best first. UNKNOWN means that the lab broke or the run cannot decide."""
 
     RESTORES = "restores"
     WITH_LOSSES = "restores-with-losses"
@@ -18,7 +18,7 @@ class DrillVerdict(StrEnum):
 
 
 class Severity(StrEnum):
-    """How much a reason weighs: the best verdict that there can be with it."""
+    """The best verdict that is possible with a finding."""
 
     WARNING = "warning"
     LOSS = "restores-with-losses"
@@ -262,12 +262,12 @@ class Reason:
 
     @property
     def severity(self) -> Severity:
-        """How much it weighs; a step whose failure is allowed only warns."""
+        """Its severity. A step that is allowed to fail gives only a warning."""
         return Severity.WARNING if self.allowed else self.cause.severity
 
 
 def verdict(reasons: Iterable[Reason]) -> DrillVerdict:
-    """What the reasons come to: the worst of them decides."""
+    """Return the verdict of the most severe finding."""
     weights = {each.severity for each in reasons}
     if Severity.FATAL in weights:
         return DrillVerdict.DOES_NOT

@@ -12,9 +12,9 @@ VXLAN = "com.docker.network.driver.overlay.vxlanid_list"
 
 @dataclass(frozen=True)
 class SwarmObject:
-    """A node, service, network, secret, config, or the cluster itself, with all that has to survive a restore.
+    """A node, service, network, secret, config or the cluster, with the fields that must survive a restore.
 
-    The cluster has no name: there is one. Two are equal by their `fields`, of which the id is one, unless left out.
+    The cluster has no name. Objects are compared by `fields`, which includes the id unless it was removed.
     """
 
     kind: str
@@ -28,7 +28,7 @@ class SwarmObject:
 
 @dataclass(frozen=True)
 class ClusterState:
-    """What the managers of a swarm hold, in the order of kinds, names and ids."""
+    """A swarm's objects, sorted by kind, name and id."""
 
     objects: tuple[SwarmObject, ...]
 
@@ -43,7 +43,7 @@ class ClusterState:
         return frozenset(map(str, self.objects))
 
     def beginning(self, start: str) -> tuple[SwarmObject, ...]:
-        """The objects whose `kind/name` begins like that, such as `network/`."""
+        """Return the objects whose `kind/name` has that prefix, such as `network/`."""
         return tuple(each for each in self.objects if str(each).startswith(start))
 
     def has_label(self, key: str, value: str) -> bool:
@@ -56,19 +56,19 @@ class ClusterState:
         return tuple(sorted(each.fields.get("Options", {}).get(VXLAN, "none") for each in networks))
 
     def network_numbers(self) -> Mapping[str, tuple[str, Any, str]]:
-        """What is handed out to each network, by its name: id, address ranges, VXLAN id."""
+        """Each network's id, subnets and VXLAN id, by name."""
         found = self.beginning("network/")
         return {o.name: (o.id, o.fields.get("IPAM"), o.fields.get("Options", {}).get(VXLAN, "none")) for o in found}
 
     def without(self, fields: Iterable[Field]) -> "ClusterState":
-        """The same without these fields, where a scenario changes them itself."""
+        """Return a copy without these fields."""
         left = tuple(fields)
         return ClusterState(
             tuple(SwarmObject(o.kind, o.name, o.id, without(left, o.kind, o.fields)) for o in self.objects)
         )
 
     def without_members(self, names: Collection[str]) -> "ClusterState":
-        """The same but for what goes when the nodes of these names are lost: their status, and the tasks on them."""
+        """Return a copy without the status and tasks of the named nodes."""
         lost = {each.id for each in self.beginning("node/") if each.name in names}
         return ClusterState(tuple(_without_members(each, lost) for each in self.objects))
 

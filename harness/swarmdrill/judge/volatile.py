@@ -1,4 +1,4 @@
-"""Which fields of a swarm's objects a restart or a restore changes although nothing is lost, each with its reason."""
+"""The object fields that a restart or restore changes harmlessly, and why."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -7,9 +7,9 @@ from typing import Any
 
 @dataclass(frozen=True)
 class Field:
-    """A field of the objects of a `kind`, of every kind where that is empty.
+    """A field to leave out of comparisons, for one `kind` of object or, if that is empty, for all.
 
-    `path` is where `docker KIND inspect` has it, with dots; `why` is the reason to leave it out of a comparison.
+    `path` is its dotted path in `docker KIND inspect`.
     """
 
     kind: str
@@ -41,7 +41,7 @@ _UNORDERED = {"Mounts": "Target", "Ulimits": "Name"}
 
 
 def without(fields: Iterable[Field], kind: str, inspected: Mapping[str, Any]) -> dict[str, Any]:
-    """What `docker KIND inspect` said of an object, without what is empty and those of `fields` that are its kind's."""
+    """Remove empty values and the applicable `fields` from the output of `docker KIND inspect`."""
     found = dict(inspected)
     for field in fields:
         if field.kind in ("", kind):
@@ -59,7 +59,7 @@ def _without(found: Mapping[str, Any], path: str) -> dict[str, Any]:
 
 
 def said_once(value: Any, name: str = "") -> Any:
-    """The same without what is empty: managers say null, [] or {} for it, or nothing, as they last read or wrote it."""
+    """Remove empty values, which managers report variously as null, [], {} or not at all."""
     if isinstance(value, Mapping):
         cleaned = {key: said_once(each, key) for key, each in value.items()}
         return {key: each for key, each in cleaned.items() if name == _TELLING or each not in (None, [], {})}

@@ -11,7 +11,7 @@ from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Done
 from swarmdrill.drill.course import Course
 from swarmdrill.drill.recovery import observer_of, recover
-from swarmdrill.drill.stage.cast import through
+from swarmdrill.drill.stage.cast import working_manager
 from swarmdrill.drill.watch.pulse import OWN
 from swarmdrill.judge.attribution import BY_WAITING
 from swarmdrill.judge.checks import WORKLOAD_CHECKS, Check
@@ -40,7 +40,7 @@ class Regression:
 
 def read_state(course: Course) -> ClusterState:
     """Return the user's objects without version-specific fields. Raises ConditionNotMet."""
-    return users_state(through(course.cast.cluster)).without(course.aside)
+    return users_state(working_manager(course.cast.cluster)).without(course.aside)
 
 
 def changes(
@@ -67,14 +67,14 @@ def workload_failures(
 
 def lost_volumes(course: Course, before: Collection[str]) -> list[Regression]:
     """Report the cluster volumes of `before` that are missing. Raises ConditionNotMet."""
-    lost = {*before} - {*cluster_volumes(through(course.cast.cluster))}
+    lost = {*before} - {*cluster_volumes(working_manager(course.cast.cluster))}
     return [Regression(said("{object} is lost", object=f"volume/{name}")) for name in sorted(lost)]
 
 
 def placements(course: Course) -> Mapping[str, Placement]:
     """Return the task count per node for each user service; empty if it cannot be read."""
     with trace.step("read the task placement"):
-        found = what_runs(course.cast.cluster, through(course.cast.cluster))
+        found = what_runs(course.cast.cluster, working_manager(course.cast.cluster))
     if not isinstance(found, Done):
         return {}
     services = sorted({each.service for each in found.value.containers if not each.service.startswith(OWN)})

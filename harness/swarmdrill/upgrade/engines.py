@@ -11,7 +11,7 @@ from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.drill.backups import kept
 from swarmdrill.drill.course import Course
-from swarmdrill.drill.stage import furnishing
+from swarmdrill.drill.stage import provisioning
 from swarmdrill.faults.engines import DAEMON_FILE
 from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines import registry
@@ -213,14 +213,14 @@ class EngineInstaller:
             self.provide(name)
         except UsageProblem as problem:  # only the upgrade direction was validated, so this is a lab limit
             raise LabBroken(problem.message) from None
-        copies = kept.carry_off(machines, KEPT, self.cluster.lab.directory / "beside", {})
+        copies = kept.download(machines, KEPT, self.cluster.lab.directory / "beside", {})
         self.has |= {each.name: name for each in machines}
         try:
             upgrade.change_engine(self.cluster, machines, name)
         finally:
-            self.cluster.on_each(lambda each: kept.lay(each, copies[each.name], KEPT), machines)
+            self.cluster.on_each(lambda each: kept.upload(each, copies[each.name], KEPT), machines)
             # Its images are below /var/lib/docker, and its engine may not run.
-            furnishing.furnish(course.order.drill, course.cast, machines, images=False, stacks=course.order.stacks)
+            provisioning.provision(course.order.drill, course.cast, machines, images=False, stacks=course.order.stacks)
         if self.daemon_json:
             self.configure(machines)
             self.cluster.stop_docker(machines)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from swarmdrill.base.messages import said
 from swarmdrill.base.waiting import Done
-from swarmdrill.drill.stage.cast import members, through
+from swarmdrill.drill.stage.cast import members, working_manager
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload import network
@@ -26,7 +26,10 @@ class Membership:
     @classmethod
     def now(cls, cluster: Cluster) -> "Membership":
         """Read the current membership. Raises ConditionNotMet if no manager answers."""
-        names, ingress = {each.id: each.hostname for each in members(cluster)}, network.network_id(through(cluster))
+        names, ingress = (
+            {each.id: each.hostname for each in members(cluster)},
+            network.network_id(working_manager(cluster)),
+        )
         joined = [each for each in cluster.machines if isinstance(network.has_joined(each, ingress), Done)]
         return cls(cluster, names, ingress, joined)
 

@@ -11,9 +11,9 @@ from swarmdrill.base.messages import Message, first_line_of, said
 from swarmdrill.drill.backup import back_up
 from swarmdrill.drill.course import Course
 from swarmdrill.drill.request.drill_file import Disaster
-from swarmdrill.drill.restore import Before, known, restore
+from swarmdrill.drill.restore import RestorePoint, record_restore_point, restore
 from swarmdrill.drill.stage.cast import Cast, leader_of
-from swarmdrill.drill.stage.disasters import Scene, strike
+from swarmdrill.drill.stage.disasters import Scene, cause_disaster
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.observe.state import ClusterState
 from swarmdrill.upgrade.attribution import LabGuard, procedure_failures, require_procedure_at_fault
@@ -24,7 +24,7 @@ from swarmdrill.upgrade.outcome import RollbackMethod, RollbackResult
 Problems = Sequence[Regression]
 
 
-def take_backup(course: Course) -> Before:
+def take_backup(course: Course) -> RestorePoint:
     """Run the user's backup and return the state that a restore must recover.
 
     Raises ConditionNotMet if there is no leader afterwards, and LabBroken if Docker itself failed.
@@ -37,7 +37,7 @@ def take_backup(course: Course) -> Before:
         raise LabBroken(
             said("{problems:;}", problems=[*course.doubts, *(each.text for each in procedure_failures(course))])
         )
-    return known(course)
+    return record_restore_point(course)
 
 
 @dataclass
@@ -58,7 +58,7 @@ class RollbackTester:
     def _course(self) -> Course:
         return self.administrator.course
 
-    def from_here(self, after: int, before: Before) -> bool:
+    def from_here(self, after: int, before: RestorePoint) -> bool:
         """Downgrade from step `after`, then restore the backup. Return whether the swarm matches `before`."""
         self._read = None
         self._try(RollbackMethod.ENGINES, after, lambda: self._engines(before.state))
@@ -110,7 +110,7 @@ class RollbackTester:
         self._read = all(each.waited for each in found)
         return found
 
-    def _restored(self, before: Before) -> Problems:
+    def _restored(self, before: RestorePoint) -> Problems:
         course = self._course
         cluster = course.cast.cluster
         if others := [name for name, engine in self.administrator.has.items() if engine != self.first]:
@@ -124,7 +124,7 @@ class RollbackTester:
             course.cast = Cast.now(cluster, course.client, course.cast.any_follower)
             if not course.same_ids:  # otherwise a restore that does nothing would pass
                 scene = Scene(course.cast, tuple(course.order.stacks), before.state)
-                course.cast = strike(Disaster.STACK_REMOVED, scene)
+                course.cast = cause_disaster(Disaster.STACK_REMOVED, scene)
         earlier = len(course.steps.runs)
         judge = restore(course, before, state_goes_on=True)
         course.pulse.forget(

@@ -11,9 +11,9 @@ from swarmdrill.base.messages import UNSAID, Message, first_line_of, quoted, sai
 from swarmdrill.drill.course import Course, Order
 from swarmdrill.drill.docker_failures import engine_logs, in_logs, is_transient
 from swarmdrill.drill.health import require_healthy_lab
-from swarmdrill.drill.origin import begin
-from swarmdrill.drill.restore import Before
-from swarmdrill.drill.stage.cast import leader_of, leading
+from swarmdrill.drill.origin import deploy_stacks
+from swarmdrill.drill.restore import RestorePoint
+from swarmdrill.drill.stage.cast import leader_of, wait_for_leader
 from swarmdrill.judge.reasons import Cause
 from swarmdrill.judge.recording import Checkpoint
 from swarmdrill.judge.services import SETTLE_SECONDS
@@ -120,7 +120,7 @@ class UpgradeRun:
         finally:
             course.pulse.end()
 
-    def _prepare(self, installer: EngineInstaller) -> Before:
+    def _prepare(self, installer: EngineInstaller) -> RestorePoint:
         """Configure the engines, deploy the stacks, run the preflight checks and take a backup."""
         course, cluster = installer.course, installer.cluster
         for name in self.request.versions:
@@ -134,9 +134,9 @@ class UpgradeRun:
                 installer.restart(cluster.machines)
                 cluster.wait_ready()
             mixed.start_spare(course.client)
-            begin(course)
+            deploy_stacks(course)
             if course.drill.lab.autolock:
-                installer.key = autolock.key(leading(cluster))
+                installer.key = autolock.key(wait_for_leader(cluster))
             facts = read_lab(cluster)
             self.checks, self._volumes = (*self.checks, *checks(facts, *self.request.versions[1:])), facts.volumes
             before = take_backup(course)
@@ -148,7 +148,7 @@ class UpgradeRun:
             raise UsageProblem(said("the pre-upgrade backup failed: {why:;}", why=problems))
         return before
 
-    def _forward(self, installer: EngineInstaller, before: Before) -> None:
+    def _forward(self, installer: EngineInstaller, before: RestorePoint) -> None:
         """Run the steps until a node fails to recover, then compare with the baseline."""
         course = installer.course
         try:
@@ -195,7 +195,7 @@ class UpgradeRun:
         cluster, by_role = installer.cluster, dict[str, Machine]()
         for move, number in self.roster.targets(self.request.moves):
             if len(set(installer.has.values())) == 1:
-                leader = leading(cluster)
+                leader = wait_for_leader(cluster)
                 others = (each for each in cluster.machines if each != leader)
                 by_role = dict(zip(self.roster.roles, (leader, *others), strict=True))
             machines = [by_role[each] for each in move.who]

@@ -1,1 +1,1 @@
-"""Restore a user's own backup somewhere safe, and say what came back."""
+"""Restores the user's backup in an isolated lab and reports what it contains."""

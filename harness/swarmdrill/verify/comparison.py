@@ -1,4 +1,4 @@
-"""What came back, against what was in the backup: by ids, and as every restored manager lists it."""
+"""Compares each restored manager's objects with those in the backup, by id."""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -44,16 +44,16 @@ LISTS: Mapping[ObjectKind, Listed] = {
 
 @dataclass(frozen=True)
 class ManagerListing:
-    """What one manager says: which node it is, and the objects of its swarm, by kind and id."""
+    """A manager's node id and its objects, by kind and id."""
 
     node_id: str
     objects: Mapping[ObjectKind, Mapping[str, Row]]
 
 
 def listings(cluster: Cluster) -> tuple[dict[str, ManagerListing], dict[str, Message]]:
-    """What the managers list, and why others list nothing within 120 s (scaled); both by machine name.
+    """Return each manager's listing, and the error of each that gives none within 120 s (scaled), by machine.
 
-    Raises LabBroken where an engine was killed, or runs and does not answer: neither says anything of the backup.
+    Raises LabBroken if an engine was killed or hangs, which says nothing about the backup.
     """
     found, failed = dict[str, ManagerListing](), dict[str, EngineError]()
 
@@ -96,8 +96,10 @@ def _listing(machine: Machine) -> ManagerListing:
     return ManagerListing(part["NodeID"], objects)
 
 
-def compared(objects: Sequence[StoredObject], seen: Mapping[str, ManagerListing]) -> Iterator[tuple[Restored, Message]]:
-    """What became of each object, and what is wrong with it or UNSAID; `seen` is by the names of the managers."""
+def compare_objects(
+    objects: Sequence[StoredObject], seen: Mapping[str, ManagerListing]
+) -> Iterator[tuple[Restored, Message]]:
+    """Compare each object, and give its problem or UNSAID. `seen` is keyed by manager."""
     for each in objects:
         if each.kind not in (*LISTS, ObjectKind.CLUSTER) or each.is_of_engines:
             continue

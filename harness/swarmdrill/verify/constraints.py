@@ -14,7 +14,7 @@ _NODE_LABEL, _ENGINE_LABEL = "node.labels.", "engine.labels."
 
 @dataclass(frozen=True)
 class EngineTraits:
-    """What a node's engine tells the swarm of itself."""
+    """The platform and labels that a node's engine reports."""
 
     os: str
     architecture: str

@@ -1,4 +1,4 @@
-"""The images of a backup's services: those that were given, a stand-in for the others, and their digests."""
+"""Provides the images of a backup's services: the supplied ones, and a stand-in for the rest."""
 
 import shlex
 from collections.abc import Collection, Sequence
@@ -19,13 +19,13 @@ _AT_ONCE = ("--update-parallelism=0", "--update-failure-action=continue")
 
 
 @dataclass(frozen=True)
-class ImagesHere:
-    """What the machines have of the images that services name.
+class LabImages:
+    """Which of the services' images the machines have.
 
     Args:
-        exact: references, with their digests, that the machines have as they stand.
-        stand_ins: names under which another image lies.
-        absent: names under which nothing lies, since no image can be tagged so: an id, for example.
+        exact: references that match, including their digests.
+        stand_ins: names that are tags of the stand-in.
+        absent: names that cannot be a tag, such as image ids.
     """
 
     exact: Collection[str] = ()
@@ -38,7 +38,7 @@ def image_name(service: StoredObject) -> str:
     return str(service.details["image"]).partition("@")[0]
 
 
-def give_images(cluster: Cluster, services: Sequence[StoredObject], archives: Sequence[Path]) -> ImagesHere:
+def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Sequence[Path]) -> LabImages:
     """Load the archives, and tag a stand-in for each image that is missing. Raises UsageProblem for a bad archive."""
     why = said("load a service image")
     references = sorted({str(each.details["image"]) for each in services} - {""})
@@ -63,17 +63,17 @@ def give_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
 
     with trace.phase("load the services' images on the nodes"):
         cluster.on_each(give, cluster.managers)
-    return ImagesHere(exact, stand_ins, absent)
+    return LabImages(exact, stand_ins, absent)
 
 
 def _is_id(name: str) -> bool:
     return name.startswith("sha256:") or (len(name) == _ID_DIGITS and not name.strip("0123456789abcdef"))
 
 
-def unpin(manager: Machine, service: StoredObject, images: ImagesHere) -> Message:
-    """Take the digest from a service, unless an image here has it. Returns what a reader should know, or UNSAID.
+def unpin(manager: Machine, service: StoredObject, images: LabImages) -> Message:
+    """Remove the digest from a service's image, unless a local image has it. Returns a note, or UNSAID.
 
-    An engine finds an image by its digest only where it has that digest: `docker load` brings none to most engines.
+    On most engines `docker load` does not restore repository digests, so a pinned image would not be found.
     """
     name = image_name(service)
     if service.details["image"] == name or service.details["image"] in images.exact:

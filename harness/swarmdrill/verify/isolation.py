@@ -1,7 +1,6 @@
-"""Machines that have a backup's names and addresses, and no way out: nothing that they send leaves the lab.
+"""Gives machines the backup's host names and addresses, and blocks all traffic out of the lab.
 
-The addresses exist inside the machines alone; the host's routes and networks stay as they are. Whatever is not for
-another machine of the lab goes to a bridge to which nothing is connected, and is written down there.
+The addresses exist only inside the machines. Outbound packets are routed to an unconnected bridge and logged.
 """
 
 import json
@@ -24,17 +23,14 @@ NOWHERE = "nowhere"
 
 @dataclass(frozen=True)
 class Traffic:
-    """Addresses outside of the lab: those that were tried, and those that packets went to, by machine."""
+    """External addresses, by machine: those that were attempted, and those that packets reached."""
 
     tried: Mapping[str, Sequence[str]]
     passed: Mapping[str, Sequence[str]]
 
 
 def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> None:
-    """Give each machine its member's name and address, and take every way out from it.
-
-    Raises CommandFailed where a machine does not take them.
-    """
+    """Give each machine its member's host name and address, and block outbound traffic. Raises CommandFailed."""
     lab = [machine.address for machine in cluster.machines]
     addresses = [member.address for member in members.values()]
 
@@ -80,7 +76,7 @@ def _isolate_from_outside(cluster: Cluster) -> None:
 
 
 def traffic(cluster: Cluster) -> Traffic:
-    """What the machines sent since they were isolated. Raises LabBroken where nobody has watched one."""
+    """Return the outbound traffic since isolation. Raises LabBroken if a machine was not monitored."""
 
     def seen(machine: Machine) -> list[str]:
         lines = written(machine, "watch-packets")

@@ -1,6 +1,6 @@
-"""What a service needs and the lab's machines lack. It is known before any task is tried, so nobody waits for one.
+"""Predicts which services cannot start in the lab, so that `verify` does not wait for them.
 
-Source: SwarmKit manager/scheduler/filter.go, which has a filter for each but bind paths.
+Source: SwarmKit manager/scheduler/filter.go, which has a filter for each requirement except bind paths.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -19,13 +19,13 @@ _NANO = 10**9
 
 @dataclass(frozen=True)
 class ServiceNeeds:
-    """What the tasks of a service need of a node. Nothing in it is secret.
+    """A service's requirements of a node. They contain no secrets.
 
     Args:
-        platforms: one of them is needed, as `linux/amd64`; a part that is empty fits all.
-        networks: their ids.
-        generic_resources: their kinds, such as `gpu`: a service gets devices in this way alone.
-        cpus, memory: what is reserved, in billionths of a processor and in bytes.
+        platforms: the alternatives, such as `linux/amd64`. An empty part matches anything.
+        networks: network ids.
+        generic_resources: their kinds, such as `gpu`. This is a service's only way to get devices.
+        cpus, memory: reservations, in nano-CPUs and bytes.
     """
 
     constraints: Sequence[str] = ()
@@ -40,7 +40,7 @@ class ServiceNeeds:
 
 
 def needs_of(service: Document) -> ServiceNeeds:
-    """The needs of a service as the engine's API has it."""
+    """Read the requirements from a service's API document."""
     task = service["Spec"]["TaskTemplate"]
     placement, reserved = task.get("Placement") or {}, (task.get("Resources") or {}).get("Reservations") or {}
     mounts = (task.get("ContainerSpec") or {}).get("Mounts") or ()
@@ -60,12 +60,12 @@ def needs_of(service: Document) -> ServiceNeeds:
 
 @dataclass(frozen=True)
 class Equipment:
-    """What the lab's machines have. They are made from one image, so one speaks for all.
+    """The resources of a lab machine. All machines have the same.
 
     Args:
-        plugins: their names by kind, as `docker info` has them: Volume, Network, Log.
-        paths: those of the services' bind paths that exist.
-        cpus, memory: processors, and bytes.
+        plugins: their names by kind, as in `docker info`: Volume, Network, Log.
+        paths: the bind paths that exist.
+        cpus, memory: the number of CPUs, and bytes.
     """
 
     engine: EngineTraits
@@ -77,11 +77,11 @@ class Equipment:
 
 @dataclass(frozen=True)
 class BackedUpNodes:
-    """The nodes of a backup.
+    """The nodes in a backup.
 
     Args:
-        restored: the ids of those that are machines here.
-        engines: those of the others, by id. A restored node has told the swarm of the lab's engine instead of its own.
+        restored: the ids of those that run in the lab.
+        engines: the others' engines, by id. A restored node reports the lab's engine, not its original one.
     """
 
     nodes: Sequence[StoredObject]
@@ -90,7 +90,7 @@ class BackedUpNodes:
 
 
 def lacking(needs: ServiceNeeds, here: Equipment, nodes: BackedUpNodes, drivers: Mapping[str, str]) -> list[Lack]:
-    """All that keeps every task of a service from starting here; `drivers` are those of the networks, by id."""
+    """List why no task of a service can start in the lab. `drivers` has the network drivers by network id."""
     found = (*_of_placement(needs, here, nodes), *_of_plugins(needs, here, drivers), *_of_machine(needs, here))
     return [Lack(kind, what) for kind, what in dict.fromkeys(found)]
 

@@ -1,4 +1,4 @@
-"""A state directory of a backup as one archive in memory: no copy of it is written on this host."""
+"""Repacks a backup's state directory in memory, so that no copy is written on this host."""
 
 import tarfile
 from collections.abc import Callable, Iterator, Mapping
@@ -13,7 +13,7 @@ from swarmdrill.backup.inspector.state_files import StateFiles
 
 
 def repacked(files: StateFiles) -> bytes:
-    """A state directory as it is in the backup, packed anew: what is no part of one stays behind."""
+    """Return an archive of the state directory, without any other files in the backup."""
     source, root = files.place
     packed, linked = BytesIO(), dict[str, str]()
     with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as target:
@@ -34,7 +34,7 @@ def repacked(files: StateFiles) -> bytes:
 
 
 def _add_linked(target: tarfile.TarFile, source: Archive, linked: Mapping[str, str]) -> None:
-    """Add what hard links stand for, as `rsync --link-dest` makes them."""
+    """Add the targets of hard links, such as those made by `rsync --link-dest`."""
     for member in archives.members(source):
         for path in (path for path, link in linked.items() if link == member.path and member.is_file):
             about = tarfile.TarInfo(path)
@@ -48,7 +48,7 @@ def _opened(path: Path) -> BinaryIO:
 
 
 def _parts(source: Archive, root: str) -> Iterator[tuple[str, float, Callable[[], BinaryIO], int, str]]:
-    """The files of a state directory, by their paths in it; of a hard link also what it leads to."""
+    """List a state directory's files by relative path, with the target of each hard link."""
     if isinstance(source, Path) and source.is_dir():
         top = source / root
         for path in sorted(top.rglob("*")):

@@ -1,4 +1,4 @@
-"""What a backup says before anything boots: whose it is, which machines it needs, and what would be missing."""
+"""Plans a restore from the backup files alone: whose they are, and which machines they need."""
 
 import ipaddress
 from collections.abc import Mapping, Sequence
@@ -19,7 +19,7 @@ MANAGEMENT_PORT = 2377
 
 
 class Unrestorable(UsageProblem):
-    """What is wrong is the backups, and not what was asked for."""
+    """The backups are at fault, not the command line."""
 
 
 @dataclass(frozen=True)
@@ -42,11 +42,11 @@ class RestorePlan:
     """Which backups are restored, and how.
 
     Args:
-        members: those whose backups are put on machines.
-        forced: whether a new cluster is forced from the only one, since they are too few to elect a leader.
-        others: addresses of managers that nobody has a backup of.
-        engine: the newest version of Docker among the managers whose backups these are; empty where none is known.
-        together: what all backups come to, also those that are not restored.
+        members: the managers to restore.
+        forced: whether one is forced into a new cluster, because too few are backed up for a quorum.
+        others: the addresses of managers without a backup.
+        engine: the newest Docker version among the backed-up managers; empty if unknown.
+        together: the joint assessment of all backups, including those that are not restored.
     """
 
     members: tuple[BackedUpManager, ...]
@@ -58,7 +58,7 @@ class RestorePlan:
 
     @property
     def objects(self) -> tuple[StoredObject, ...]:
-        """What the newest backup holds, tasks left out: they come and go."""
+        """The objects in the newest backup, without tasks."""
         newest = max(
             (each.inspection.state for each in self.members if each.inspection.state),
             key=lambda state: state.index,
@@ -73,16 +73,15 @@ class RestorePlan:
         return frozenset(task.id for state in states for task in state.of_kind(ObjectKind.TASK))
 
 
-def looked_into(files: Sequence[StateFiles], now: datetime, keys: Sequence[bytes]) -> tuple[Inspection, ...]:
-    """What is known of each backup."""
+def inspect_backups(files: Sequence[StateFiles], now: datetime, keys: Sequence[bytes]) -> tuple[Inspection, ...]:
+    """Inspect each backup."""
     return tuple(inspect(each, now, unlock_keys=keys) for each in files)
 
 
 def plan(files: Sequence[StateFiles], found: Sequence[Inspection], keys: Sequence[bytes]) -> RestorePlan:
-    """How these backups can be restored; `keys` are the unlock keys with which they were looked into.
+    """Plan the restore. `keys` are the unlock keys that the backups were inspected with.
 
-    Raises:
-        UsageProblem: they cannot: of a worker, of two swarms, twice of one manager, or none of them is good.
+    Raises UsageProblem for a worker's backup, two swarms, a duplicate manager, or no usable backup.
     """
     pairs = [(each, look) for each, look in zip(files, found, strict=True) if look.is_good]
     all_ = together(list(zip(files, found, strict=True)), keys)
@@ -105,7 +104,7 @@ def plan(files: Sequence[StateFiles], found: Sequence[Inspection], keys: Sequenc
 
 
 def _require(found: Sequence[Inspection], all_: BackupSet | None, any_good: bool) -> None:
-    """Raise UsageProblem where these backups come to no swarm."""
+    """Raise UsageProblem if these backups cannot form a swarm."""
     if all_ and not all_.of_one_swarm:
         raise UsageProblem(said("these are backups of different swarms: verify each swarm separately"))
     if all_ and all_.twice:
@@ -134,15 +133,15 @@ def _newness(member: BackedUpManager) -> tuple[int, int]:
 
 
 def _host_name(look: Inspection) -> str:
-    """The machine's name where the backup can be opened, else one made of its node's id."""
+    """Return the manager's host name, or one derived from its node id if the state cannot be opened."""
     name = look.node
     return name if look.state and name else f"node-{name[:8]}"
 
 
 def _host(look: Inspection) -> str:
-    """Where the swarm looks for the manager; what its own settings say where its state cannot be opened.
+    """Return the manager's advertised address, from its settings if the state cannot be opened.
 
-    Raises UsageProblem where that is no IPv4 address: the machines have no others.
+    Raises UsageProblem unless it is IPv4, the only kind that labs have.
     """
     members = look.state.members if look.state else ()
     own = [each.address for each in members if look.identity and each.node_id == look.identity.node_id]
@@ -168,14 +167,14 @@ def engine_of(look: Inspection) -> str:
 
 
 def is_older(engine: str, other: str) -> bool:
-    """Whether an engine is of an older release than another; not where either has no version number."""
+    """Whether one engine is an older release than another. False if either version is unknown."""
     return () < as_numbers(engine)[:2] < as_numbers(other)[:2]
 
 
 def nearest(version: str, default: str) -> str:
-    """The engine that is nearest to a version: the next newer one that can be had here, else the last.
+    """Return the next available engine at or above a version, else the newest; `default` if it is unknown.
 
-    `default` for no version. The user's own engines (`engines.toml`) are among them.
+    This includes the engines in `engines.toml`.
     """
     if not as_numbers(version):
         return default
@@ -184,8 +183,8 @@ def nearest(version: str, default: str) -> str:
     return newer[0] if newer else known[-1]
 
 
-def crowded(subnet: str, addresses: Sequence[str]) -> bool:
-    """Whether one of the backup's addresses lies in a network that a lab could have: it would be there twice."""
+def overlaps_lab_networks(subnet: str, addresses: Sequence[str]) -> bool:
+    """Whether an address in the backup could collide with a lab network."""
     network = ipaddress.ip_network(subnet)
     return any(ipaddress.ip_address(each) in network for each in addresses if _is_address(each))
 

@@ -1,4 +1,4 @@
-"""What a verification found, as JSON has it and as people read it."""
+"""The result of `verify`, as JSON and as text."""
 
 from collections.abc import Iterator, Sequence
 from datetime import datetime
@@ -18,7 +18,7 @@ _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 
 
 class BackupVerdict(StrEnum):
-    """What is known of the backups. `unknown` says nothing of them: the lab broke, or the run did not end."""
+    """The verdict on the backups. `unknown` means that the lab broke or the run did not finish."""
 
     GOOD = "good"
     FAILED = "failed"
@@ -26,18 +26,18 @@ class BackupVerdict(StrEnum):
 
     @property
     def status(self) -> ExitStatus:
-        """The exit status that says the same."""
+        """The exit code for this verdict."""
         return {"good": ExitStatus.GOOD, "failed": ExitStatus.FAILED, "unknown": ExitStatus.LAB_BROKE}[self.value]
 
 
 @dataclass(frozen=True, config=_CLOSED)
 class LookedAt:
-    """A backup of one manager, by its files alone.
+    """One manager's backup, as inspected offline.
 
     Args:
-        objects: how many it holds, None where its state cannot be opened.
-        cluster: the id of its swarm; empty, like the dates, where its certificate cannot be read.
-        engine: the version of Docker that its manager ran, empty where that is not known.
+        objects: how many it holds; None if its state cannot be opened.
+        cluster: its swarm's id; empty, like the dates, if its certificate is unreadable.
+        engine: its manager's Docker version; empty if unknown.
     """
 
     backup: Text
@@ -53,7 +53,7 @@ class LookedAt:
     certificate_until: datetime | None
 
     def describe(self) -> Iterator[str]:
-        """Lines for people."""
+        """Describe it as lines of text."""
         node = said("{node_id} at {address}", node_id=self.node, address=self.address) if self.address else self.node
         day = f"{self.written:%Y-%m-%d %H:%M}"
         copy = said("hot copy from {day}", day=day) if self.hot else said("cold copy from {day}", day=day)
@@ -75,7 +75,7 @@ class LookedAt:
 
 
 class LackKind(StrEnum):
-    """Why a service that came back does not run here as it did; docs/certify.md says what each means."""
+    """Why a restored service does not run in the lab as it did originally."""
 
     IMAGE = "image"
     STAND_IN = "stand-in"
@@ -94,14 +94,14 @@ class LackKind(StrEnum):
 
 @dataclass(frozen=True, config=_CLOSED)
 class Lack:
-    """Something that a service lacks here. It fails no backup."""
+    """Something that a service needs and the lab lacks. It does not fail the backup."""
 
     kind: LackKind
     what: Text
 
 
 class RestoredAs(StrEnum):
-    """How an object of the backup came back."""
+    """The state of an object after the restore."""
 
     SAME = "same"
     CHANGED = "changed"
@@ -110,12 +110,12 @@ class RestoredAs(StrEnum):
 
 @dataclass(frozen=True, config=_CLOSED)
 class Restored:
-    """What came back of one object.
+    """The result for one object.
 
     Args:
-        problem: how it differs from the backup, empty where it does not.
-        runs: whether a service runs a task here. None where none is expected: a job, no replicas, another kind.
-        lacks: what a service lacks here.
+        problem: how it differs from the backup; empty if it does not.
+        runs: whether a service has a running task. None for jobs, services without replicas and other objects.
+        lacks: what a service needs and the lab lacks.
     """
 
     kind: str
@@ -129,17 +129,17 @@ class Restored:
 
 @dataclass(frozen=True, config=_CLOSED)
 class Verification:
-    """All that was found.
+    """The result of `verify`.
 
     Args:
-        verdict: good where the backup brings a swarm back that has everything in it.
-        offline: whether nothing was booted: then only the files were looked at.
-        engine: the version of Docker that it is restored with, empty where none is.
-        problems: what stands in the way, or was not back.
-        notes: what a reader should know that fails no backup.
-        objects: what came back, by kind and name.
-        tried: addresses outside of the lab that its machines tried to reach; nothing got there.
-        passed: how many of them packets went to all the same: none, or the lab is broken.
+        verdict: good if the backup restores a swarm with all its objects.
+        offline: whether only the files were checked.
+        engine: the Docker version used for the restore; empty if there was none.
+        problems: what prevents a restore, or was not restored.
+        notes: remarks that do not affect the verdict.
+        objects: the restored objects, by kind and name.
+        tried: external addresses that the machines tried to reach.
+        passed: how many of those were reached. Any means that the lab is broken.
     """
 
     verdict: BackupVerdict
@@ -160,7 +160,7 @@ class Verification:
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support a decorated property
     @property
     def good(self) -> bool:
-        """Whether that is the verdict."""
+        """Whether the verdict is good."""
         return self.verdict is BackupVerdict.GOOD
 
 
@@ -168,7 +168,7 @@ STORED: TypeAdapter[Verification] = TypeAdapter(Verification)
 
 
 def lines(found: Verification) -> Iterator[str]:
-    """For a terminal."""
+    """Format the result for a terminal."""
     yield from (f"  {localized(line)}" for each in found.backups for line in each.describe())
     if found.engine:
         yield (

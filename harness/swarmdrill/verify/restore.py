@@ -1,4 +1,4 @@
-"""Put backups on machines that have nothing else, start them, and compare what is there with what was in them."""
+"""Restores backups on empty machines, and compares the resulting swarm with their contents."""
 
 import shlex
 import time
@@ -13,7 +13,7 @@ from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, in_turn, said
 from swarmdrill.drill.health import drill_health
-from swarmdrill.drill.stage.cast import through
+from swarmdrill.drill.stage.cast import working_manager
 from swarmdrill.judge.attribution import attribute
 from swarmdrill.judge.checks import SWARM_CHECKS, check_usable
 from swarmdrill.judge.observation import Baseline, Observation
@@ -24,26 +24,26 @@ from swarmdrill.observe.observer import Observer
 from swarmdrill.observe.recovery.wait import wait_for_recovery
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
-from swarmdrill.verify.comparison import ISOLATED, compared, listings
-from swarmdrill.verify.images import ImagesHere, give_images, image_name, unpin
+from swarmdrill.verify.comparison import ISOLATED, compare_objects, listings
+from swarmdrill.verify.images import LabImages, image_name, load_images, unpin
 from swarmdrill.verify.isolation import Traffic, isolate, traffic
 from swarmdrill.verify.packing import repacked
 from swarmdrill.verify.plan import RestorePlan
 from swarmdrill.verify.report import Lack, LackKind, Restored, RestoredAs
-from swarmdrill.verify.running import TriedServices, foreseen
+from swarmdrill.verify.running import TriedServices, find_blockers
 
 # The name of the pytest plugin that holds the request. The request is never written anywhere.
-ASKED = "swarmdrill-backup"
+PLUGIN_NAME = "swarmdrill-backup"
 COPY_SECONDS = 300
 # A segment of the log is made with 64 MB, of which nearly all is nothing.
 _SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directory="
 
 
 @dataclass
-class Asked:
-    """A backup that is to be restored, with its images, and unlock keys by address; `found` is there at the end.
+class VerifyJob:
+    """A `verify` request with its images and its unlock keys by address. `found` receives the result.
 
-    `unsettled` are the ids of the objects that were being changed when it was made (`plan.unsettled`).
+    `unsettled` has the ids of objects with uncommitted changes at backup time.
     """
 
     plan: RestorePlan
@@ -55,9 +55,9 @@ class Asked:
 
 
 class RestoredBackup:
-    """A backup that is restored on a lab's machines; `problems` and `notes` are what a reader should know."""
+    """The restore of a backup in a lab, and its findings."""
 
-    def __init__(self, asked: Asked, cluster: Cluster) -> None:
+    def __init__(self, asked: VerifyJob, cluster: Cluster) -> None:
         self._plan, self._cluster, self._images, self._keys = asked.plan, cluster, asked.images, asked.unlock_keys
         self._members = dict(zip(cluster.managers, asked.plan.members, strict=True))
         self._unsettled = asked.unsettled
@@ -70,10 +70,10 @@ class RestoredBackup:
         self.recording = ""
 
     def run(self) -> None:
-        """Restore, and look at what is there. Raises LabBroken where the lab cannot."""
+        """Restore the backup and check the swarm. Raises LabBroken if the lab fails."""
         cluster, managers = self._cluster, self._cluster.managers
         services = [each for each in self._plan.objects if each.kind is ObjectKind.SERVICE]
-        images = give_images(cluster, services, self._images)
+        images = load_images(cluster, services, self._images)
         if names := sorted(images.stand_ins):
             self.notes.append(
                 said(
@@ -103,13 +103,13 @@ class RestoredBackup:
         self.traffic = traffic(cluster)
 
     def _put(self, machine: Machine) -> None:
-        """Put the state directory in the place of the lab's own."""
+        """Replace the machine's state directory with the backup's."""
         packed = b64encode(repacked(self._members[machine].files)).decode()
         machine.shell.quietly(f"rm -rf {SWARM_DIR} /var/lib/docker/network; mkdir -m 700 {SWARM_DIR}")
         machine.shell.quietly(f"base64 --decode | {_SPARSE}{SWARM_DIR}", packed, timeout=COPY_SECONDS)
 
     def _unlock(self) -> None:
-        """All at the same time: one that is unlocked answers when there is a majority."""
+        """Unlock all managers at once, because the command returns only when there is a quorum."""
 
         def unlock(machine: Machine) -> Message:
             key = self._keys[self._members[machine].address]
@@ -154,7 +154,7 @@ class RestoredBackup:
         return bool(checkpoint.observation.leader)
 
     def compare(self) -> None:
-        """Compare what every manager lists with the backup. Raises LabBroken where the lab keeps one from answering."""
+        """Compare every manager's objects with the backup. Raises LabBroken if the lab keeps one from answering."""
         found, silent = listings(self._cluster)
         for machine, member in self._members.items():
             if machine.name in silent:
@@ -166,7 +166,7 @@ class RestoredBackup:
                     said("{node} has node ID {now} instead of {was}", node=member, now=now, was=member.node_id)
                 )
         seen = {member.name: found[machine.name] for machine, member in self._members.items() if machine.name in found}
-        for restored, problem in compared(self._plan.objects, seen) if seen else ():
+        for restored, problem in compare_objects(self._plan.objects, seen) if seen else ():
             self.objects.append(restored)
             if problem and restored.id in self._unsettled:
                 self.notes.append(said("{what}: that change was still being replicated at backup time", what=problem))
@@ -175,14 +175,14 @@ class RestoredBackup:
                 cause = Cause.OBJECTS_LOST if restored.state is RestoredAs.LOST else Cause.OBJECTS_CHANGED
                 self.advice[cause.value] = cause.advice
 
-    def _try(self, services: Sequence[StoredObject], images: ImagesHere) -> None:
-        """See which services run here. It changes those that pin a digest, so it comes after the comparison."""
-        cluster, manager = self._cluster, through(self._cluster)
+    def _try(self, services: Sequence[StoredObject], images: LabImages) -> None:
+        """Check which services start. This changes those that pin a digest, so it follows the comparison."""
+        cluster, manager = self._cluster, working_manager(self._cluster)
         lost = {each.id for each in self.objects if each.state is RestoredAs.LOST}  # their removal was on its way
         services = [each for each in services if each.id not in lost]
         wanted = {each.id: each for each in services if _has_tasks(each)}
         nodes = [member.node_id for member in self._plan.members]
-        blocked = foreseen(cluster, manager, self._plan.objects, nodes)
+        blocked = find_blockers(cluster, manager, self._plan.objects, nodes)
         tried = {
             id_: each for id_, each in wanted.items() if not blocked[id_] and image_name(each) not in images.absent
         }
@@ -201,13 +201,13 @@ class RestoredBackup:
         ]
 
 
-def _image_lacks(service: StoredObject, images: ImagesHere) -> list[Lack]:
+def _image_lacks(service: StoredObject, images: LabImages) -> list[Lack]:
     name = image_name(service)
     missing = service.details["image"] not in images.exact and name in (*images.stand_ins, *images.absent)
     return [Lack(LackKind.IMAGE, said("the image {name} is not available in the lab", name=name))] if missing else []
 
 
 def _has_tasks(service: StoredObject) -> bool:
-    """Whether it should have a task at any time: no job, and not scaled down."""
+    """Whether a service should always have a task: it is neither a job nor scaled to 0."""
     mode = service.details["mode"]
     return mode == "global" or (mode == "replicated" and service.details["replicas"] != 0)

@@ -1,4 +1,4 @@
-"""Which services that came back run here, and why the others do not. None of this is a fault of the backup."""
+"""Finds which restored services run in the lab, and why the others do not. This never fails a backup."""
 
 import json
 import shlex
@@ -44,10 +44,10 @@ _TASKS = replace(
 )
 
 
-def foreseen(
+def find_blockers(
     cluster: Cluster, manager: Machine, objects: Sequence[StoredObject], restored: Collection[str]
 ) -> dict[str, list[Lack]]:
-    """What keeps each service from starting here, by its id; `restored` are the ids of the nodes that are machines."""
+    """Return why each service cannot start, by id. `restored` has the ids of the nodes in the lab."""
     needs = {row["ID"]: ServiceNeeds(**json.loads(row["Needs"])) for row in _rows(cluster, manager, _NEEDS)}
     others = [row for row in _rows(cluster, manager, _TRAITS) if row["ID"] not in restored]
     nodes = BackedUpNodes(
@@ -86,13 +86,13 @@ def _equipment(machine: Machine, paths: Sequence[str]) -> Equipment:
 
 @dataclass
 class TriedServices:
-    """Services whose tasks are waited for, by id.
+    """The services whose tasks `verify` waits for, by id.
 
     Args:
-        names: of those services.
-        stand_ins: those whose image is a stand-in.
-        restored: the ids of the nodes that are machines here.
-        earlier: the ids of the backup's tasks. Their states and errors are those of the backup's time.
+        names: the services' names.
+        stand_ins: those that run a stand-in image.
+        restored: the ids of the nodes in the lab.
+        earlier: the ids of the backup's tasks, whose states and errors are stale.
     """
 
     names: Mapping[str, str]
@@ -104,9 +104,9 @@ class TriedServices:
     _contained: Collection[str] = field(default=(), init=False)
 
     def idle(self, cluster: Cluster, manager: Machine) -> dict[str, Lack]:
-        """Why services run no task, by id. Waits up to 60 s (scaled), and not for a task that can never start.
+        """Return why each idle service has no task, by id. Waits up to 60 s (scaled) for those that can start.
 
-        Raises ConditionNotMet where the manager never lists the tasks.
+        Raises ConditionNotMet if the manager never lists the tasks.
         """
         what = said("every service runs a task")
         try:
@@ -131,7 +131,7 @@ class TriedServices:
         )
 
     def _of(self, service: str) -> list[Row]:
-        """The tasks that were made since the restore for a machine here, or for none yet; the newest first."""
+        """Return the tasks created since the restore, on lab nodes or unassigned, newest first."""
         own = (task for task in self._tasks or () if task["ServiceID"] == service and task["ID"] not in self.earlier)
         here = (task for task in own if task["NodeID"] in ("", *self.restored))
         return sorted(here, key=lambda task: task["Made"], reverse=True)
@@ -141,7 +141,7 @@ class TriedServices:
         return any(task["CurrentState"] == task["DesiredState"] == "Running" for task in own)
 
     def _final(self, service: str) -> Lack | None:
-        """Why a task has failed, where the next one would fail alike."""
+        """Return a task's failure if a retry would fail the same way."""
         for task in self._of(service):
             error, complete = task["Error"], task["CurrentState"] == "Complete"
             if _NO_LOG in error:

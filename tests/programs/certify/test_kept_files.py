@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from swarmdrill.drill.backups.kept import Copy, listed
+from swarmdrill.drill.backups.kept import Copy, list_files
 
 
 @pytest.mark.parametrize(
@@ -28,7 +28,7 @@ def test_only_what_is_written_is_new(tmp_path: Path, second: str, is_new: bool) 
 
     machine: Any = SimpleNamespace(shell=SimpleNamespace(quietly=run))
     run("mkdir real; ln -s real kept; echo first > source; touch --date=2001-01-01 source; cp -a source kept/a")
-    earlier = listed(machine, ["kept", "not there"])
+    earlier = list_files(machine, ["kept", "not there"])
     assert [(each.path, each.size) for each in earlier] == [(f"{tmp_path.resolve()}/real/a", 6)], "as an archive has it"
     run(second)
-    assert bool(Copy("manager1", listed(machine, ["kept"]), None, earlier).new) is is_new
+    assert bool(Copy("manager1", list_files(machine, ["kept"]), None, earlier).new) is is_new

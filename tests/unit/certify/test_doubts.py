@@ -145,7 +145,7 @@ def test_a_drill_that_cannot_go_on_is_the_lab_s(
     monkeypatch.setattr(carry_out, "leader_of", lambda _: leader)
     drilled = course(OneMachine(), runs=runs)
     drilled.struck = struck
-    carry_out._blame(drilled, problem(said("it does not go on")))
+    carry_out._record_abort(drilled, problem(said("it does not go on")))
     assert (drilled.found, drilled.doubts) == ([], ["the drill could not continue: it does not go on"])
 
 
@@ -153,5 +153,5 @@ def test_a_drill_that_cannot_go_on_is_the_lab_s(
 def test_unless_a_step_has_left_it_so(monkeypatch: pytest.MonkeyPatch, cut_off: bool, cause: Cause) -> None:
     monkeypatch.setattr(carry_out, "leader_of", lambda _: "")
     drilled = course(OneMachine(is_away=cut_off), runs=ran("backup", cut_off=cut_off))
-    carry_out._blame(drilled, ConditionNotMet(said("it does not go on")))
+    carry_out._record_abort(drilled, ConditionNotMet(said("it does not go on")))
     assert ([each.cause for each in drilled.found], bool(drilled.doubts)) == ([cause], cut_off)

@@ -11,7 +11,7 @@ from swarmdrill.backup.backup import Backup
 from swarmdrill.base.errors import ConditionNotMet, HarnessError, LabBroken, MachineErrors, UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.drill.request.drill_file import Drill, read_drill
-from swarmdrill.drill.stage.procedure import drilled
+from swarmdrill.drill.stage.procedure import procedure_of
 from swarmdrill.drill.stage.steps import StepRunner
 from swarmdrill.machines.ssh import CommandTimeout
 from swarmdrill.swarm.shell import CommandFailed
@@ -43,7 +43,7 @@ def cast(former: Mapping[str, tuple[str, str]] | None = None, *names: str) -> An
 def with_deed() -> Callable[..., Any]:
     def made(deed: Callable[[], None] = lambda: None) -> Any:
         somebodys, runner = Nightly(deed), StepRunner({})
-        return drilled(DRILL, somebodys, runner), somebodys, runner
+        return procedure_of(DRILL, somebodys, runner), somebodys, runner
 
     return made
 

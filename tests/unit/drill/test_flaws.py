@@ -42,7 +42,7 @@ def copies(*files: KeptFile) -> Mapping[str, Copy]:
     ],
 )
 def test_engines_tell_how_it_was_made(watched: flaws.Watched, expected: Sequence[Cause]) -> None:
-    assert causes(flaws.of_engines(watched, MANAGERS, BEGAN, ENDED)) == expected
+    assert causes(flaws.check_engine_stops(watched, MANAGERS, BEGAN, ENDED)) == expected
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_engines_tell_how_it_was_made(watched: flaws.Watched, expected: Sequence
     ],
 )
 def test_who_still_runs_has_the_newer_state(watched: flaws.Watched, expected: Sequence[str]) -> None:
-    found = list(flaws.of_restarts(watched, MANAGERS, BEGAN))
+    found = list(flaws.check_restart_order(watched, MANAGERS, BEGAN))
     assert [each.text.args["others"] for each in found] == ([tuple(expected)] if expected else [])
 
 
@@ -80,7 +80,7 @@ def test_who_still_runs_has_the_newer_state(watched: flaws.Watched, expected: Se
     ],
 )
 def test_only_what_is_new_is_a_backup(files: list[KeptFile], state_expected: bool, expected: list[Cause]) -> None:
-    assert causes(flaws.of_copies(copies(*files), state_expected=state_expected)) == expected
+    assert causes(flaws.check_copies(copies(*files), state_expected=state_expected)) == expected
 
 
 def step(status: int | None, *, allowed: bool = False) -> StepRun:
@@ -95,15 +95,15 @@ def step(status: int | None, *, allowed: bool = False) -> StepRun:
 
 
 def test_steps_that_end_badly_are_named() -> None:
-    failed, late = flaws.of_steps([step(0), step(3), step(None)])
+    failed, late = flaws.check_steps([step(0), step(3), step(None)])
     assert (failed.cause, str(failed.text)) == (Cause.STEP_FAILED, "backup: `./backup.sh`: exit status 3: two")
     assert (late.cause, str(late.text)) == (Cause.STEP_TIMED_OUT, "backup: `./backup.sh`: timed out after 5 s")
-    (allowed,) = flaws.of_steps([step(3, allowed=True)])
+    (allowed,) = flaws.check_steps([step(3, allowed=True)])
     assert (failed.severity, allowed.severity) == (Severity.LOSS, Severity.WARNING)
 
 
 def test_a_step_that_was_cut_short_has_failed_and_says_by_what() -> None:
-    (found,) = flaws.of_steps([replace(step(1), result=LineEnd(1, said("the machine rebooted while it ran"), ""))])
+    (found,) = flaws.check_steps([replace(step(1), result=LineEnd(1, said("the machine rebooted while it ran"), ""))])
     assert (found.cause, found.text) == (Cause.STEP_FAILED, "backup: `./backup.sh`: the machine rebooted while it ran")
 
 
@@ -152,7 +152,7 @@ def position(last: int, commit: int) -> StartPosition:
 def test_copies_of_different_moments_leave_somebody_out(
     started_on: dict[str, StartPosition], ahead: Sequence[str]
 ) -> None:
-    found = list(flaws.of_starts(started_on))
+    found = list(flaws.check_log_positions(started_on))
     assert [(each.cause, each.machine) for each in found] == [(Cause.DIFFERENT_MOMENTS, name) for name in ahead]
 
 

@@ -16,7 +16,7 @@ from swarmdrill.drill.watch import pulse as pulse_module
 from swarmdrill.drill.watch.pulse import Pulse, Sample, outages
 from swarmdrill.drill.watch.serving import together
 from swarmdrill.machines.ssh import Completed
-from swarmdrill.verify.plan import crowded, expected, nearest
+from swarmdrill.verify.plan import expected, nearest, overlaps_lab_networks
 
 
 def samples(text: str) -> list[Sample]:
@@ -67,8 +67,8 @@ def test_the_engine_is_the_nearest_that_can_read_the_backup(version: str, expect
 
 def test_the_lab_lies_where_the_backup_has_no_address() -> None:
     addresses = ["203.0.113.5", "fe80::1", "10.213.200.1"]
-    assert crowded("10.213.200.0/24", addresses)
-    assert not crowded("10.213.201.0/24", addresses)
+    assert overlaps_lab_networks("10.213.200.0/24", addresses)
+    assert not overlaps_lab_networks("10.213.201.0/24", addresses)
 
 
 def test_what_is_expected_of_a_backup_has_a_form() -> None:

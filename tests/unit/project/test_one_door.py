@@ -23,7 +23,7 @@ SOURCES = tuple(
 EVERYWHERE = tuple(path for path in sorted(PACKAGE.rglob("*.py")) if path != DOOR and path not in SOURCES)
 ALLOWED = {
     # The machine outside of the swarm has no engine: its client asks a manager over ssh, as the user's own does.
-    "drill/stage/furnishing.py": ["docker stack deploy --resolve-image never --with-registry-auth --compose-file "],
+    "drill/stage/provisioning.py": ["docker stack deploy --resolve-image never --with-registry-auth --compose-file "],
     # A name of something that is examined.
     "setup/requirements.py": ["docker client pin"],
 }

@@ -16,8 +16,8 @@ from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill.backup.inspector.source import read_backup
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.verify import comparison
-from swarmdrill.verify.plan import BackedUpManager, looked_into, plan, unsettled
-from swarmdrill.verify.restore import Asked, RestoredBackup
+from swarmdrill.verify.plan import BackedUpManager, inspect_backups, plan, unsettled
+from swarmdrill.verify.restore import RestoredBackup, VerifyJob
 
 OBJECTS = (
     StoredObject(ObjectKind.CLUSTER, "c1", "default", 1),
@@ -46,7 +46,7 @@ def compared(change: Callable[[PretendedEngine], object], *unsettled: str) -> Re
         members.append(BackedUpManager(node.name, "", cast(Any, Path()), cast(Any, look)))
     change(engines["manager2"])
     plan = cast(Any, SimpleNamespace(members=members, objects=OBJECTS))
-    restored = RestoredBackup(Asked(plan, unsettled=unsettled), managers(engines))
+    restored = RestoredBackup(VerifyJob(plan, unsettled=unsettled), managers(engines))
     restored.compare()
     return restored
 
@@ -98,7 +98,7 @@ def test_what_a_log_changes_after_its_last_commit_is_unsettled(behind: int, ids:
     written.change(SERVICE, an_object("s1", "web", 3))
     written.change(SECRET, an_object("x1", "tls", 4))
     files = read_backup(written.put(tmp_path / "backup", committed=written.last - behind))
-    assert unsettled(plan(files, looked_into(files, datetime.now(UTC), ()), ()), ()) == ids
+    assert unsettled(plan(files, inspect_backups(files, datetime.now(UTC), ()), ()), ()) == ids
 
 
 def test_another_swarm_or_node_is_found() -> None:

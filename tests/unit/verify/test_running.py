@@ -11,7 +11,7 @@ from pretended.engine import PretendedEngine
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.verify.constraints import EngineTraits
-from swarmdrill.verify.images import ImagesHere, give_images, unpin
+from swarmdrill.verify.images import LabImages, load_images, unpin
 from swarmdrill.verify.needs import BackedUpNodes, Equipment, lacking, needs_of
 from swarmdrill.verify.running import RUNNING_SECONDS, TriedServices
 
@@ -169,45 +169,45 @@ def test_only_a_missing_image_gets_a_stand_in() -> None:
     engine, there = PretendedEngine("manager1"), ("exact@sha256:1", "named")
     engine.knows("image inspect", lambda line: "id" if line.split()[-1] in there else (1, "No such image"))
     services = [*map(service, ("exact@sha256:1", "named@sha256:2", "gone@sha256:3", "sha256:4"))]
-    found = give_images(managers({"manager1": engine}), services, [])
-    assert found == ImagesHere({"exact@sha256:1"}, {"gone"}, {"sha256:4"})
+    found = load_images(managers({"manager1": engine}), services, [])
+    assert found == LabImages({"exact@sha256:1"}, {"gone"}, {"sha256:4"})
     assert [words[-1] for words in engine.asked if words[0] == "tag"] == ["gone"]
 
 
 def test_a_stand_in_is_one_under_each_of_its_names() -> None:
     engine = PretendedEngine("manager1")
     engine.knows("image", lambda _: "id" if any("tag" in words for words in engine.asked) else (1, "No such image"))
-    found = give_images(managers({"manager1": engine}), [service("shop"), service("shop:latest")], [])
+    found = load_images(managers({"manager1": engine}), [service("shop"), service("shop:latest")], [])
     assert found.stand_ins == {"shop", "shop:latest"}
 
 
 @pytest.mark.parametrize(
     ("image", "here", "answer", "note"),
     [
-        ("shop", ImagesHere(stand_ins=["shop"]), "", ""),
-        ("shop@sha256:1", ImagesHere(exact=["shop@sha256:1"]), "", ""),
+        ("shop", LabImages(stand_ins=["shop"]), "", ""),
+        ("shop@sha256:1", LabImages(exact=["shop@sha256:1"]), "", ""),
         (
             "shop@sha256:1",
-            ImagesHere(stand_ins=["shop"]),
+            LabImages(stand_ins=["shop"]),
             "",
             "web is tested with the stand-in image instead of its pinned digest",
         ),
         (
             "shop@sha256:1",
-            ImagesHere(),
+            LabImages(),
             "",
             "web is tested without its pinned digest: the lab's shop may be a different build",
         ),
         (
             "shop@sha256:1",
-            ImagesHere(),
+            LabImages(),
             (1, "rpc error: no"),
             "web is still pinned to a digest that no image in the lab has: no",
         ),
     ],
 )
 def test_a_digest_goes_only_where_no_image_has_it(
-    image: str, here: ImagesHere, answer: str | tuple[int, str], note: str
+    image: str, here: LabImages, answer: str | tuple[int, str], note: str
 ) -> None:
     engine = PretendedEngine("manager1")
     engine.knows("service update", answer)

@@ -15,9 +15,9 @@ from swarmdrill.drill.job import Job
 from swarmdrill.drill.request.image_archives import require_loadable
 from swarmdrill.judge.recording import write_recordings
 from swarmdrill.machines import registry, subnets
-from swarmdrill.verify.plan import RestorePlan, crowded, unsettled
+from swarmdrill.verify.plan import RestorePlan, overlaps_lab_networks, unsettled
 from swarmdrill.verify.report import BackupVerdict, Verification
-from swarmdrill.verify.restore import Asked, RestoredBackup
+from swarmdrill.verify.restore import RestoredBackup, VerifyJob
 
 SCENARIO = launcher.SCENARIOS / "restored.py"
 
@@ -36,8 +36,8 @@ def restore(
     except LabBroken as problem:
         return _unknown(offline, said("the lab broke: {problem}", problem=first_line_of(problem))), ExitStatus.LAB_BROKE
     opening = {each.address: unlock.opening(keys, each.files) for each in chosen.members}
-    asked = Asked(chosen, images, opening, unsettled(chosen, unlock.keys_in(keys)))
-    job = Job[Asked, RestoredBackup](asked)
+    asked = VerifyJob(chosen, images, opening, unsettled(chosen, unlock.keys_in(keys)))
+    job = Job[VerifyJob, RestoredBackup](asked)
     status = launcher.run_job(job, SCENARIO, shape, arguments)
     if refused := next((each for each in job.errors if each.bad_request), None):
         raise UsageProblem(refused.message)
@@ -104,12 +104,12 @@ def _subnet(settings: Settings, chosen: RestorePlan) -> str:
     """A network for the lab in which no address of the backup lies; drawn, since others may look now too."""
     addresses = [member.address for member in chosen.members] + list(chosen.others)
     if settings.subnet != "auto":
-        if crowded(settings.subnet, addresses):
+        if overlaps_lab_networks(settings.subnet, addresses):
             raise UsageProblem(
                 said("a backed-up manager has an address in {subnet}: choose another subnet", subnet=settings.subnet)
             )
         return settings.subnet
     free = [str(each) for each in subnets.free(registry.asked_for(settings).host)]
-    if not (left := [each for each in free if not crowded(each, addresses)]):
+    if not (left := [each for each in free if not overlaps_lab_networks(each, addresses)]):
         raise UsageProblem(said("this host has routes for all candidate lab subnets: specify a free /24 with --subnet"))
     return secrets.choice(left)

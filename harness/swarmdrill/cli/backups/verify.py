@@ -24,8 +24,8 @@ from swarmdrill.verify.plan import (
     Unrestorable,
     engine_of,
     expected,
+    inspect_backups,
     is_older,
-    looked_into,
     nearest,
     plan,
 )
@@ -95,7 +95,7 @@ def _verified(arguments: argparse.Namespace, settings: Settings, now: datetime) 
     files, unread = read_all(arguments.backups, latest=getattr(arguments, "latest", False), keys=keys)
     if unread and all(isinstance(problem, UnsupportedFormat) for problem in unread):
         raise unread[0]
-    looked, problems = looked_into(files, now, keys), [*map(of_error, unread)]
+    looked, problems = inspect_backups(files, now, keys), [*map(of_error, unread)]
     failed = Verification(BackupVerdict.FAILED, True, now, "", tuple(map(_described, looked)))
     try:
         chosen = plan(files, looked, keys) if files else None

@@ -1,1 +1,1 @@
-"""What the user's backups left behind, and what is wrong with it."""
+"""The files that a backup wrote, and their defects."""

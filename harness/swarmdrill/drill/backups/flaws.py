@@ -1,10 +1,10 @@
-"""What is true of a backup before anything is restored from it: how it was made, and what it left."""
+"""Checks of how a backup or restore ran, and of the files that the backup wrote."""
 
 from collections.abc import Iterator, Mapping, Sequence
 
 from swarmdrill.backup.inspector.findings import Weight
 from swarmdrill.base.messages import Message, in_turn, said
-from swarmdrill.drill.backups.kept import Copy, KeptFile, LookedInto
+from swarmdrill.drill.backups.kept import BackupContents, Copy, KeptFile
 from swarmdrill.drill.stage.background import written
 from swarmdrill.drill.stage.steps import StepRun
 from swarmdrill.judge.reasons import Cause, Reason
@@ -26,7 +26,7 @@ Watched = Mapping[str, Sequence[tuple[float, str]]]
 
 
 def watched(cluster: Cluster) -> Watched:
-    """What the watchers of all machines have written so far."""
+    """Read every machine's watcher log."""
 
     def of(lines: Sequence[str]) -> list[tuple[float, str]]:
         return [(float(at), word) for at, word in (line.split() for line in lines)]
@@ -37,8 +37,8 @@ def watched(cluster: Cluster) -> Watched:
     }
 
 
-def of_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
-    """The steps that did not end well."""
+def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
+    """Report the steps that failed or timed out."""
     for run in runs:
         if run.done:
             continue
@@ -53,8 +53,8 @@ def of_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
         yield Reason(cause, text, run.machine, run.step.allow_failure, seen)
 
 
-def of_engines(watched: Watched, managers: Sequence[str], began: float, ended: float) -> Iterator[Reason]:
-    """Whether a directory was copied under a running engine, and whether the managers kept their majority."""
+def check_engine_stops(watched: Watched, managers: Sequence[str], began: float, ended: float) -> Iterator[Reason]:
+    """Report a state directory copied while its engine ran, and a loss of quorum."""
     for name in managers:
         hot = [at for at, word in watched.get(name, ()) if word == "hot" and began <= at <= ended]
         if hot:
@@ -66,10 +66,10 @@ def of_engines(watched: Watched, managers: Sequence[str], began: float, ended: f
         yield Reason(Cause.QUORUM_LOST, text)
 
 
-def of_restarts(watched: Watched, managers: Sequence[str], began: float) -> Iterator[Reason]:
-    """Whether a manager was started on what was restored while another still ran on the state from before.
+def check_restart_order(watched: Watched, managers: Sequence[str], began: float) -> Iterator[Reason]:
+    """Report a manager that started on restored state while another still ran on newer state.
 
-    An engine that still runs can lead, even while it stops. Its state is newer, so that state wins.
+    A running engine can lead even while it shuts down, and its newer state then wins.
     """
     # A machine whose watcher has written nothing has none.
     managers = [name for name in managers if watched.get(name)]
@@ -84,10 +84,10 @@ def of_restarts(watched: Watched, managers: Sequence[str], began: float) -> Iter
         yield Reason(Cause.NEWER_STILL_RAN, text)
 
 
-def of_starts(started_on: Mapping[str, StartPosition]) -> Iterator[Reason]:
-    """Whether managers were restored from copies of which one knows more to be committed than most others have.
+def check_log_positions(started_on: Mapping[str, StartPosition]) -> Iterator[Reason]:
+    """Report a restored manager whose commit index is beyond the logs of the majority.
 
-    Those can elect a leader among themselves, from which it gets nothing any more, or it panics.
+    The majority can elect its own leader. That manager then receives no more entries, or panics.
     """
     if len(started_on) < 2:
         return
@@ -105,14 +105,16 @@ def of_starts(started_on: Mapping[str, StartPosition]) -> Iterator[Reason]:
 
 
 def _ran(changes: Sequence[tuple[float, str]], at: float) -> bool:
-    """Whether an engine ran right before that moment."""
+    """Whether an engine was running just before that time."""
     return [True, *(word == "up" for when, word in changes if word in ("up", "down") and when < at)][-1]
 
 
-def copied_hot(found: Mapping[str, LookedInto], watched: Watched, began: float, ended: float) -> Iterator[Reason]:
-    """The copies that have what only a running engine leaves, and were read while none was stopped.
+def check_hot_copies(
+    found: Mapping[str, BackupContents], watched: Watched, began: float, ended: float
+) -> Iterator[Reason]:
+    """Report copies that contain a running engine's files and were read while no engine was stopped.
 
-    It tells what the watcher cannot see: a copy that is made in the first seconds of an engine.
+    This catches what the watcher misses: a copy made in an engine's first seconds.
     """
     for name, looked in found.items():
         cold = any(word == "cold" and began <= at <= ended for at, word in watched.get(name, ()))
@@ -123,7 +125,7 @@ def copied_hot(found: Mapping[str, LookedInto], watched: Watched, began: float, 
 
 
 def _fewest(watched: Watched, managers: Sequence[str], began: float, ended: float) -> int:
-    """How many managers' engines ran at the least in that time."""
+    """Return the lowest number of managers running during that period."""
     changes = sorted(
         (at, name, word == "up") for name in managers for at, word in watched.get(name, ()) if word in ("up", "down")
     )
@@ -139,10 +141,10 @@ def _fewest(watched: Watched, managers: Sequence[str], began: float, ended: floa
     return fewest
 
 
-def of_copies(copies: Mapping[str, Copy], *, state_expected: bool) -> Iterator[Reason]:
-    """Whether the second backup left anything new, over all machines together.
+def check_copies(copies: Mapping[str, Copy], *, state_expected: bool) -> Iterator[Reason]:
+    """Report if the second backup wrote nothing new on any machine.
 
-    `state_expected` is whether it has to hold the keys of managers.
+    With `state_expected`, it must contain the managers' keys.
     """
     files = [file for copy in copies.values() for file in copy.files]
     new = [file for copy in copies.values() for file in copy.new]
@@ -163,8 +165,8 @@ def _names(files: Sequence[KeptFile]) -> Message:
     return said("{files:,}", files=[file.path for file in files[:3]])
 
 
-def of_contents(found: Mapping[str, LookedInto]) -> Iterator[Reason]:
-    """The state directories of which parts are missing, and the archives that are cut off."""
+def check_contents(found: Mapping[str, BackupContents]) -> Iterator[Reason]:
+    """Report incomplete state directories and truncated archives."""
     for name, looked in found.items():
         if looked.cut_off:
             yield Reason(Cause.INCOMPLETE_BACKUP, in_turn(looked.cut_off), name)

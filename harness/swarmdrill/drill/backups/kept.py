@@ -1,4 +1,4 @@
-"""What a backup left behind: carried off each machine, looked into, and laid there again before a restore."""
+"""Downloads a backup's files from each machine, inspects them, and uploads them before a restore."""
 
 import shlex
 import tarfile
@@ -28,10 +28,10 @@ _PACK = "nice tar --create --sparse --gzip"
 
 @dataclass(frozen=True)
 class KeptFile:
-    """A file that a backup left.
+    """A file written by a backup.
 
-    `changed` is when it was written there, by that machine's clock, whatever time it claims to be of; `identity` is by
-    what it is known again under another name, mode or owner: its inode, birth, time and size.
+    `changed` is when it was written, by the machine's clock and regardless of its mtime. `identity` (inode, birth time,
+    mtime and size) survives a change of name, mode or owner.
     """
 
     path: str
@@ -42,9 +42,9 @@ class KeptFile:
 
 @dataclass(frozen=True)
 class Copy:
-    """What one machine kept: its files, and the archive of them on this host, None where there is nothing.
+    """One machine's backup files, and their archive on this host (None if there are none).
 
-    `earlier` is what lay there when the backup began.
+    `earlier` lists the files that existed before the backup.
     """
 
     machine: str
@@ -54,14 +54,14 @@ class Copy:
 
     @property
     def new(self) -> tuple[KeptFile, ...]:
-        """The files that the backup wrote; one that only got a new name or mode is none. No clock has to be right."""
+        """The files that the backup wrote, not just renamed or chmodded. This does not rely on any clock."""
         known = {file.identity for file in self.earlier}
         return tuple(file for file in self.files if file.identity not in known)
 
 
 @dataclass(frozen=True)
 class TakenBackup:
-    """One of the two backups: the user's objects when its first step `began`, and what it left."""
+    """One of a drill's two backups: the user's objects when it began, and the files that it wrote."""
 
     state: ClusterState
     began: float
@@ -69,8 +69,8 @@ class TakenBackup:
     copies: Mapping[str, Copy]
 
 
-def listed(machine: Machine, paths: Sequence[str]) -> tuple[KeptFile, ...]:
-    """The files that lie at or below these paths now, by where those lead: an archive of them has them there."""
+def list_files(machine: Machine, paths: Sequence[str]) -> tuple[KeptFile, ...]:
+    """List the files at or below these paths. Links in the paths are resolved, as they are in the archive."""
     # An inode is used again at once, and `cp -a` keeps the time: only its birth tells such a copy from the last one.
     find = (
         r'find "$(readlink -f "$path")" -type f -exec stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0" {} +'
@@ -79,12 +79,12 @@ def listed(machine: Machine, paths: Sequence[str]) -> tuple[KeptFile, ...]:
     return tuple(_file(each) for each in found.split("\0") if each)
 
 
-def carry_off(
+def download(
     machines: Sequence[Machine], paths: Sequence[str], to: Path, earlier: Mapping[str, tuple[KeptFile, ...]]
 ) -> Mapping[str, Copy]:
-    """Copy the `paths` of each machine to files in the directory `to`, one for each; the machines stay as they are.
+    """Download each machine's `paths` as one archive in the directory `to`.
 
-    `earlier` is what `listed` said before the backup, by machine.
+    `earlier` has each machine's result of `list_files` from before the backup.
     """
     to.mkdir(mode=0o700, parents=True, exist_ok=True)
     copies = on_each(lambda machine: _carry_off(machine, paths, to / f"{machine.name}.tar.gz"), machines)
@@ -92,7 +92,7 @@ def carry_off(
 
 
 def _carry_off(machine: Machine, paths: Sequence[str], archive: Path) -> Copy:
-    there, files = shlex.join(paths), listed(machine, paths)
+    there, files = shlex.join(paths), list_files(machine, paths)
     # A directory without files is kept too: scripts ask whether it is there.
     pack = (
         f"set -o pipefail; cd / && found=(); for path in {there}; do "
@@ -112,8 +112,8 @@ def _file(line: str) -> KeptFile:
     return KeptFile(path, int(size), float(changed), identity)
 
 
-def lay(machine: Machine, copy: Copy, paths: Sequence[str]) -> None:
-    """Put what a machine kept in the place of what lies there now, with owners, modes and times."""
+def upload(machine: Machine, copy: Copy, paths: Sequence[str]) -> None:
+    """Replace the files on a machine with its backup, preserving owners, modes and times."""
     # What is mounted there cannot be removed, and is emptied.
     for path in map(shlex.quote, paths):
         machine.shell.quietly(f"rm -rf -- {path} 2>/dev/null || find {path} -mindepth 1 -delete")
@@ -123,17 +123,17 @@ def lay(machine: Machine, copy: Copy, paths: Sequence[str]) -> None:
 
 
 @dataclass(frozen=True)
-class LookedInto:
-    """What can be read in a copy without its user's keys: the state directories, and the archives that are cut off."""
+class BackupContents:
+    """What is readable in a backup without the user's keys: state directories and truncated archives."""
 
     states: tuple[Inspection, ...]
     cut_off: tuple[Message, ...]
 
 
-def look_into(copy: Copy) -> LookedInto:
-    """Read what a backup wrote on a machine, as far as it is a state directory, or an archive of one."""
+def inspect_copy(copy: Copy) -> BackupContents:
+    """Inspect the state directories, plain or archived, among a machine's backup files."""
     if copy.archive is None:
-        return LookedInto((), ())
+        return BackupContents((), ())
     new = {each.path.lstrip("/") for each in copy.new}
     states: list[Inspection] = []
     cut_off: list[Message] = []
@@ -162,4 +162,4 @@ def look_into(copy: Copy) -> LookedInto:
                     states += [inspect(each, datetime.now(UTC)) for each in read_backup(unpacked)]
                 except UsageProblem as problem:
                     trace.observe(said("an archive without a state directory"), first_line_of(problem))
-    return LookedInto(tuple(states), tuple(cut_off))
+    return BackupContents(tuple(states), tuple(cut_off))

@@ -1,1 +1,1 @@
-"""What the user asks for: his drill, and the stacks that it deploys."""
+"""The user's request: `drill.yaml` and its stacks."""

@@ -1,4 +1,4 @@
-"""What a user's compose file says that a lab has to know: the files that it names, and the ports that it publishes."""
+"""Reads the referenced files and published ports from a Compose file."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -17,7 +17,7 @@ _SHORT_PORT = re.compile(r"(?:[\d.]+:|\[.*\]:)?(\d+)(?:-(\d+))?:(\d+)(?:-\d+)?(?
 
 @dataclass(frozen=True)
 class PublishedPort:
-    """Ports of a service, from `first` to `last`, that machines listen on; `mesh` is whether all of them do."""
+    """A service's port range, `first` to `last`. With `mesh`, every node listens on it."""
 
     service: str
     first: int
@@ -43,7 +43,7 @@ class Adaptation:
 
 
 class ComposeFile:
-    """A compose file as a stack is deployed from it."""
+    """A stack's Compose file."""
 
     def __init__(self, file: YamlFile, variables: Mapping[str, str]) -> None:
         self.file, self.variables = file, variables
@@ -52,12 +52,12 @@ class ComposeFile:
 
     @property
     def services(self) -> Mapping[str, Any]:
-        """What the file says of each service."""
+        """The service definitions, by name."""
         found: Mapping[str, Any] = self.file.data.get("services") or {}
         return found
 
     def ports(self) -> tuple[PublishedPort, ...]:
-        """All published ports; one that cannot be told is not in it, and the engine says what is wrong with it."""
+        """The published ports. Malformed entries are left for Docker to report."""
         return tuple(
             found
             for name, service in self.services.items()
@@ -78,20 +78,20 @@ class ComposeFile:
         return PublishedPort(service, int(match[1]), int(match[2] or match[1]), mesh=True, udp=match[4] == "udp")
 
     def filled(self, value: object) -> str:
-        """A text of the file with its variables in it."""
+        """Interpolate variables into a value."""
         return interpolate(str(value), self.variables)
 
     def named_files(self) -> Iterator[Path]:
-        """The files that the client reads to deploy it: itself, configs, secrets and environments."""
+        """The files needed for deployment: the Compose file, configs, secrets and env files."""
         yield from (each.path for each in self.sources)
         yield from (self.file.path.parent / named for named in self._names())
 
     def absolute_files(self) -> Iterator[Path]:
-        """Those that it names by their whole path: the client looks for them there."""
+        """The files that it references by absolute path."""
         yield from (named for named in self._names() if named.is_absolute())
 
     def private_files(self) -> Iterator[Path]:
-        """Those of secrets and environments."""
+        """The secret and env files."""
         yield from (self.file.path.parent / named for named in self._names(("secrets",)))
 
     def _names(self, kinds: Sequence[str] = ("configs", "secrets")) -> Iterator[Path]:
@@ -106,7 +106,7 @@ class ComposeFile:
                 yield Path(self.filled(each["path"] if isinstance(each, Mapping) else each))
 
     def in_host_mode(self) -> str:
-        """The same file with every port published by the machine that runs the task alone, as YAML."""
+        """Return the file as YAML, with every port published in host mode."""
         return self.file.rewritten(
             {
                 ("services", str(name), "ports"): [new for port in service["ports"] for new in self._in_host_mode(port)]

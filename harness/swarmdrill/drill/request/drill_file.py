@@ -1,6 +1,6 @@
-"""A user's own drill, `drill.yaml`: how the swarm is backed up and restored, what is to go wrong, what has to be back.
+"""The `drill.yaml` model: backup and restore steps, disasters and success criteria.
 
-The format is a public interface (docs/certify.md, `drill.schema.json`): a field keeps its meaning.
+The format is public (`drill.schema.json`), so a field never changes its meaning.
 """
 
 import re
@@ -38,7 +38,7 @@ class Disaster(StrEnum):
 
 
 class _Part(BaseModel):
-    """A field that is not known is a mistake, and what was read is not changed."""
+    """An immutable section that rejects unknown keys."""
 
     model_config = ConfigDict(strict=True, extra="forbid", frozen=True, use_attribute_docstrings=True)
 
@@ -69,7 +69,7 @@ class External(_Part):
 
 
 class LabWanted(_Part):
-    """The machines; the command line wins."""
+    """The lab's machines. Command-line options take precedence."""
 
     managers: int | None = None
     workers: int | None = None
@@ -109,13 +109,13 @@ class LabWanted(_Part):
 
     @property
     def at_init(self) -> list[str]:
-        """The options of `docker swarm init` for what can be said only then."""
+        """The options that only `docker swarm init` accepts."""
         said_so = {"--default-addr-pool": self.address_pool, "--data-path-port": self.data_path_port}
         return [f"{option}={value}" for option, value in said_so.items() if value is not None]
 
 
 class ClientWanted(_Part):
-    """The machine outside of the swarm from which it is managed."""
+    """The machine outside the swarm from which it is managed."""
 
     packages: list[str] = []
     """Debian packages that it has beside its own, such as ansible-core."""
@@ -131,7 +131,7 @@ class StackFile(_Part):
 
 
 class Login(_Part):
-    """A registry that asks for a password; the file has only the name of the variable that holds it."""
+    """A registry login. The file names the variable that holds the password, never the password."""
 
     registry: str = Field(pattern=r"^[A-Za-z0-9]\S*$")
     username: str = Field(min_length=1)
@@ -140,7 +140,7 @@ class Login(_Part):
 
 
 class Step(_Part):
-    """A shell line, run as root in /opt/procedure."""
+    """A shell command, run as root in /opt/procedure."""
 
     run: str = Field(min_length=1)
     on: Where = On.MANAGERS.value
@@ -151,7 +151,7 @@ class Step(_Part):
 
 
 class Probe(_Part):
-    """What shows that users are served: a page asked for from outside, or a command in a container of a service."""
+    """A test that the application works: a request from outside, or a command in a service's container."""
 
     http: str | None = None
     """An address in which {node} stands for each machine's own."""
@@ -190,7 +190,7 @@ class Probe(_Part):
 
     @property
     def name(self) -> str:
-        """What it is called in reports."""
+        """Its name in reports."""
         hosts = [f"({value})" for key, value in self.headers.items() if key.lower() == "host"]
         return " ".join([self.url, *hosts]) or f"{self.service}: {self.exec}"
 
@@ -200,14 +200,14 @@ class Probe(_Part):
         return f"tcp://{self.tcp}" if self.tcp else self.http or ""
 
     def is_good(self, answer: str) -> bool:
-        """Whether an answer is the right one; a line break at its end does not count."""
+        """Whether a response matches, ignoring a trailing newline."""
         if self.equals is not None:
             return answer.rstrip("\n") == self.equals.rstrip("\n")
         return self.contains is None or self.contains in answer
 
 
 class JudgedBy(_Part):
-    """`same`: objects keep their ids, as after a restore. `any`: what is in them decides, as after a re-creation."""
+    """How objects are compared. `same`: they keep their ids. `any`: only their content counts."""
 
     ids: Literal["same", "any"] = "same"
     stable_for: Duration | None = None
@@ -215,7 +215,7 @@ class JudgedBy(_Part):
 
 
 class Targets(_Part):
-    """What may be missed at most; one that is not said is not judged."""
+    """Limits on recovery time, data loss and outages. An omitted target is not checked."""
 
     rto: Duration | None = None
     rpo: Duration | None = None
@@ -304,18 +304,18 @@ class Drill(_Part):
 
 
 class ReadDrill:
-    """A drill with the file that it was read from, so that what is wrong with it has a line."""
+    """A drill with its source file, so that errors can name a line."""
 
     def __init__(self, file: YamlFile, drill: Drill) -> None:
         self.file, self.drill = file, drill
         self.directory = file.path.parent
 
     def path(self, named: str) -> Path:
-        """A file that the drill names, from its own directory on."""
+        """Resolve a path relative to the drill's directory."""
         return self.directory / named
 
     def require_files(self) -> None:
-        """Raise UsageProblem where a file that it names is not there."""
+        """Raise UsageProblem if a referenced file is missing."""
         problems = [
             self.file.problem(where, said("there is no {file}", file=self.path(named))).message
             for where, named in self._named()
@@ -336,10 +336,9 @@ class ReadDrill:
 
 
 def read_drill(path: Path, *, check_files: bool = True) -> ReadDrill:
-    """Read a drill and look whether the files are there that it names.
+    """Read a drill and check that the files it references exist.
 
-    Raises:
-        UsageProblem: with file, line and column of what is wrong.
+    Raises UsageProblem with the file, line and column.
     """
     file = read_yaml(path)
     if not isinstance(file.data, dict):

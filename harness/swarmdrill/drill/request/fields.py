@@ -1,4 +1,4 @@
-"""The kinds of values that a drill's file has: times, places, texts."""
+"""Field types of `drill.yaml`: durations, step targets and text."""
 
 import re
 from enum import StrEnum
@@ -14,7 +14,7 @@ MACHINE_NAME = re.compile(r"(?:manager|worker)[1-9]")
 
 
 class On(StrEnum):
-    """Groups of machines that a step can run on, beside a machine's own name."""
+    """The groups of machines that a step can run on. A machine's name is accepted too."""
 
     MANAGERS = "managers"
     WORKERS = "workers"
@@ -26,7 +26,7 @@ class On(StrEnum):
 
 
 def is_address(text: str) -> bool:
-    """Whether a page can be asked for there."""
+    """Whether this is a URL that a probe can request."""
     try:
         parts = urlsplit(text.replace("{node}", "node"))
         return parts.scheme in ("http", "https") and bool(parts.hostname) and parts.port != 0
@@ -59,7 +59,7 @@ def _where(value: object) -> object:
 
 
 def _text(value: object) -> object:
-    """A variable's value: what YAML takes for a number or a truth value is a text there, as people write it."""
+    """Convert a variable's value to text, even if YAML parsed it as a number or a boolean."""
     if isinstance(value, bool):
         return str(value).lower()
     return str(value) if isinstance(value, int | float) else value

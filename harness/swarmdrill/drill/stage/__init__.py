@@ -1,1 +1,1 @@
-"""The machines of a drill as a user's procedure finds them, and what is done to them."""
+"""Prepares a drill's machines, and runs steps and disasters on them."""

@@ -1,4 +1,4 @@
-"""Who plays which part in a drill: the machines that a step names, and what they are told of themselves."""
+"""Each machine's role in a drill: which machines a step targets, and the variables that it gets."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -18,10 +18,10 @@ LED_SECONDS, ANSWER_SECONDS = 30, 2
 
 @dataclass(frozen=True)
 class Cast:
-    """The machines' parts at one moment. The managers are asked for the leader; there is none if they name none.
+    """The machines' roles at one moment. `leader` is empty if the managers report none.
 
-    `rebuilt` are the machines that were made anew. `former` maps a replacement's new name to the name and address of
-    the machine that it replaces.
+    `rebuilt` names the replacement machines. `former` maps a renamed replacement to the name and address of the machine
+    that it replaces.
     """
 
     cluster: Cluster
@@ -33,14 +33,14 @@ class Cast:
 
     @classmethod
     def now(cls, cluster: Cluster, client: Machine, any_follower: str = "") -> "Cast":
-        """The cast with the current leader. `any_follower` stays the same machine, unless that machine now leads."""
-        leader = leading(cluster).name
+        """Assign the roles by the current leader. `any_follower` keeps its machine unless that machine now leads."""
+        leader = wait_for_leader(cluster).name
         names = [machine.name for machine in cluster.managers if machine.name != leader]
         kept = any_follower if any_follower in names else next(iter(names), "")
         return cls(cluster, client, leader, kept)
 
     def replaced(self, cluster: Cluster, client: Machine, successors: Mapping[str, str]) -> "Cast":
-        """The same parts on other machines: `successors` has the new name of each that was replaced, by the old one."""
+        """Move the roles to replacement machines. `successors` maps old names to new ones."""
         return Cast(
             cluster,
             client,
@@ -56,7 +56,7 @@ class Cast:
         return (*self.cluster.machines, self.client)
 
     def on(self, where: str) -> tuple[Machine, ...]:
-        """The machines that a step names, in the order of their names; none where there is none of that part."""
+        """Return the machines that a step targets, sorted by name. A role may have none."""
         managers, workers = self.cluster.managers, self.cluster.workers
         match where:
             case On.MANAGERS:
@@ -77,7 +77,7 @@ class Cast:
         return tuple(machine for machine in self.cluster.machines if machine.name == successor)
 
     def environment(self, machine: Machine, leader: str) -> dict[str, str]:
-        """What a step finds in its environment on a machine; `leader` is the leader when the step begins."""
+        """Return a step's environment variables on a machine. `leader` is the leader when the step begins."""
         told = {
             "NODE": machine.name,
             "ADDRESS": machine.address,
@@ -91,13 +91,13 @@ class Cast:
         return told
 
 
-def leading(cluster: Cluster) -> Machine:
-    """The machine that leads, once a manager names one. Raises ConditionNotMet where none does for 30 s (scaled)."""
+def wait_for_leader(cluster: Cluster) -> Machine:
+    """Wait for a leader and return its machine. Raises ConditionNotMet after 30 s (scaled)."""
     return cluster.wait(said("a leader is elected"), partial(_somebody_leads, cluster), seconds=LED_SECONDS)
 
 
 def _somebody_leads(cluster: Cluster) -> Answer[Machine]:
-    """A manager names a leader; the value is its machine."""
+    """Poll for the leader's machine."""
     name = leader_of(cluster)
     return Done(cluster.machine(name)) if name else NotYet(said("no manager reports a leader"))
 
@@ -119,27 +119,24 @@ def leader_of(cluster: Cluster) -> str:
 
 
 def views(cluster: Cluster) -> tuple[View, ...]:
-    """What every manager says of the swarm now, at the harness's own socket."""
+    """Read every manager's view of the swarm, through swarmdrill's own socket."""
     why = said("find the leader")
     return tuple(cluster.on_each(lambda machine: view_of(machine.engine, why=why), cluster.managers).values())
 
 
 def members(cluster: Cluster) -> Sequence[NodeView]:
-    """Every node, as a manager lists it that names a leader. Raises ConditionNotMet where none does for 30 s (scaled).
-
-    For a moment nobody may answer: that is no swarm without members.
-    """
+    """List the nodes, once a manager reports a leader. Raises ConditionNotMet after 30 s (scaled)."""
     return cluster.wait(said("a manager lists the nodes"), partial(_nodes_listed, cluster), seconds=LED_SECONDS)
 
 
 def _nodes_listed(cluster: Cluster) -> Answer[Sequence[NodeView]]:
-    """A manager names a leader; the value is the nodes that it lists."""
+    """Poll for the node list of a manager that reports a leader."""
     seen = next((view for view in views(cluster) if view.leader), None)
     return Done(seen.nodes) if seen else NotYet(said("no manager reports a leader"))
 
 
-def through(cluster: Cluster) -> Machine:
-    """A manager that names a leader; the first one where none does."""
+def working_manager(cluster: Cluster) -> Machine:
+    """Return a manager that reports a leader, or else the first manager."""
     seen = views(cluster)
     return cluster.machine(next((view.manager for view in seen if view.leader), seen[0].manager))
 

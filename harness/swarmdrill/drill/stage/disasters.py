@@ -1,4 +1,4 @@
-"""What happens to the swarm between backup and restore; each makes sure that it happened before it returns."""
+"""The disasters between backup and restore. Each confirms its effect before it returns."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
@@ -30,7 +30,7 @@ NEW_ADDRESSES = 100
 
 @dataclass(frozen=True)
 class Scene:
-    """The situation before a disaster: the machines' parts, the user's stacks, and all the user's objects."""
+    """The machines' roles, and the user's stacks and objects, before a disaster."""
 
     cast: Cast
     stacks: Sequence[str]
@@ -50,14 +50,14 @@ class Scene:
         return cluster.of_machines(sorted(there, key=lambda machine: machine != self.manager))
 
     def names(self, kind: str) -> tuple[str, ...]:
-        """The user's objects of a kind, but for the networks that every swarm has."""
+        """The user's objects of one kind, without the built-in networks."""
         return tuple(each.name for each in self.state.beginning(f"{kind}/") if each.name != "ingress")
 
 
-def strike(disaster: Disaster, scene: Scene) -> Cast:
-    """Let it happen. Returns the parts as they are played now, on other machines where those were rebuilt.
+def cause_disaster(disaster: Disaster, scene: Scene) -> Cast:
+    """Cause a disaster and return the machines' roles after it.
 
-    Raises LabBroken where the machines cannot be had, or it does not come about.
+    Raises LabBroken if it has no effect, or if replacement machines cannot be booted.
     """
     with trace.phase("disaster: {disaster}", disaster=disaster.value):
         try:
@@ -88,7 +88,7 @@ def _secrets_removed(scene: Scene) -> Cast:
 
 
 def _remove(scene: Scene, kind: str, names: Sequence[str]) -> None:
-    """Remove objects, and wait until a manager lists none of them: a network that is in use yet is refused."""
+    """Remove objects and wait until they are gone. Docker refuses to remove a network that is still in use."""
     gone = partial(_objects_removed, scene, kind, names)
     scene.cast.cluster.wait(
         said("every {kind} is removed: {names:,}", kind=kind, names=names), gone, seconds=GONE_SECONDS
@@ -96,7 +96,7 @@ def _remove(scene: Scene, kind: str, names: Sequence[str]) -> None:
 
 
 def _objects_removed(scene: Scene, kind: str, names: Sequence[str]) -> Answer[None]:
-    """The manager lists none of these objects; each call tries to remove those that are left."""
+    """Try to remove the remaining objects, and report whether all are gone."""
     left = sorted(set(names) & set(names_of(scene.manager.engine, kind)))
     if not left:
         return Done(None)
@@ -150,7 +150,7 @@ def _swarm_left(scene: Scene) -> Cast:
 
 
 def _lost(victims: Callable[[Cast], Sequence[Machine]], *, renamed: bool = False) -> Callable[[Scene], Cast]:
-    """Machines end for good; others stand in their place, with empty disks and, if `renamed`, other names."""
+    """Destroy machines and boot empty replacements, under new names if `renamed`."""
 
     def happen(scene: Scene) -> Cast:
         lost = victims(scene.cast)
@@ -166,7 +166,7 @@ def _lost(victims: Callable[[Cast], Sequence[Machine]], *, renamed: bool = False
 
 
 def rebuild(cast: Cast, successors: Mapping[str, str]) -> Cast:
-    """Boot machines in the place of others: `successors` has the new name of each one, by the old name."""
+    """Boot replacement machines. `successors` maps old names to new ones."""
     lab, names = cast.cluster.lab, list(successors)
     lost = [machine for machine in cast.cluster.machines if machine.name in names]
     cast.cluster.disconnect(lost)
@@ -180,7 +180,7 @@ def rebuild(cast: Cast, successors: Mapping[str, str]) -> Cast:
 
 
 def _plan(plan: Plan, successors: Mapping[str, str]) -> Plan:
-    """The plan with the machines that stand for others; one with another name has another address."""
+    """Return the lab's plan with the replacements. A renamed machine gets a new address."""
     prefix = plan.subnet.rsplit(".", 1)[0]
     nodes = []
     for node in plan.nodes:

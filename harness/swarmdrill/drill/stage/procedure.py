@@ -1,4 +1,4 @@
-"""A user's procedure as it is run: the steps of his file, or a Python class that he wrote."""
+"""Runs the user's procedure, whether it is a list of steps or a Python class."""
 
 import errno
 import time
@@ -20,7 +20,7 @@ from swarmdrill.swarm.shell import CommandFailed
 
 
 class DrilledProcedure(Protocol):
-    """What a drill runs: the backup twice, the restore once. Both say what became of each step."""
+    """A backup and a restore. Each returns the result of its steps."""
 
     def backup(self, cast: Cast) -> tuple[StepRun, ...]:
         """Back the swarm up. Raises LabBroken."""
@@ -30,7 +30,7 @@ class DrilledProcedure(Protocol):
 
 
 class WrittenProcedure:
-    """The steps of a drill's file."""
+    """A procedure defined by the steps in `drill.yaml`."""
 
     def __init__(self, drill: Drill, runner: StepRunner) -> None:
         self._drill, self._runner = drill, runner
@@ -43,10 +43,9 @@ class WrittenProcedure:
 
 
 class CodedProcedure:
-    """A user's class; each of its two methods counts as a step.
+    """A procedure defined by a Python class. Each of its two methods counts as one step.
 
-    What it raises is a step that failed, on the machines where it did: its own mistakes too. Only a lab that breaks is
-    raised again.
+    An exception, including a bug in the class, is a failed step. Only a lab failure propagates.
     """
 
     def __init__(self, name: str, procedure: CodedBackup, runner: StepRunner) -> None:
@@ -85,7 +84,7 @@ class CodedProcedure:
 
 
 def _to_its_end(deed: Callable[[], object]) -> object:
-    """What it returns; None where it exits as a program does that went well."""
+    """Return the call's result, or None if it exits with code 0."""
     try:
         return deed()
     except SystemExit as ended:
@@ -95,7 +94,7 @@ def _to_its_end(deed: Callable[[], object]) -> object:
 
 
 def _failures(problem: BaseException) -> Mapping[str, LineEnd]:
-    """How it ended, by machine; by no name where it was on none. Raises the problem where it is the lab's."""
+    """Return the failures by machine, or under an empty name if none is involved. Re-raises a lab failure."""
     causes = problem.causes if isinstance(problem, MachineErrors) else {"": problem}
     if short := [each for each in causes.values() if isinstance(each, OSError) and each.errno in _OF_THE_HOST]:
         raise LabBroken(said("operating system error: {problem}", problem=short[0])) from problem
@@ -119,15 +118,15 @@ _OF_THE_HOST = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)
 
 
 def _for_successors(backup: Backup, cast: Cast) -> Backup:
-    """The same backup by the names of the machines that stand for those it was made on."""
+    """Key a backup by the names of the replacement machines."""
     old = {new: former for new, (former, _) in cast.former.items()}
     names = {machine.name: old.get(machine.name, machine.name) for machine in cast.cluster.managers}
     known = {new: backup.manifests[former] for new, former in names.items() if former in backup.manifests}
     return replace(backup, manifests=known)
 
 
-def drilled(drill: Drill, coded: CodedBackup | None, runner: StepRunner) -> DrilledProcedure:
-    """What the drill asks for; `coded` is the class that it names."""
+def procedure_of(drill: Drill, coded: CodedBackup | None, runner: StepRunner) -> DrilledProcedure:
+    """Return the drill's procedure. `coded` is its Python class, if it names one."""
     if drill.procedure is None:
         return WrittenProcedure(drill, runner)
     assert coded is not None, "who reads the drill loads the class"

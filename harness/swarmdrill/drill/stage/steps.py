@@ -1,4 +1,4 @@
-"""The steps of a user's procedure, run on machines as a person or a cron job would run them."""
+"""Runs a procedure's steps on the machines, as an operator or a cron job would."""
 
 import re
 import shlex
@@ -26,7 +26,7 @@ _PRIVATE = re.compile("PASS|SECRET|TOKEN|KEY", re.IGNORECASE)
 
 @dataclass(frozen=True)
 class StepRun:
-    """What became of a step on one machine, which it `began` and `ended` at that many seconds since the epoch."""
+    """The result of a step on one machine. `began` and `ended` are in seconds since the epoch."""
 
     phase: str
     machine: str
@@ -37,12 +37,12 @@ class StepRun:
 
     @property
     def done(self) -> bool:
-        """Whether it ended well."""
+        """Whether it succeeded."""
         return self.result.status == 0
 
 
 class StepRunner:
-    """Runs the steps of a phase in turn, and remembers what became of each."""
+    """Runs a phase's steps in order and records their results."""
 
     def __init__(self, variables: Mapping[str, str]) -> None:
         self.runs: list[StepRun] = []
@@ -52,10 +52,9 @@ class StepRunner:
     def run(
         self, phase: str, steps: Sequence[Step], cast: Cast, only: Sequence[Machine] | None = None
     ) -> tuple[StepRun, ...]:
-        """Run the steps of a `phase`: backup, restore, prepare. A machine on which one fails is left out of the others.
+        """Run the steps of a `phase`. A machine on which a step fails skips the remaining steps.
 
-        Raises nothing for what the procedure does wrong: the state that it leaves is judged. `only` limits the
-        steps to some machines.
+        A failing step raises nothing. `only` limits the steps to some machines.
         """
         before = len(self.runs)
         given_up: set[str] = set()
@@ -115,9 +114,9 @@ class StepRunner:
 
 @dataclass(frozen=True)
 class LineEnd:
-    """How a shell line ended: its exit status, what cut it short, and the end of what it printed on both streams.
+    """A command's exit code, what interrupted it, and the tail of its combined output.
 
-    `cut_off` is whether the machine could not be reached any more.
+    `cut_off` is whether the machine became unreachable.
     """
 
     status: int | None
@@ -127,10 +126,10 @@ class LineEnd:
 
 
 def run_line(machine: Machine, line: str, told: Mapping[str, str], *, timeout: float, stdin: str = "") -> LineEnd:
-    """Run a shell line as root in bash without a terminal; `told` are its environment variables.
+    """Run a command as root in bash, without a terminal and with the environment variables in `told`.
 
-    It ends when its shell does, not its pipes, and what it left running goes on. One that is late is ended with all
-    that it started. `timeout` in seconds before scaling.
+    It ends when its shell exits, and background processes keep running. After `timeout` seconds (scaled), it is killed
+    with all its children.
     """
     own = {"HOME": "/root", "USER": "root", "LOGNAME": "root", "SHELL": "/bin/bash", "LANG": "C.UTF-8"}
     exports = "\n".join(f"export {name}={shlex.quote(value)}" for name, value in {**own, **told}.items())

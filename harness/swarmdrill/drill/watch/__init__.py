@@ -1,1 +1,1 @@
-"""What is asked all the while in a drill, and what that adds up to."""
+"""Continuous monitoring during a drill."""

@@ -1,7 +1,6 @@
-"""What is asked all the while in a drill: can the swarm be managed, are its users served, which change was the last.
+"""Monitors a drill: polls the leader, runs the user's probes and makes timed writes, called marks.
 
-Asking repairs nothing: engines are asked at the harness's own socket. A request at Docker's socket would start a
-stopped engine.
+It uses swarmdrill's own socket, because a request to Docker's socket would start a stopped engine.
 """
 
 import json
@@ -54,9 +53,9 @@ COMMAND_SILENCE_SECONDS = 180
 
 @dataclass(frozen=True)
 class Sample:
-    """One answer: when it was due, in seconds since the epoch, and why it was no good, empty where it was.
+    """One probe result: when it was due, in seconds since the epoch, and its error, if any.
 
-    It was asked for `late` seconds after that, and `took` as many.
+    `late` is how many seconds after that it was sent, and `took` its duration.
     """
 
     at: float
@@ -66,7 +65,7 @@ class Sample:
 
     @property
     def good(self) -> bool:
-        """Whether it was."""
+        """Whether the probe passed."""
         return not self.problem
 
     @property
@@ -77,7 +76,7 @@ class Sample:
 
 @dataclass(frozen=True)
 class KnownChange:
-    """A config of the drill's: when it was `asked` for, and when `acknowledged`, in seconds since the epoch."""
+    """A mark: a config with the times at which it was requested and acknowledged, in seconds since the epoch."""
 
     name: str
     asked: float
@@ -109,10 +108,10 @@ def outages(samples: Sequence[Sample], since: float, until: float) -> list[tuple
 
 @dataclass
 class Pulse:
-    """The threads that ask, from `begin` to `end`; `cluster` is exchanged with its machines.
+    """The monitoring threads, which run from `begin` to `end`. Replace `cluster` when machines are replaced.
 
-    `services` gives the full names of a service that a probe names; `mark_file` is what marks are made of; `rate` is
-    how many pages are asked for in a second. All is asked and done `rarer` by that factor, and may take as much longer.
+    `services` expands a probe's service to its full names, `mark_file` is the content of marks, and `rate` is in
+    requests per second. `rarer` multiplies all intervals and timeouts.
     """
 
     cluster: Cluster
@@ -142,7 +141,7 @@ class Pulse:
     statuses: dict[Probe, list[int]] = field(default_factory=dict)
 
     def begin(self) -> None:
-        """Ask from now on."""
+        """Start monitoring."""
         self.mark_file.write_text("a mark of the drill\n", encoding="utf-8")
         self.ask_pages()
         commands = [probe for probe in self.probes if probe.exec]
@@ -169,7 +168,7 @@ class Pulse:
         self.tasks.append((time.time(), frozenset(running)))
 
     def _meanwhile(self, title: Message, loop: Callable[[], None]) -> None:
-        """As a step of its own: else its hundreds of questions would stand between the steps of the drill."""
+        """Run as a separate report step, so that polling does not clutter the drill's steps."""
 
         def as_step() -> None:
             with trace.step_of(title), trace.polling():
@@ -179,19 +178,19 @@ class Pulse:
         self._threads[-1].start()
 
     def end(self) -> None:
-        """Ask no more."""
+        """Stop monitoring."""
         self._over.set()
         for thread in self._threads:
             thread.join()
 
     @contextmanager
     def without_marks(self) -> Iterator[None]:
-        """Change nothing within; one mark that is being made is waited for."""
+        """Pause the timed writes, after waiting for one that is in progress."""
         with self._marking:
             yield
 
     def ask_pages(self) -> None:
-        """Have the client ask for the pages, at the addresses that the machines have now."""
+        """Start the client's network probes against the machines' current addresses."""
         self._earlier = self.samples()
         pages = [
             (f"{self.names[probe]}{ON}{machine.name}", probe, probe.url.replace("{node}", machine.address))
@@ -212,17 +211,17 @@ class Pulse:
 
     @property
     def is_asking(self) -> bool:
-        """Whether none of its threads has ended."""
+        """Whether all monitoring threads are alive."""
         return all(thread.is_alive() for thread in self._threads)
 
     @property
     def asked(self) -> Sequence[str]:
-        """What the pages are called that are asked for: each on each machine."""
+        """The names of the network probes, one for each probe and machine."""
         return self._pages
 
     @cached_property
     def names(self) -> Mapping[Probe, str]:
-        """What each probe is called; two that ask for the same are told apart by what they want."""
+        """The probes' names. Two with the same target are told apart by what they expect."""
         twice = Counter(probe.name for probe in self.probes)
         names: dict[Probe, str] = {}
         for number, probe in enumerate(dict.fromkeys(self.probes), 1):
@@ -232,7 +231,7 @@ class Pulse:
         return names
 
     def fresh(self) -> Samples:
-        """Every answer. Raises LabBroken where a probe is no longer asked: the last answers say nothing of now."""
+        """Return all samples. Raises LabBroken if a probe has stopped, because its samples would be stale."""
         found = self.samples()
         asked = [found[name][-1].at for name in self._pages if found[name]]
         if self._pages and max([self._asked_since, *asked]) < time.time() - SILENCE_SECONDS:
@@ -243,24 +242,24 @@ class Pulse:
         return found
 
     def marked_since(self, moment: float) -> Answer[None]:
-        """A mark was made since that moment, in seconds since the epoch."""
+        """Poll for a mark made since that time, in seconds since the epoch."""
         is_made = any(each.asked >= moment for each in self.marks)
         return Done(None) if is_made else NotYet(said("no manager accepts a new config"))
 
     def forget(self, marks: Collection[str]) -> None:
-        """These marks went with a restore, as they had to."""
+        """Drop the marks that a restore has rightly removed."""
         with self.without_marks():
             self.marks = [each for each in self.marks if each.name not in marks]
 
     def until(self, moment: float) -> Samples:
-        """The answers up to a moment, also of machines that have gone since."""
+        """Return the samples up to a time, including those of machines that were since destroyed."""
         found = {name: [*self._earlier.get(name, ()), *answers] for name, answers in self.samples().items()}
         return {
             name: [each for each in answers if each.at < moment] for name, answers in {**self._earlier, **found}.items()
         }
 
     def samples(self) -> Samples:
-        """Every answer of the machines that there are, by what was asked for: a page on one, a command in a service."""
+        """Return the samples of the current machines, by probe and target."""
         # Only what is new: a wait asks twice a second, and there are twenty more answers in each.
         known = sum(map(len, self._answers.values()))
         for line in written(self.client, "ask-pages", known) if self._pages else ():
@@ -270,7 +269,7 @@ class Pulse:
         return {name: [*answers] for name, answers in {**self._answers, **self.commands}.items()}
 
     def _manage(self) -> None:
-        """Ask whether anybody leads."""
+        """Poll for a leader."""
         while not self._over.wait(MANAGEMENT_SECONDS * self.rarer):
             self._through, problem, asked = self._manager()
             # An engine that starts takes questions and answers when its swarm is there: the time between is an outage.
@@ -280,7 +279,7 @@ class Pulse:
             self.management.append(Sample(asked, problem))
 
     def _make_marks(self) -> None:
-        """In a thread of their own: a change hangs when the leader goes, and that is when somebody has to ask."""
+        """Write marks. This has its own thread, because a write hangs when the leader is lost."""
         marked = 0.0
         while not self._over.wait(MANAGEMENT_SECONDS * self.rarer):
             through = self._through
@@ -294,7 +293,7 @@ class Pulse:
                     self._marking.release()
 
     def _manager(self) -> tuple[Machine | None, str, float]:
-        """The first manager that names a leader; without one, why; and when it was asked."""
+        """Return the first manager that reports a leader, the error if none does, and the time of the request."""
         problem, began, unseen = "no manager is there", time.time(), 0
         for machine in self.cluster.managers:
             asked = time.time()
@@ -324,10 +323,10 @@ class Pulse:
             self.marks.append(KnownChange(name, began, time.time()))
 
     def _execute(self, probes: Sequence[Probe]) -> None:
-        """Run the commands in containers, wherever those are.
+        """Run the command probes in their services' containers.
 
-        A service without a container is looked for more often: that runs no command, and tells when it is back. The
-        pauses are scaled: emulated machines have little time left beside these questions.
+        A service without a container is polled more often, which is cheap and times its return. Pauses are scaled to
+        spare emulated machines.
         """
         due, scale = dict.fromkeys(probes, 0.0), max(self.cluster.clock.seconds(1), self.rarer)
         while not self._over.wait(LOOK_SECONDS * scale):

@@ -1,4 +1,4 @@
-"""How many probes have to be good, and when they were: what a user of the stack would notice."""
+"""Works out how many probe responses must pass, and when they did."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
@@ -19,13 +19,13 @@ _PORTS = {"http": 80, "https": 443}
 
 
 def port_of(probe: Probe) -> int:
-    """The port that a page is asked for at."""
+    """Return the port that a probe connects to."""
     parts = urlsplit(probe.url.replace("{node}", "node"))
     return parts.port or _PORTS[parts.scheme]
 
 
 def published(probe: Probe, stacks: Mapping[str, ComposeFile]) -> PublishedPort | None:
-    """The port that a service publishes and a page is asked for at, its service by its full name; None without one."""
+    """Return the published port that a probe targets, with its service's full name, or None."""
     for stack, compose in stacks.items():
         for port in compose.ports():
             if port.first <= port_of(probe) <= port.last and not port.udp:
@@ -72,7 +72,7 @@ def unreachable(drill: ReadDrill, stacks: Mapping[str, ComposeFile], *, mesh: st
 
 
 def images(cluster: Cluster, running: Running) -> dict[str, str]:
-    """The ids of the images that the user's tasks run, by the names that their services have for them."""
+    """Return the ids of the images that the user's tasks run, by image name."""
     found, why = dict[str, str](), said("list the tasks' images")
     for machine in cluster.machines:
         own = [each for each in running.containers if each.machine == machine.name and not each.service.startswith(OWN)]
@@ -87,9 +87,9 @@ def images(cluster: Cluster, running: Running) -> dict[str, str]:
 def expected_good(
     cluster: Cluster, probes: Mapping[Probe, str], stacks: Mapping[str, ComposeFile], running: Running, *, as_host: bool
 ) -> dict[str, int]:
-    """How many answers have to be good, by the name of each probe.
+    """Return how many responses must pass, by probe.
 
-    Of a page that is one from every machine, or from those that run its service.
+    A network probe needs one from every machine, or from each machine that runs its service.
     """
     found = {}
     for probe, name in probes.items():
@@ -109,7 +109,7 @@ def at_least(samples: Samples, expected: Mapping[str, int]) -> dict[str, int]:
 
 
 def _good(latest: Mapping[str, Sample], expected: Mapping[str, int]) -> dict[str, int]:
-    """How many of the latest answers are good, by the name of their probe."""
+    """Count the latest passing responses, by probe."""
     return {
         name: sum(each.good for asked, each in latest.items() if asked == name or asked.startswith(f"{name}{ON}"))
         for name in expected
@@ -127,7 +127,7 @@ def probe_results(samples: Samples, expected: Mapping[str, int]) -> dict[str, Pr
 
 
 def good_now(samples: Samples, expected: Mapping[str, int]) -> Answer[None]:
-    """As many of the latest answers of each probe are good as have to be."""
+    """Report whether enough of each probe's latest responses pass."""
     latest = {name: answers[-1] for name, answers in samples.items() if answers}
     if all(number >= expected[name] for name, number in _good(latest, expected).items()):
         return Done(None)
@@ -136,7 +136,7 @@ def good_now(samples: Samples, expected: Mapping[str, int]) -> Answer[None]:
 
 
 def together(samples: Samples, expected: Mapping[str, int]) -> list[Sample]:
-    """All answers as one row: good is each moment at which as many were good as have to be."""
+    """Merge all samples into one series, which passes whenever enough responses did."""
     latest: dict[str, Sample] = {}
     row = []
     for _, name, sample in sorted((each.at, name, each) for name, answers in samples.items() for each in answers):

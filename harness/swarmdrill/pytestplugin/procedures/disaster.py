@@ -11,7 +11,7 @@ from swarmdrill.base.messages import quoted, said
 from swarmdrill.base.settings import variables
 from swarmdrill.base.stored import sentences_in
 from swarmdrill.certify.job import CertifyRequest
-from swarmdrill.certify.run import carry_out
+from swarmdrill.certify.run import run_drill
 from swarmdrill.drill.course import Order
 from swarmdrill.drill.outcome import PROPERTY, SENTENCES, STORED_OUTCOME, DrillOutcome, StoredPhase, StoredTimeline
 from swarmdrill.drill.preflight import check_drill
@@ -79,7 +79,7 @@ def test_disaster(
     coded = coded_in(asked.drill, loading.named)
     order = Order(asked.drill, asked.stacks, as_host=asked.as_host, coded=coded, environment=variables())
     try:
-        outcome = carry_out(order, disaster, cluster, cluster.outside)
+        outcome = run_drill(order, disaster, cluster, cluster.outside)
     except UsageProblem as problem:
         outcome = DrillOutcome(disaster, DrillVerdict.UNKNOWN, unknown_causes=(str(problem),), bad_request=str(problem))
     outcome = replace(_with_lab_notes(outcome, asked, cluster), timeline=_timeline(request.node.stash[ONLOOKER]))

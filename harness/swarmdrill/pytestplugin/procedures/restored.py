@@ -8,15 +8,15 @@ from swarmdrill.drill.job import Job
 from swarmdrill.pytestplugin.markers import scenario
 from swarmdrill.pytestplugin.procedures.channel import job_of
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.verify.restore import ASKED, Asked, RestoredBackup
+from swarmdrill.verify.restore import PLUGIN_NAME, RestoredBackup, VerifyJob
 
 
 @scenario(id="backup", title=said("The backup brings its swarm back"), restarts=1)
 def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Puts the backup on machines with its names and addresses and no way out, and starts them."""
-    job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(ASKED))
+    job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))
     asked = job.request
-    assert isinstance(asked, Asked)
+    assert isinstance(asked, VerifyJob)
     cluster.lab.use_up()
     restored = RestoredBackup(asked, cluster)
     try:

@@ -17,9 +17,9 @@ from swarmdrill.cli.backups import restoring
 from swarmdrill.cli.main import main
 from swarmdrill.verify.isolation import Traffic
 from swarmdrill.verify.report import Lack, LackKind, Restored, RestoredAs
-from swarmdrill.verify.restore import Asked
+from swarmdrill.verify.restore import VerifyJob
 
-Lab = Callable[..., list[Asked]]
+Lab = Callable[..., list[VerifyJob]]
 FREE = "--subnet=10.213.7.0/24"
 
 
@@ -35,8 +35,8 @@ def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Lab:
     monkeypatch.setattr(restoring, "require_whole", lambda _: None)
     monkeypatch.setattr("swarmdrill.cli.launcher.Registered", lambda _, asked: asked)
 
-    def ends(status: pytest.ExitCode = pytest.ExitCode.OK, **found: Any) -> list[Asked]:
-        got: list[Asked] = []
+    def ends(status: pytest.ExitCode = pytest.ExitCode.OK, **found: Any) -> list[VerifyJob]:
+        got: list[VerifyJob] = []
         nothing = {"problems": [], "notes": [], "objects": [], "traffic": Traffic({}, {})}
         nothing |= {"not_checked": [], "services": (), "nodes": (), "advice": {}, "recording": ""}
 

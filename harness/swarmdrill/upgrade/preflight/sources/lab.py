@@ -2,7 +2,7 @@
 
 from swarmdrill.base import trace
 from swarmdrill.base.messages import said
-from swarmdrill.drill.stage.cast import leading
+from swarmdrill.drill.stage.cast import wait_for_leader
 from swarmdrill.swarm.api.lists import CLUSTER_VOLUMES, NETWORKS, NODES, SERVICES
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
@@ -11,7 +11,7 @@ from swarmdrill.upgrade.preflight.facts import SwarmFacts
 
 def read_lab(cluster: Cluster) -> SwarmFacts:
     """Query the lab's leader."""
-    leader, why = leading(cluster), said("read what is checked before an upgrade")
+    leader, why = wait_for_leader(cluster), said("read what is checked before an upgrade")
     with trace.private():
         listed = [leader.engine.listed(kind.whole, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)]
     nodes, services, networks = listed

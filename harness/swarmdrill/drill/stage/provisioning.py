@@ -1,4 +1,4 @@
-"""The machines as a user's procedure finds them: with its files, each other's names, and a client with keys to all."""
+"""Provisions the machines and the client for the user's procedure, and deploys the stacks."""
 
 import os
 import shlex
@@ -32,7 +32,7 @@ _SSH = """Host *
 """
 
 
-def furnish(
+def provision(
     drill: ReadDrill,
     cast: Cast,
     machines: Sequence[Machine],
@@ -46,7 +46,7 @@ def furnish(
     Raises UsageProblem if the drill is at fault, and LabBroken otherwise.
     """
     with trace.phase("prepare {machines:,} for the procedure", machines=machines):
-        carried = pack([(drill.path(each), _name_there(each)) for each in drill.drill.carry])
+        carried = pack([(drill.path(each), _carried_path(each)) for each in drill.drill.carry])
         hosts = "".join(f"{machine.address} {machine.name}\\n" for machine in cast.everybody)
 
         def prepare(machine: Machine) -> None:
@@ -68,7 +68,7 @@ def furnish(
             ),
             cast.everybody,
         )
-        _equip(cast)
+        _configure_client(cast)
         wanted, nodes = drill.drill, [each for each in machines if each != cast.client]
         if wanted.lab.packages:
             supplies.install_packages(wanted.lab.packages, cast.cluster, nodes)
@@ -78,13 +78,13 @@ def furnish(
         require_done(StepRunner(wanted.variables).run("provision", wanted.provision, cast, only=machines))
 
 
-def _name_there(named: str) -> str:
-    """Where a file lies below /opt/procedure: as it is named, or by its last name where that leads elsewhere."""
+def _carried_path(named: str) -> str:
+    """Return a carried file's path under /opt/procedure. A file outside the project keeps only its base name."""
     path = PurePosixPath(os.path.normpath(named))
     return path.name if path.is_absolute() or ".." in path.parts else str(path)
 
 
-def _equip(cast: Cast) -> None:
+def _configure_client(cast: Cast) -> None:
     """Give the client a key to all machines, and an inventory for Ansible."""
     inventory = _inventory({"managers": cast.cluster.managers, "workers": cast.cluster.workers})
     key = cast.cluster.lab.private_key.read_text(encoding="ascii")
@@ -97,24 +97,20 @@ def _equip(cast: Cast) -> None:
 
 
 def _inventory(groups: Mapping[str, Sequence[Machine]]) -> str:
-    """Ansible's, as INI."""
+    """Return an Ansible inventory in INI format."""
     lines = []
     for name, machines in groups.items():
         lines += [f"[{name}]", *(f"{each.name} ansible_host={each.address}" for each in machines), ""]
     return "\n".join(lines)
 
 
-def _whole(path: Path) -> str:
-    """The whole path without `..`, but with its links: it is looked for by that name."""
+def _absolute(path: Path) -> str:
+    """Return the normalised absolute path. Links are kept, because Docker looks the file up by that name."""
     return os.path.normpath(path.absolute())
 
 
 def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], cast: Cast, *, as_host: bool) -> None:
-    """Deploy the user's stacks from the client, as a person there would.
-
-    Raises:
-        UsageProblem: the engine or its client refuses one, in their words.
-    """
+    """Deploy the user's stacks from the client. Raises UsageProblem with Docker's error if one is rejected."""
     for name, compose in stacks.items():
         with trace.phase("deploy stack {name} from the client", name=name):
             files = _copy_stack(drill, compose, cast.client, as_host=as_host)
@@ -131,14 +127,14 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], cast: Cast, *, as_ho
 
 def _copy_stack(drill: Drill, compose: ComposeFile, client: Machine, *, as_host: bool) -> list[str]:
     """Copy a stack's files to the client, and return the Compose files to deploy there."""
-    named = {path: _whole(path) for path in compose.named_files()}
+    named = {path: _absolute(path) for path in compose.named_files()}
     unpack(client, pack((path, name) for path, name in named.items() if path.is_file()), FILES)
-    unpack(client, pack((path, _whole(path)) for path in compose.absolute_files() if path.is_file()), "/")
+    unpack(client, pack((path, _absolute(path)) for path in compose.absolute_files() if path.is_file()), "/")
     # Secrets must not be empty, and in an env file this is a comment.
     written = {
         FILES + name: f"#{supplies.PLACEHOLDER}-{path.name}" for path, name in named.items() if not path.is_file()
     }
-    files, model = [FILES + _whole(each.path) for each in compose.sources], compose.adaptation.model
+    files, model = [FILES + _absolute(each.path) for each in compose.sources], compose.adaptation.model
     # Bind paths and placeholder files are where the resolved model has them.
     if model and (
         model != compose.file.data or drill.external.binds or written or _OF_THE_SHELL & {*compose.variables}
