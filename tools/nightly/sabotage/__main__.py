@@ -8,6 +8,7 @@ Exit status: 0 where every bad one was caught with its reason and no good one re
 import argparse
 import gzip
 import json
+import signal
 import subprocess
 import sys
 import time
@@ -20,6 +21,7 @@ from typing import Any
 from nightly.sabotage import record
 from nightly.sabotage.cases import ROOT, Case, cases, provider
 from nightly.sabotage.record import JudgedCase
+from swarmdrill.base.errors import ExitStatus
 from swarmdrill.judge import recording
 
 WORK = ROOT / ".swarmdrill" / "sabotage"
@@ -34,6 +36,7 @@ def drill(case: Case) -> JudgedCase:
     drill_file = case.write(WORK / case.name)
     command: list[str | Path] = [ROOT / ".venv" / "bin" / "swarmdrill", "certify", drill_file]
     command += [f"--disaster={case.disaster}", f"--reports-dir={reports}", f"--state-dir={ROOT / '.swarmdrill'}"]
+    command += [f"--managers={case.managers}"] if case.managers else []
     reports.mkdir()
     status, where = None, provider()
     with (reports / "output").open("wb") as output, suppress(subprocess.TimeoutExpired):
@@ -78,6 +81,16 @@ def save_fixture(name: str) -> None:
     (FIXTURES / f"{name}.json.gz").write_bytes(gzip.compress(observed, mtime=0))
 
 
+def drill_and_save(case: Case, *, fixtures: bool) -> JudgedCase:
+    """Save the result in the worker, so that a drill that finishes after an interrupt is not lost."""
+    judged = drill(case)
+    if judged.status not in (ExitStatus.INTERRUPTED, -signal.SIGINT):
+        (WORK / case.name / RESULT).write_bytes(record.STORED.dump_json((judged,)))
+    if fixtures and not judged.problem:
+        save_fixture(case.name)
+    return judged
+
+
 def main() -> int:
     """Drill them side by side; say how many were judged rightly."""
     parser = argparse.ArgumentParser(prog="python -m nightly.sabotage", description=__doc__)
@@ -98,11 +111,8 @@ def main() -> int:
         todo = [case for case in todo if not earlier_result(case) and not (FIXTURES / f"{case.name}.json.gz").exists()]
     with ThreadPoolExecutor(options.side_by_side) as pool, ExitStack() as ending:
         ending.callback(pool.shutdown, cancel_futures=True)  # else it would go on for hours after Ctrl-C
-        for done in as_completed([pool.submit(drill, case) for case in todo]):
-            results.append(judged := done.result())
-            (WORK / judged.case / RESULT).write_bytes(record.STORED.dump_json((judged,)))
-            if options.fixtures and not judged.problem:
-                save_fixture(judged.case)
+        for done in as_completed([pool.submit(drill_and_save, case, fixtures=options.fixtures) for case in todo]):
+            results.append(done.result())
             if options.docs:
                 record.keep(results[-1:])
     print(*record.rates(results), sep="\n")

@@ -35,6 +35,7 @@ class Case:
     shape: str = ""
     needs: Sequence[str] = ()
     names: Sequence[str] = ()
+    managers: int | None = None
 
     def write(self, to: Path) -> Path:
         """Write it with its stack; return the drill. Raises ValueError where a text is not there that is to change."""
