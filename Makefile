@@ -34,7 +34,7 @@ help:  ## list the targets
 	  printf '  %-10s %s\n' "$$target" "$$text"; done
 
 .PHONY: setup
-setup:  ## get what is missing on this machine; changes nothing when all is there
+setup:  ## install missing requirements; safe to repeat
 	@PYTHONPATH=harness $(PYTHON) -m swarmdrill.setup
 
 .PHONY: quickstart
@@ -50,7 +50,7 @@ drill: setup  ## run every scenario and make the report
 .PHONY: drill-vm
 drill-vm: export SWARMDRILL_PROVIDER := libvirt
 drill-vm: export SWARMDRILL_N := 0
-drill-vm: setup  ## the document's flow and the restore of one manager, on virtual machines
+drill-vm: setup  ## run the full flow and the restore of one manager on virtual machines
 	@$(TOX) -e machines $(PASS)
 
 .PHONY: check
@@ -67,18 +67,18 @@ test: setup  ## everything that is checked before a change lands: lint, types, t
 .PHONY: lint types unit sessions package programs browser lab judge scenarios bench report claims catalogue
 lint: setup  ## check style and format with ruff
 types: setup  ## check types with mypy
-unit: setup  ## test the harness itself, away from everything of this host
-sessions: setup  ## the same with the tests that start pytest or the command, which take seconds each
-programs: setup  ## test the harness with the programs of this host, without machines
-package: setup  ## test the wheel: built, and installed where there is no checkout
+unit: setup  ## run the unit tests, isolated from this host
+sessions: setup  ## run the slower isolated tests that start pytest or swarmdrill
+programs: setup  ## test the harness against this host's programs, without a lab
+package: setup  ## build the wheel and test it outside the checkout
 browser: setup  ## test the lessons in headless Chromium, with axe-core
-lab: setup  ## test the harness itself, on machines
+lab: setup  ## test the harness on real labs
 judge: setup  ## test the verdicts of certify, verify and upgrade on real labs
-scenarios: setup  ## run the scenarios; set-up first, ARGS= for pytest
-bench: setup  ## measure how long things take; BASE=COMMIT compares with it, N= rounds
+scenarios: setup  ## run the scenarios; ARGS= passes options to pytest
+bench: setup  ## run the benchmarks; BASE=COMMIT compares with that commit, N= sets the rounds
 report: setup  ## make the HTML report of the last run
-claims: setup  ## say of each claim what all stored runs found; ARGS=--docs writes docs/claims.md too
-catalogue: setup  ## list every sentence with its placeholders, to translate: .swarmdrill/swarmdrill.pot
+claims: setup  ## report the stored evidence for each claim; ARGS=--docs writes docs/claims.md too
+catalogue: setup  ## extract the translatable messages to .swarmdrill/swarmdrill.pot
 bench: MORE = $(if $(strip $(BASE)),--base=$(strip $(BASE))) $(if $(strip $(N)),--rounds=$(strip $(N)))
 lint types unit sessions package programs browser lab judge scenarios bench report claims catalogue:
 	@$(TOX) -e $@ $(PASS)
@@ -90,20 +90,20 @@ fresh-proof: setup  ## plant faults, and see whether `make fresh` notices each
 	@$(TOX) -e fresh -- --proof
 
 .PHONY: nightly
-nightly: setup  ## what does not fit in .ci/run; the record is kept in docs/nightly
+nightly: setup  ## run the tests that are too slow for .ci/run; the record is kept in docs/nightly
 	@.venv/bin/python -m nightly $(ARGS)
 
 .PHONY: campaign
-campaign: setup  ## drill what the stored runs lack, for hours, and keep every run; ARGS=--plan only says what that is
+campaign: setup  ## run and store the missing trials (takes hours); ARGS=--plan only lists them
 	@.venv/bin/python -m campaign $(ARGS)
 
 .PHONY: pages
-pages: setup  ## write every page anew that is made from the runs in docs/results
+pages: setup  ## regenerate the pages that are based on docs/results
 	@.venv/bin/python -m campaign.pages
 
 # Only the product knows what is its own: nothing is removed here.
 .PHONY: clean
-clean:  ## remove everything this product made on this machine; .venv and reports/ stay
+clean:  ## remove labs, node images and the work directory; .venv and reports/ stay
 	@if [ -x .venv/bin/swarmdrill ]; then \
 	  .venv/bin/python -m fresh --remove; removed=$$?; .venv/bin/swarmdrill clean && exit $$removed; \
 	else \
@@ -113,12 +113,12 @@ clean:  ## remove everything this product made on this machine; .venv and report
 	      exit 1; fi; done; fi
 
 .PHONY: translations
-translations: setup  ## compile the translations anew, after a change of a .po file
+translations: setup  ## compile the translations after editing a .po file
 	@.venv/bin/pybabel --quiet compile --domain swarmdrill --directory harness/swarmdrill/locale
 
 # In an environment of its own: the lock is not made by what it locks.
 .PHONY: schemas
-schemas: setup  ## write the schemas of stored files anew, after a change of what is stored
+schemas: setup  ## regenerate the JSON schemas after changing a stored format
 	@.venv/bin/python -m swarmdrill.report.schemas
 	@.venv/bin/python -m swarmdrill.backup.inspector.schemas
 	@.venv/bin/python -m swarmdrill.certify.schema
@@ -126,7 +126,7 @@ schemas: setup  ## write the schemas of stored files anew, after a change of wha
 	@.venv/bin/python -m swarmdrill.fleet.history.schemas
 
 .PHONY: lock
-lock:  ## pin requirements.lock anew from pyproject.toml, for every Python this project supports
+lock:  ## regenerate requirements.lock from pyproject.toml, for every Python this project supports
 	@$(PYTHON) -m venv .swarmdrill/uv && .swarmdrill/uv/bin/python -m pip install --quiet \
 	  --require-hashes --no-deps --requirement requirements-uv.lock
 	@.swarmdrill/uv/bin/uv pip compile --quiet --universal --python-version 3.11 --extra dev --upgrade \

@@ -122,8 +122,9 @@ def main() -> None:
     with mpl.rc_context({"svg.fonttype": "none", "svg.hashsalt": "fifty-hosts", "font.size": 9}):
         (DOCS / "images" / "fifty-hosts.svg").write_text(picture(found), encoding="utf-8")
     about = (
-        f"Taken in turn from {len(scenarios)} scenarios on {len({each.shape for each in scenarios})} shapes of labs. "
-        f"The longest takes {max(each.seconds for each in scenarios):.0f} s, a boot {LAB_SECONDS:.0f} s."
+        f"The workload cycles through {len(scenarios)} scenarios on {len({each.shape for each in scenarios})} lab "
+        "sizes. "
+        f"The longest takes {max(each.seconds for each in scenarios):.0f} s, and a boot takes {LAB_SECONDS:.0f} s."
     )
     page = DOCS / "fifty-hosts.md"
     page.write_text(between(page.read_text(encoding="utf-8"), *MARKS, f"{about}\n\n{table(found)}"), encoding="utf-8")

@@ -28,7 +28,8 @@ WORKERS_TOO = "served-after-a-restart-of-all-machines"
 DELAY = "delay before"
 PHASES = ("stop", "copy", "start", "elect", "nodes ready", "tasks run", "discovery whole", "served")
 HEAD = [
-    "| engine | managers and workers | | trials | helped | not served | not timed | until users were served "
+    "| engine | managers and workers | | trials | needed overlay cleanup | not served | not timed | until users were"
+    " served "
     f"| {' | '.join(PHASES)} |",
     f"|---|---|---|---:|---:|---:|---:|---{'|---:' * len(PHASES)}|",
 ]

@@ -116,7 +116,7 @@ def test_hot_copies(cluster: Cluster) -> None:
     )
     expect(
         ("A11",),
-        said("the election decides whether several changes survive, not just the one in flight"),
+        said("the survival of more than one change depends on which manager is elected"),
         holds=True if open_ else None,
         observed=counts,
     )

@@ -82,7 +82,7 @@ def test_damaged_backup_of_one_manager(
         wait_listed(cluster, donor, f"config/{BACKED_UP}")
     if found.state not in (PENDING, ACTIVE):
         require(
-            said("the damage is what keeps the manager out of the swarm"),
+            said("the manager's error matches the injected damage"),
             holds=found.says(state, word),
             observed=found.describe(),
         )

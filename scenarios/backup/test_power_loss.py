@@ -94,8 +94,8 @@ def test_power_loss_during_the_restore(cluster: Cluster, procedure: DocumentProc
     expect(
         (),
         said(
-            "the node's directory is recognised as a partial copy, or as the old state if its deletion never reached"
-            " the disk"
+            "the node's directory is detected as a partial copy (or as the old state, if the deletion never reached "
+            "the disk)"
         ),
         holds=finding.kind in (CopyKind.INCOMPLETE, CopyKind.STALE),
         observed=finding.describe(),

@@ -65,7 +65,7 @@ def test_rolling_backup(cluster: Cluster) -> None:
     checked alone: it contains the changes made before its manager was stopped, but not those made while it was down.
     """
     if len(cluster.managers) < 3:
-        pytest.skip("needs three managers or more: with fewer, one that is stopped costs the quorum")
+        pytest.skip("needs three managers or more: with fewer, stopping one loses the quorum")
     order = [machine.name for machine in cluster.managers]
     procedure = RollingBackup(between=change_before, while_stopped=change_while_stopped)
     backup = procedure.backup(cluster)

@@ -55,7 +55,7 @@ def test_manager_added_after_the_backup(cluster: Cluster, procedure: Procedure) 
 
     with expecting(("R4",), said("the others have the old state and do not list {added}", added=added)) as seen:
         procedure.restore(cluster, backup)
-        found = membership.wait_members(cluster, first, said("the members at backup time"), known)
+        found = membership.wait_members(cluster, first, said("only the members from backup time are listed"), known)
         wait_everywhere(cluster, f"config/{BACKED_UP}")
         seen.append(describe_members(found))
     expect_worker_goes_on(cluster, kept)

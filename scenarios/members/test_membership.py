@@ -94,7 +94,7 @@ def test_remove_and_rejoin(cluster: Cluster) -> None:
         observed=reply.describe(),
     )
     with expecting(
-        ("A7",), said("after it is demoted and removed and has left the swarm, the machine joins as a manager")
+        ("A7",), said("the node rejoins as a manager after `node demote`, `node rm` and `swarm leave`")
     ) as seen:
         seen.append(membership.leave(member).describe())
         reply = membership.join_with(member, membership.tokens(through).manager, through)

@@ -45,7 +45,7 @@ def test_replaced_without_demotion(cluster: Cluster) -> None:
     lost, answer = reached(partial(quorum.stays_leaderless, cluster, [through, newer]))
     expect(
         ("moby#30847",),
-        said("with {second} replaced but not demoted, the next loss leaves no leader", second=second),
+        said("if {second} is replaced but not demoted, losing another manager leaves no leader", second=second),
         holds=lost,
         observed=answer,
     )

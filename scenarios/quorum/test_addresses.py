@@ -45,7 +45,7 @@ def test_all_managers_change_their_addresses(cluster: Cluster) -> None:
         cluster.stop_docker()
     with addresses.others(cluster, cluster.managers, BEFORE), phase("start all managers at the old addresses"):
         addresses.send_from(there)
-        with users.served_after(said("the start at the old addresses")):
+        with users.served_after(said("the restart with the old addresses")):
             cluster.start_docker()
         with expecting((), said("the swarm is back")):
             cluster.wait_ready()
@@ -111,7 +111,11 @@ def test_force_at_another_address(cluster: Cluster) -> None:
             cluster.start_docker([joining])
             cluster.wait_engines([joining])
             joined = membership.join_with(joining, membership.tokens(survivor).worker, moved)
-        what = said("the worker is given {old}, although {new} was advertised", old=survivor.address, new=moved.address)
+        what = said(
+            "the worker is told to contact {old}, although {new} was advertised",
+            old=survivor.address,
+            new=moved.address,
+        )
         with expecting(("for-linux#523",), what) as seen:
             seen += [reply.describe(), joined.describe()]
             seen.append(membership.wait_told(cluster, joining, f"{survivor.address}:{MANAGEMENT_PORT}"))

@@ -103,9 +103,7 @@ def test_leader_is_demoted(cluster: Cluster) -> None:
         forced, refused = again.done, again.refused(NO_MANAGER)
         seen.append(again.describe())
     require(
-        said(
-            "either a leader is elected, or forcing a new cluster gives a known result: success or the reported error"
-        ),
+        said("either a leader is elected, or forcing a new cluster succeeds or fails with the known error"),
         holds=led or forced or refused,
         observed=in_turn(seen),
     )

@@ -76,7 +76,7 @@ def test_loss_of_a_minority(cluster: Cluster, size: int) -> None:
         seen.append(quorum.wait_managed(cluster, staying[0]).describe())
         create_config_once_led(cluster, staying[0], "meanwhile", "made while a minority is away")
     with expecting(("A16",), said("once the managers return, all have the changes made in the meantime")) as seen:
-        with users.served_after(said("the minority's return"), ("A16",)):
+        with users.served_after(said("the return of the lost managers"), ("A16",)):
             cluster.start_docker(gone)
         wait_everywhere(cluster, "config/meanwhile")
         seen.append(wait_alike(cluster))

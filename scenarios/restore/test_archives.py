@@ -49,7 +49,7 @@ def test_archive_by_other_paths(cluster: Cluster, packed: str, unpacked: str) ->
     )
     back, seen = restored.back, restored.seen
     require(
-        said("everything is restored, nothing is restored, or an error is reported"),
+        said("the restore is complete, has no effect, or reports an error"),
         holds=back in (None, NOTHING, ALL),
         observed=seen,
     )

@@ -22,7 +22,7 @@ AWAY = 100
 @scenario(
     id="restore-with-the-old-address",
     revision=1,
-    title=said("Restore on another machine, which gets the old address as well"),
+    title=said("Restore on another machine that also has the old address"),
     claims=("R17", "R18"),
     severity="critical",
     restarts=2,

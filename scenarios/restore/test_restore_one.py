@@ -20,7 +20,7 @@ from swarmdrill.workload.stack import Stack
 @scenario(
     id="restore-one",
     revision=1,
-    title=said("Restore only one manager"),
+    title=said("Restore only one manager (the stack stays deleted)"),
     claims=("D6", "R2", "libnetwork#1765"),
     severity="critical",
     restarts=3,
@@ -33,7 +33,7 @@ def test_restore_only_one(cluster: Cluster, procedure: Procedure, stack: Stack, 
     A manager that stops early can miss the last Raft entry, so the logs may differ afterwards (R22).
     """
     if len(cluster.managers) < 3:
-        pytest.skip("needs three managers or more: with fewer, one manager restored is a majority")
+        pytest.skip("needs three managers or more: with fewer, one restored manager is a majority")
     stack.bring_up(cluster)
     users = Users.of(cluster)
     with users.served_after(said("the backup")):
@@ -85,7 +85,7 @@ def test_restore_one_with_another_behind(cluster: Cluster, procedure: DocumentPr
     elect a leader before the others stand for election, its log rules.
     """
     if len(cluster.managers) < 3 or len(cluster.managers) % 2 == 0:
-        pytest.skip("needs three managers, or another odd number of them: else more than one has to be restored")
+        pytest.skip("needs an odd number of managers, at least three")
     make_old_state(cluster)
     backup = procedure.backup(cluster)
     leader, *followers = cluster.led()
@@ -110,9 +110,7 @@ def test_restore_one_with_another_behind(cluster: Cluster, procedure: DocumentPr
     found = logs_held.settled(cluster)
     expect(
         ("R22",),
-        said(
-            "the newest state is lost and {ahead:,} stops receiving entries, although all nodes are ready", ahead=ahead
-        ),
+        said("the newest state is lost and replication to {ahead:,} stops, although all nodes are ready", ahead=ahead),
         holds=shown == as_message(Holds.OLD) and found.fate is Fate.FROZEN,
         observed=said("every manager shows {shown}; {logs}", shown=shown, logs=found.describe()),
     )

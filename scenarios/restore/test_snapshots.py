@@ -150,7 +150,8 @@ def test_snapshots_at_different_times(cluster: Cluster) -> None:
         expect(
             (),
             said(
-                "the restored state has {certain:,}, and nothing newer than the last snapshot", certain=sorted(certain)
+                "the restored state contains {certain:,} and nothing newer than the last snapshot",
+                certain=sorted(certain),
             ),
             holds=certain <= names <= possible,
             observed=seen,

@@ -46,7 +46,7 @@ def test_service_network(cluster: Cluster, procedure: Procedure) -> None:
         # Docker that is stopped while it removes a container leaves its network behind.
         wait_none_unwanted(cluster, cluster.managers[0])
 
-    with expecting(("D1",), said("the swarm is back with every manager")):
+    with expecting(("D1",), said("the swarm recovers with all its managers")):
         procedure.restore(cluster, backup)
         cluster.wait_ready()
         after = state_again(cluster.client, before)
@@ -71,7 +71,7 @@ def bring_back_networks(cluster: Cluster) -> None:
     stuck = without_network(cluster, (WEB, SHOP))
     expect(
         ("libnetwork#1765",),
-        said("after a restart, Docker cannot create its networks because the interface already exists"),
+        said("after a restart, Docker cannot create the services' networks because the interface already exists"),
         holds=bool(stuck),
         observed=said("tasks are rejected on {stuck:,}", stuck=stuck) if stuck else said("both services respond"),
     )

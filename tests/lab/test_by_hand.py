@@ -32,7 +32,7 @@ def test_bare_vagrant_up_then_reuse(product: Product) -> None:
     # The exit status is of all labs of the checkout, and another test may be booting one.
     status = product.swarmdrill("status")
     for name in ("manager1", "manager2", "manager3"):
-        assert re.search(rf"{name} says leader manager\d, 3 nodes\n", status.stdout), status.stdout
+        assert re.search(rf"{name} reports leader manager\d, 3 nodes\n", status.stdout), status.stdout
     assert product.swarmdrill("ssh", "manager2", "--", "hostname").stdout == "manager2\n"
 
     inspected = DRILLS / "test_inspected.py::test_inspected_backup[with snapshots]"

@@ -23,8 +23,8 @@ from swarmdrill.workload.stuck_networks import FORGET, LEFT_OVER
 def test_a_challenge_can_be_solved_and_nobody_is_told_so_too_early(product: Product, tmp_path: Path, name: str) -> None:
     tried = product.swarmdrill("challenge", "try", name, f"--state-dir={tmp_path / 'state'}", "--lang=en", seconds=900)
     assert tried.returncode == 0, tried.stdout + tried.stderr
-    assert "WRONG: " not in tried.stdout
-    assert "right: a new, empty swarm" in tried.stdout
+    assert "FAIL: " not in tried.stdout
+    assert "PASS: a new, empty swarm" in tried.stdout
 
 
 @pytest.mark.nightly
@@ -49,7 +49,7 @@ def test_a_team_mends_what_broke_and_is_told_when(product: Product, tmp_path: Pa
     assert not lab.exists()
     (stored,) = tmp_path.glob("days/gameday/*")
     again = product.swarmdrill("gameday", f"--debrief={stored}", "--lang=en")
-    assert (again.returncode, "MENDED" in again.stdout, again.stdout in day.text()) == (0, True, True)
+    assert (again.returncode, "REPAIRED" in again.stdout, again.stdout in day.text()) == (0, True, True)
 
 
 @pytest.mark.nightly

@@ -81,7 +81,7 @@ def test_a_drill_on_an_odd_host(tmp_path: Path) -> None:
     done = host(tmp_path, "sh", "-euc", DRILL)
     assert done.returncode == 0, done.stdout
     assert "✓ wait for the Docker Engine to answer" in done.stdout
-    assert "manager1 says leader" in done.stdout
+    assert "manager1 reports leader" in done.stdout
     assert "1 passed" in done.stdout
     assert list((tmp_path / ODD / "reports" / "results").glob("*.json"))
     # Of pytest itself, which keeps what its last sessions had.

@@ -120,7 +120,7 @@ def left_alone(product: Product, planted: Iterable[tuple[Planted, str]], *there:
             (line,) = [line for line in done.stderr.splitlines() if one.name in line]
             assert line.startswith("not removed: ")
             assert because in line
-            assert f"swarmdrill clean --lab={one.lab}, which deletes no directories" in line
+            assert f"without deleting any directory, run swarmdrill clean --lab={one.lab}." in line
             assert one.there() == [kind for kind, _ in one.made]
         assert [path.exists() for path in there] == [True] * len(there)
 

@@ -103,7 +103,7 @@ def test_a_lab_on_a_second_engine(stage: Stage, tmp_path: Path) -> None:
     for environment in ({}, {"DOCKER_HOST": NOWHERE}):
         said = stage.swarmdrill("status", **environment)
         assert f"lab default: docker on {stage.engine.address}, Docker {ENGINE}, " in said
-        assert all(f"manager{number} says leader manager" in said for number in (1, 2, 3)), said
+        assert all(f"manager{number} reports leader manager" in said for number in (1, 2, 3)), said
 
     stage.ssh("manager1", "echo of the second engine | docker config create noted -")
     read = stage.ssh("manager2", "docker config inspect --format '{{json .Spec.Data}}' noted")

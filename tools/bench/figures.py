@@ -28,59 +28,59 @@ class Figure:
 
 
 FIGURES = (
-    Figure("up", "`vagrant up` to a formed swarm of three, image built", slower=1.05),
+    Figure("up", "`vagrant up` until three managers form a swarm", slower=1.05),
     Figure("reset", "reset to an empty swarm between scenarios", slower=1.05),
     Figure("command", "one command on a machine", slower=1.05, unit="ms"),
-    Figure("command in a session", "the same in a persistent ssh session", unit="ms"),
+    Figure("command in a session", "one command in a persistent ssh session", unit="ms"),
     Figure("flow", "full flow: scenario with its report", slower=1.05, against="shell", times=1.10),
-    Figure("flow, no elections", "the same without the two elections", slower=1.05),
-    Figure("flow, no stops", "and without the two stops", slower=1.05),
+    Figure("flow, no elections", "scenario, excluding the two elections", slower=1.05),
+    Figure("flow, no stops", "scenario, excluding the elections and Docker shutdowns", slower=1.05),
     Figure("shell", "full flow: shell script"),
-    Figure("shell, no elections", "the same without the two elections"),
+    Figure("shell, no elections", "shell script, excluding the two elections"),
     Figure("inspect", "`swarmdrill inspect` of a manager's backup, 128 MB", unit="ms"),
-    Figure("long log", "the same of a log of 100,000 entries"),
-    Figure("long log, memory", "and how much memory it takes", most=256, unit="MB"),
-    Figure("long log, opening", "and how much of the time goes to what opens the entries", unit="%"),
-    Figure("plugin", "import of the plugin with a lab", unit="ms"),
-    Figure("entry", "import of what pytest loads in every session", unit="ms"),
+    Figure("long log", "`swarmdrill inspect` of a log with 100,000 entries"),
+    Figure("long log, memory", "peak memory for that log", most=256, unit="MB"),
+    Figure("long log, opening", "share of the time spent decrypting that log", unit="%"),
+    Figure("plugin", "importing the full pytest plugin", unit="ms"),
+    Figure("entry", "importing the plugin's entry point (every pytest session)", unit="ms"),
     Figure("setup", "second `make setup`"),
     Figure("certify", "`swarmdrill certify` of the cold backup, one disaster"),
-    Figure("certify, own", "of that the harness's own"),
-    Figure("certify, four", "four disasters side by side"),
+    Figure("certify, own", "harness overhead in that drill"),
+    Figure("certify, four", "four disasters in parallel"),
     Figure("pass", "a passing `certify`", against="pass, released", times=1.15),
-    Figure("pass, released", "the same at 2686207a"),
-    Figure("early failure", "a service scaled to 0", against="pass", times=1.3),
-    Figure("late failure", "a crash loop, less one deadline of 210 s", against="pass", times=1.0),
-    Figure("verify", "`swarmdrill verify` of three managers' tars"),
-    Figure("verify, offline", "the same with `--offline`"),
+    Figure("pass, released", "a passing `certify` at 2686207a"),
+    Figure("early failure", "a failing `certify`: service scaled to 0", against="pass", times=1.3),
+    Figure("late failure", "a failing `certify`: crash loop, excluding the 210 s deadline", against="pass", times=1.0),
+    Figure("verify", "`swarmdrill verify` of three managers' archives"),
+    Figure("verify, offline", "`swarmdrill verify --offline` of the same archives"),
     Figure("history", "`swarmdrill history` of 2,000 stored runs, one of them new"),
-    Figure("history, no index", "the same after the index was thrown away"),
-    Figure("probes", "share of a core for 20 pages a second", most=0.05, unit="%"),
-    Figure("hosts, three", "six short scenarios on three hosts, a worker each", against="hosts, one", times=1.10),
-    Figure("hosts, one", "the same on one host with three workers"),
-    Figure("hosts, start", "from the command to the first scenario on three prepared hosts"),
-    Figure("hosts, start of ten", "the same on one host with ten workers"),
-    Figure("hosts, controller", "share of a core for controller and ssh, with 10 workers", most=0.05, unit="%"),
-    Figure("replay", "`swarmdrill demo --replay`, to its first page", unit="ms"),
-    Figure("demo, step", "the most that a demo adds before and after a step", unit="ms"),
+    Figure("history, no index", "`swarmdrill history`, rebuilding its index"),
+    Figure("probes", "CPU use of 20 HTTP probes per second", most=0.05, unit="%"),
+    Figure("hosts, three", "six short scenarios on three hosts, one worker each", against="hosts, one", times=1.10),
+    Figure("hosts, one", "the six scenarios on one host with three workers"),
+    Figure("hosts, start", "time to the first scenario, on three prepared hosts"),
+    Figure("hosts, start of ten", "time to the first scenario, on one host with ten workers"),
+    Figure("hosts, controller", "CPU use of the controller and ssh, with ten workers", most=0.05, unit="%"),
+    Figure("replay", "`swarmdrill demo --replay`, time to the first page", unit="ms"),
+    Figure("demo, step", "longest delay that a live demo adds to a step", unit="ms"),
     Figure("upgrade", "`swarmdrill upgrade` from 26.1.5 to 28.5.2, followers first, quick"),
-    Figure("load", "share of a core for its requests", most=0.15, unit="%"),
-    Figure("load, error", "by how much their times are off, of 99 in 100", unit="ms"),
-    Figure("images", "the images of the four engines", most=2200, unit="MB"),
+    Figure("load", "CPU use of the load generator", most=0.15, unit="%"),
+    Figure("load, error", "error in the measured latency, 99th percentile", unit="ms"),
+    Figure("images", "size of the node images for four Docker versions", most=2200, unit="MB"),
     Figure("class, up", "`swarmdrill class up --labs=20`: 60 machines, 20 formed swarms"),
-    Figure("class, memory", "memory that the host has less available then, for each lab", most=400, unit="MB"),
-    Figure("class, processes", "what the processes of a lab hold, without the kernel and files", unit="MB"),
-    Figure("class, disk", "disk of a lab", unit="MB"),
-    Figure("class, idle", "share of a core for a lab in which nobody works", unit="%"),
-    Figure("class, login", "a trainee's login, to the answer of a command on a machine"),
-    Figure("class, start", "`challenge start missing-manager` of three trainees at once, beside the other labs"),
-    Figure("class, check", "`challenge check` there, with the login"),
-    Figure("class, challenge", "what the processes of a lab hold once that challenge is solved", unit="MB"),
+    Figure("class, memory", "host memory per lab", most=400, unit="MB"),
+    Figure("class, processes", "process memory per lab, excluding kernel and page cache", unit="MB"),
+    Figure("class, disk", "disk use per lab", unit="MB"),
+    Figure("class, idle", "CPU use of an idle lab", unit="%"),
+    Figure("class, login", "a trainee's login and one command on a node"),
+    Figure("class, start", "`challenge start missing-manager` for three trainees at once, with all labs running"),
+    Figure("class, check", "`challenge check` in those labs, including the login"),
+    Figure("class, challenge", "process memory per lab after that challenge", unit="MB"),
     Figure("class, down", "`swarmdrill class down`"),
     Figure("risks", "`swarmdrill upgrade --to=29.0.0 --backup`", against="risks, inspect", times=2),
     Figure("risks, inspect", "`swarmdrill inspect` of the same backup"),
     Figure("check of 3", "`init` and `certify --check`, 3 services", against="drill of 3", times=0.03),
-    Figure("check of 30", "the same with 30 services", against="check of 3", times=2),
+    Figure("check of 30", "`init` and `certify --check`, 30 services", against="check of 3", times=2),
     Figure("drill of 3", "`certify --stand-in`, one disaster, 3 services"),
     Figure("drill of 30", "the same drill with 30 services", against="drill of 3", times=2),
     Figure("quickstart", "`swarmdrill drill --quick`", against="longer scenario", times=1.25),
@@ -106,7 +106,7 @@ def rows(measured: Measured, names: Sequence[str]) -> list[Row]:
 def table(measured: Measured, names: Sequence[str]) -> str:
     """The rows as Markdown."""
     compared = (names[0], names[1], "ratio") if len(names) == 2 else (names[0],)
-    header = ("what", *compared, "limit")
+    header = ("measurement", *compared, "limit")
     lines = [header, ["---"] * len(header), *(row.cells for row in rows(measured, names))]
     return "\n".join(f"| {' | '.join(line)} |" for line in lines)
 
@@ -128,7 +128,7 @@ def _row(figure: Figure, values: Sequence[Sequence[float]], head: Mapping[str, S
     if len(values) == 2:
         cells.append(_ratios(values[0], now) if values[0] else "")
         if values[0] and figure.slower is not None:
-            limits.append(f"{figure.slower:.2f} times")
+            limits.append(f"{figure.slower:.2f} times the base")
             if ratio(values[0], now) > figure.slower:
                 exceeded.append(f"{figure.title}: {ratio(values[0], now):.2f} times, at most {figure.slower:.2f}")
     if figure.most is not None:
@@ -137,9 +137,10 @@ def _row(figure: Figure, values: Sequence[Sequence[float]], head: Mapping[str, S
             exceeded.append(f"{figure.title}: {_unit(statistics.median(now), figure)}, at most {limits[-1]}")
     if figure.against and head.get(figure.against):
         found = ratio(head[figure.against], now)
-        limits.append(f"{figure.times:.2f} times the {figure.against} (measured: {found:.2f})")
+        reference = next(each.title for each in FIGURES if each.name == figure.against)
+        limits.append(f'{figure.times:.2f} times "{reference}" (measured: {found:.2f})')
         if found > figure.times:
-            exceeded.append(f"{figure.title}: {found:.2f} times the {figure.against}, at most {figure.times:.2f}")
+            exceeded.append(f'{figure.title}: {found:.2f} times "{reference}", at most {figure.times:.2f}')
     return Row((*cells, ", ".join(limits)), tuple(exceeded))
 
 

@@ -122,8 +122,7 @@ def section(bench: Bench, table: Table) -> str:
     return (
         f"`make bench{against} N={bench.rounds}` of {head} on {bench.started[:10]}, {bench.host.cores} cores, "
         f"{bench.host.memory_gib:.0f} GiB, {bench.host.system}, Docker Engine {bench.host.engine} on the host "
-        f"([values](measured/{table.file.name})). Medians, with the lowest and the highest.\n\n"
-        + figures.table(measured, [*base, "HEAD"])
+        f"([values](measured/{table.file.name})). Medians, with ranges.\n\n" + figures.table(measured, [*base, "HEAD"])
     )
 
 

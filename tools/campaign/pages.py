@@ -22,7 +22,7 @@ def write() -> int:
     print("== writing the pages of the stored runs takes minutes; if you interrupt it, run `make pages`", flush=True)
     failed = [each for each in COMMANDS if subprocess.run(shlex.split(each), cwd=ROOT, check=False).returncode]
     for command in failed:
-        print(f"a page was not written: `{command}` failed; mend that, then run `make pages`", file=sys.stderr)
+        print(f"a page was not written: `{command}` failed; fix that, then run `make pages`", file=sys.stderr)
     return ExitStatus.LAB_BROKE if failed else ExitStatus.GOOD
 
 

@@ -42,8 +42,8 @@ def shortfall(entries: Sequence[LedgerEntry], scenarios: Collection[str], column
         for each in lacking(column, dict.fromkeys(names, 0.0), entries, {}):
             short[each.name][str(column)] = f"{column.trials - each.trials} of {column.trials}"
     if not short:
-        return f"Each scenario has the `trials` that {_PROFILE} wants."
+        return f"Each scenario has the `trials` that {_PROFILE} requires."
     heads = sorted({head for cells in short.values() for head in cells})
     rows = [[code(name), *(cells.get(head, "") for head in heads)] for name, cells in sorted(short.items())]
-    title = f"**Fewer trials are stored than {_PROFILE} wants** (stored of wanted):"
+    title = f"**Fewer trials are stored than {_PROFILE} requires** (stored of required):"
     return "\n".join([title, "", *table(["scenario", *heads], rows)])

@@ -13,7 +13,7 @@ def render(nights: Sequence[Night]) -> str:
 
 def _last(nights: Sequence[Night]) -> str:
     """What each step of today's profile came to when it was run last."""
-    lines = ["| step | last run | |", "|---|---|---|"]
+    lines = ["| step | last run | status |", "|---|---|---|"]
     for name, step in profile.steps().items():
         runs = ((night, each) for night in nights for each in night.steps if each.name == name)
         night, found = next(((night, each) for night, each in runs if each.status != "not run"), (None, None))
@@ -37,7 +37,7 @@ def _section(night: Night) -> str:
             f"## {_day(night)}, {night.commit[:7]}\n",
             f"{night.host.cores} cores, {night.host.memory_gib:.0f} GiB, {night.host.system}. "
             f"Virtual machines: {night.machines}. [Stored](nightly/{night.id}.json).\n",
-            "| step | | found | time | why |",
+            "| step | status | tests | time | reason |",
             "|---|---|---|---|---|",
             *rows,
         ]

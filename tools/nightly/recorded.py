@@ -35,7 +35,9 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m nightly.recorded", description=__doc__)
     parser.add_argument("reports", type=Path)
     for records in scenarios(parser.parse_args().reports):
-        name = re.sub(r"\W+", "-", records[0]["title"].lower()).strip("-")
+        # Omit an outcome in parentheses: users type this name.
+        title = re.sub(r"\(.*\)", "", records[0]["title"])
+        name = re.sub(r"\W+", "-", title.lower()).strip("-")
         about = {
             "engine": next(each["engine"] for each in records if each["event"] == "VerdictGiven"),
             "recorded": f"{datetime.fromtimestamp(records[0]['at'], UTC):%Y-%m-%d}",

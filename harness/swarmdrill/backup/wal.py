@@ -260,7 +260,7 @@ class RecordReader:
         if checksum != self._checksum:
             raise _WrongChecksum
         if kind not in _KINDS:
-            raise NoMessage(f"its kind is {kind}")
+            raise NoMessage(f"unknown record type {kind}")
         return Record(_KINDS[kind], data, segment.name, frame.offset)
 
 

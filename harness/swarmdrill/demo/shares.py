@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from swarmdrill.base.events import Outcome
 from swarmdrill.base.settings import PROCEDURES
+from swarmdrill.base.wording import current_wording
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -20,7 +21,7 @@ KNOWN = Path(__file__).with_name("shares.json")
 
 def share_of(scenario: str, expected: str) -> list[int] | None:
     """In how many runs of a scenario, by its name, it came about, and of how many; None where it did not vary."""
-    return _known().get(scenario, {}).get(expected)
+    return _known().get(scenario, {}).get(current_wording(expected))
 
 
 def as_json(records: "Iterable[ScenarioRecord]") -> str:
@@ -28,9 +29,9 @@ def as_json(records: "Iterable[ScenarioRecord]") -> str:
     found: dict[tuple[str, str], list[bool]] = defaultdict(list)
     for record in records:
         decided = [each for each in record.verdicts if each.outcome in (Outcome.HELD, Outcome.REFUTED)]
-        refuted = {each.expected for each in decided if each.outcome is Outcome.REFUTED}
+        refuted = {current_wording(each.expected) for each in decided if each.outcome is Outcome.REFUTED}
         if record.procedure in ("", PROCEDURES[0]):
-            for expected in {each.expected for each in decided}:
+            for expected in {current_wording(each.expected) for each in decided}:
                 found[record.name, expected].append(expected not in refuted)
     shares: dict[str, dict[str, list[int]]] = defaultdict(dict)
     for (name, expected), came in sorted(found.items()):

@@ -232,7 +232,7 @@ class _Storyteller:
         question = negated or said("Will this be true? {expected}", expected=event.expected)
         answer = _OPPOSITE.get(event.outcome, event.outcome) if negated else event.outcome
         yield Page(PageKind.QUESTION, self._say(question), choices=tuple(map(self._say, _YES_NO.values())))
-        prose = [said("seen: {observed}", observed=event.observed)]
+        prose = [said("observed: {observed}", observed=event.observed)]
         if share := share_of(self._scenario, event.expected):
             held, runs = share
             came = runs - held if negated else held

@@ -195,7 +195,7 @@ def _missing(parts: Sequence[Part]) -> Iterator[Message]:
     shard = parts[0].stored.run.shard
     for part in () if shard else parts:
         for name in Counter(part.stored.run.selected) - there:
-            yield said("missing: {name}, which {directory} had selected", name=name, directory=part.directory)
+            yield said("missing: {name}, which was selected in {directory}", name=name, directory=part.directory)
     for number, planned in enumerate(shard.planned if shard else (), start=1):
         for name, times in Counter(planned).items():
             if there[name] < times:

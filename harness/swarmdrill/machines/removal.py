@@ -53,8 +53,8 @@ class Stranger:
             )
         command = shlex.join(["swarmdrill", "clean", f"--lab={self.lab}"])
         return said(
-            "not removed: {things:,} of {where}: {reason}. If nobody needs them, run {command}, which deletes no "
-            "directories.",
+            "not removed: {things:,} of {where}: {reason}. To remove them without deleting any directory, run "
+            "{command}.",
             things=self.things,
             where=where,
             reason=self.reason,
@@ -110,7 +110,7 @@ def unreachable(lab: Lab) -> Message:
         return UNSAID
     if provider.answers():
         return UNSAID
-    return said("{service} does not answer, and its machines may still be there", service=provider.service)
+    return said("{service} does not answer, so the lab's nodes may still exist", service=provider.service)
 
 
 def require_proof(lab: Lab) -> None:

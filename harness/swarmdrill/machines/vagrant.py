@@ -185,4 +185,4 @@ def _tail(log: str) -> str:
 def _last_words(lab: Lab) -> list[str]:
     """A line that names each machine that ended by itself, and what it said last: Vagrant only says that it is gone."""
     words = registry.of_lab(lab).last_words(lab.id)
-    return [line for name, text in words.items() for line in (f"{name} ended; it said last:", *text.splitlines())]
+    return [line for name, text in words.items() for line in (f"{name} exited; its last output:", *text.splitlines())]

@@ -53,7 +53,7 @@ class Bystanders:
 
     def notice(self) -> tuple[bool, Message]:
         """Whether the swarm notices anything within 40 s (scaled), in which two elections fit, and what was seen."""
-        what = said("{machines:,} are affected", machines=self.machines)
+        what = said("the swarm is disturbed on {machines:,}", machines=self.machines)
         return reached(lambda: self.cluster.wait(what, self._disturbed, seconds=WATCHED_SECONDS))
 
     def _disturbed(self) -> Answer[Message]:

@@ -120,7 +120,9 @@ def knows_only(member: Machine, manager: str) -> Answer[Message]:
         "info --format '{{json .Swarm.RemoteManagers}}'", why=said("list the managers known to the node")
     )
     known = [str(found["Addr"]) for found in json.loads(reply.text) or []] if reply.done else []
-    seen = said("{member} knows managers at {addresses:,}", member=member, addresses=known or said("no address"))
+    seen = said(
+        "manager addresses known to {member}: {addresses:,}", member=member, addresses=known or said("no address")
+    )
     return once(seen, holds=known == [manager])
 
 

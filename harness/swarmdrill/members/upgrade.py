@@ -171,7 +171,7 @@ def wait_listed(cluster: Cluster, machine: Machine, version: str) -> None:
         try:
             nodes = engine.listed(NODES, why=said("read the engine version of {machine}", machine=machine)).rows()
         except EngineError as problem:
-            return said("{manager} says {words}", manager=manager, words=short(problem.stderr))
+            return said("{manager} reports: {words}", manager=manager, words=short(problem.stderr))
         listed = "".join(node["EngineVersion"] for node in nodes if node["Hostname"] == machine.name)
         if listed.split("+")[0] == version:
             return UNSAID

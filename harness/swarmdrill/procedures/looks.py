@@ -53,7 +53,7 @@ def expect_held(leader: Machine, backups: Collection[Inspection]) -> None:
     )
     foretold = [objects_in(each.state.objects) for each in cold if each.state]
     if not foretold:
-        trace.observe(said("backup contents"), said("they are locked, or were copied while Docker was running"))
+        trace.observe(said("backup contents"), said("the backups are locked or were copied while Docker was running"))
         return
     number, found = _held(leader, foretold)
     _expect(

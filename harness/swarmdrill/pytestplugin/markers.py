@@ -68,7 +68,7 @@ class Shape:
             return said("{managers} managers: a lab has 1 to 7", managers=self.managers)
         if self.managers is not None and self.managers % 2 == 0 and not self.even_managers:
             return said(
-                "{managers} managers tolerate no more failures than {fewer} would: set even_managers=True to allow it",
+                "{managers} managers are no more fault-tolerant than {fewer}: set even_managers=True to allow it",
                 managers=self.managers,
                 fewer=self.managers - 1,
             )

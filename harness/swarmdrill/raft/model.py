@@ -210,8 +210,8 @@ def _if_first(name: str, logs: Mapping[str, Log]) -> tuple[Fate | None, Message]
         leads = said("It leads in term {term}, and no manager has a higher term.", term=term)
     if same := [other for other in ahead if logs[other].last_term == term]:
         return Fate.DIVERGED, said(
-            "{leads} The log of {same} has different entries in that term, which are mistaken for the leader's. All "
-            "managers show the leader's state until the next leader shows its own.",
+            "{leads} The log of {same} has different entries in that term, but Raft cannot detect the conflict. All "
+            "managers show the leader's state, which can change after the next election.",
             leads=leads,
             same=same,
         )

@@ -89,7 +89,7 @@ class ScenarioTrials:
         factors = [
             said("{name}: {value}", name=recalled(name), value=recalled(value)) for name, value in trial.factors.items()
         ]
-        saw = said("saw {outcome}", outcome=recalled(trial.outcome))
+        saw = said("outcome: {outcome}", outcome=recalled(trial.outcome))
         return [_line(said("{trial} ({factors:;})", trial=saw, factors=factors) if factors else saw)]
 
     def table(self) -> list[str]:

@@ -142,7 +142,7 @@ def gather(claim: str, records: Records) -> ScenarioEvidence:
                 Comparison(verdict.expected, verdict.observed)
                 for verdict in record.verdicts
                 if verdict.claim == claim and verdict.outcome is outcome
-            ) or (Comparison("a verdict", f"the scenario failed before: {record.reason}"),)
+            ) or (Comparison("a verdict", f"the scenario failed before this check: {record.reason}"),)
             # Taken out and put in again: the order is that of the newest time that it was seen.
             before = seen.pop((outcome, comparisons), None)
             times = before.times + 1 if before else 1

@@ -27,11 +27,11 @@ def is_same_run(apart: timedelta) -> bool:
 class ShardRecord:
     """One part of a run that several machines shared, and what all parts were to drill."""
 
-    number: Annotated[int, Field(description="which part this was, from 1", ge=1)]
+    number: Annotated[int, Field(description="the shard number, starting at 1", ge=1)]
     partition: Annotated[Text, Field(description="digest of `planned`: the parts of one run have the same")]
     planned: Annotated[
         tuple[tuple[Text, ...], ...],
-        Field(description="of each part what it was to drill: scenarios, with the trial where they were repeated"),
+        Field(description="the scenarios planned for each shard, with trial numbers if repeated"),
     ]
 
     @property
@@ -44,7 +44,7 @@ class ShardRecord:
 class ProfileRecord:
     """A list of scenarios with a name, and how many of each have to run, all cases and trials of it counted."""
 
-    name: Annotated[Text, Field(description="that of its file, without the ending")]
+    name: Annotated[Text, Field(description="the profile's file name, without the extension")]
     scenarios: Annotated[Mapping[Text, Times], Field(description="how many, by the id of the scenario")]
 
     def lacking(self, ran: Iterable[str]) -> list[Message]:

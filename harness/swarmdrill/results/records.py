@@ -50,7 +50,7 @@ class HostRecord:
 class ClientRecord:
     """The docker client that every call was made with."""
 
-    path: Annotated[Text, Field(description="where it is on the host: the one that set-up took")]
+    path: Annotated[Text, Field(description="its path on the host, as selected by setup")]
     version: Text
 
 
@@ -78,7 +78,7 @@ class RunRecord:
     engine: Annotated[Text, Field(description="version of the Docker Engine on the machines")]
     managers: Positive
     workers: Count
-    parallel: Annotated[Count, Field(description="clusters side by side; 0: a serial session")]
+    parallel: Annotated[Count, Field(description="number of parallel labs; 0 for a serial session")]
     repeat: Annotated[int, Field(description="how often each scenario was to run", ge=1, le=1000)]
     host: HostRecord
     swarmdrill: Annotated[Text, Field(description="this project's version")]
@@ -93,11 +93,11 @@ class RunRecord:
     ] = ""
     versions: Annotated[
         Mapping[Text, Text],
-        Field(description="of what decides how a run goes, by name: python, its packages, vagrant, the hypervisor"),
+        Field(description="versions of python, its packages, vagrant and the hypervisor, by name"),
     ] = field(default_factory=dict)
     nodes: Annotated[
         Mapping[Text, Text],
-        Field(description="what machines could be made from, by engine version: the digest of the image or of the box"),
+        Field(description="digest of the node image or box, by engine version"),
     ] = field(default_factory=dict)
     load: Annotated[
         Seconds | None,
@@ -105,15 +105,17 @@ class RunRecord:
     ] = None
     hosts: Annotated[
         Mapping[Text, HostRecord],
-        Field(description="by name those that drilled for this one, of which `host` is the first; empty: only `host`"),
+        Field(description="the remote hosts by name, the first of which is `host`; empty for a local run"),
     ] = field(default_factory=dict)
     given_up: Annotated[Mapping[Text, Text], Field(description="why hosts dropped out, by name")] = field(
         default_factory=dict
     )
-    shard: Annotated[ShardRecord | None, Field(description="null: the run was not shared")] = None
+    shard: Annotated[ShardRecord | None, Field(description="null if the run was not sharded")] = None
     job: Annotated[Text, Field(description="its name in a batch, each of whose jobs counts as a shard")] = ""
-    command: Annotated[Text, Field(description="what repeats a certify, verify or upgrade; else empty")] = ""
-    profile: Annotated[ProfileRecord | None, Field(description="null: the run was not asked for numbers")] = None
+    command: Annotated[
+        Text, Field(description="the command that repeats a certify, verify or upgrade run; otherwise empty")
+    ] = ""
+    profile: Annotated[ProfileRecord | None, Field(description="null if the run had no profile")] = None
     selected: Annotated[
         tuple[Text, ...], Field(description="the scenarios and trials that it was to drill; empty: not known")
     ] = ()
@@ -138,7 +140,7 @@ class Verdict:
     outcome: Outcome
     expected: Text
     observed: Text
-    text: Annotated[Text, Field(description="what the claim said then; empty: the first ones do not say")] = ""
+    text: Annotated[Text, Field(description="the claim's text at the time; empty in older records")] = ""
 
 
 @dataclass(frozen=True, config=OPEN)
@@ -170,21 +172,18 @@ class ScenarioRecord:
     seconds: Annotated[Seconds, Field(description="the scenario itself, without set-up and tear-down")]
     waited: Annotated[
         Seconds,
-        Field(
-            description="how many of these seconds commands ran on machines, or a wait paused: "
-            "Docker's own time, not the harness's (`swarmdrill.results.overhead`)"
-        ),
+        Field(description="seconds spent in node commands and waits, as opposed to harness overhead"),
     ]
     verdicts: tuple[Verdict, ...]
     trial_outcome: Annotated[
         Trial | None,
-        Field(description="what a scenario whose outcome may vary says it saw; null where it says nothing"),
+        Field(description="the observed outcome of a scenario whose result may vary; otherwise null"),
     ]
     lasted: Annotated[
         Seconds, Field(description="the scenario with set-up and tear-down: the boot of a lab, the reset")
     ] = 0.0
     claims: Annotated[
-        tuple[Text, ...], Field(description="the claims that it names, also where it came to no verdict")
+        tuple[Text, ...], Field(description="the claims that it declares, including those without a verdict")
     ] = ()
     procedure: Annotated[
         Text,
@@ -192,25 +191,20 @@ class ScenarioRecord:
     ] = ""
     through: Annotated[
         bool | None,
-        Field(description="whether it came to its end, and so to all its verdicts; null: the first ones do not say"),
+        Field(description="whether it finished and reached all its verdicts; null in older records"),
     ] = None
     engine: Annotated[
         Text,
-        Field(
-            description="the Docker Engine of its machines where it is not the run's; of a scenario that exchanges it "
-            "both: 26.1.5 to 28.5.2"
-        ),
+        Field(description="its Docker version, if different from the run's; for an upgrade, both: 26.1.5 to 28.5.2"),
     ] = ""
     source: Annotated[
         Text,
-        Field(
-            description="digest of the scenario's sources (`swarmdrill.results.sources`); empty: the first ones "
-            "do not say"
-        ),
+        Field(description="digest of the scenario's sources (`swarmdrill.results.sources`); empty in older records"),
     ] = ""
 
     times: Annotated[
-        tuple[Timing, ...], Field(description="what it timed, such as a recovery; of a phase not reached nothing")
+        tuple[Timing, ...],
+        Field(description="its timings, such as a recovery; phases that were not reached are omitted"),
     ] = ()
     host: Annotated[Text, Field(description="which of the run's `hosts` drilled it; empty: it has none")] = ""
     revision: Annotated[int | None, Field(ge=1, description="the scenario's revision; null if it declared none")] = None

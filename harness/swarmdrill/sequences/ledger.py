@@ -122,7 +122,7 @@ class Ledger:
             allowed = dict.fromkeys(holding.describe() for holding in able)
             raise ClaimRefuted(
                 said(
-                    "{leader} leads and shows {shown}; allowed: {allowed:or}",
+                    "the leader, {leader}, shows {shown}; the model allows {allowed:or}",
                     leader=seen.leader,
                     shown=Holding.of(seen.marks).describe(),
                     allowed=allowed,

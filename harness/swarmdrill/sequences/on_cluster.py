@@ -78,7 +78,7 @@ class ClusterSubject:
         machines = self._machines(names)
 
         def copy(machine: Machine) -> None:
-            machine.run(f"rm -rf {BACKUP_DIR}", why=said("the copy replaces an older one"))
+            machine.run(f"rm -rf {BACKUP_DIR}", why=said("delete the previous backup"))
             self._procedure.steps.copy_away(machine)
 
         if running:

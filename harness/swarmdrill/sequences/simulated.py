@@ -42,7 +42,7 @@ class SimulatedSubject:
         log = self._cluster.replicas[leader].log
         if log.committed < log.last_index:
             raise ConditionNotMet(
-                said("{leader} leads and cannot commit entry {last_index}", leader=leader, last_index=log.last_index)
+                said("the leader, {leader}, cannot commit entry {last_index}", leader=leader, last_index=log.last_index)
             )
         return Seen(leader, frozenset(entry.what for entry in log.entries()) & self._marks)
 

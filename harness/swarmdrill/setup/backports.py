@@ -71,7 +71,9 @@ def install(packages: Sequence[str], minimum: Version, prefix: Sequence[str]) ->
             raise Absent(said("{suite} is unavailable:\n  {problem}", suite=backports.suite, problem=problem)) from None
         offered = apt.candidate(packages[0], (*lists, *both))
         if tools.as_numbers(offered) < minimum:
-            raise Absent(said("{suite} has {version}", suite=backports.suite, version=offered or said("none")))
+            raise Absent(
+                said("version available in {suite}: {version}", suite=backports.suite, version=offered or said("none"))
+            )
         with steps.step("install {packages:,} from {suite}", packages=packages, suite=backports.suite):
             steps.run(apt.install_command(packages, prefix, (*lists, *both)), timeout=apt.INSTALL_SECONDS)
 

@@ -248,7 +248,7 @@ class Cluster:
                 IMAGES, {"reference": WORKLOAD}, why=said("check that Docker answers"), timeout=10
             ).rows()
         except EngineError as problem:
-            return NotYet(said("{engine} says {short}", engine=engine, short=short(problem.stderr)))
+            return NotYet(said("{engine} reports: {short}", engine=engine, short=short(problem.stderr)))
         return (
             Done(None)
             if found or not self.brings_workload

@@ -253,7 +253,7 @@ class Engine:
         """Have the tunnel, and the directory for its socket and the client's empty configuration."""
         with self._opening:
             if self._ended:
-                raise MachineUnreachable(said("{name}: its lab has been released", name=self.name))
+                raise MachineUnreachable(said("{name}: the connection to its lab is already closed", name=self.name))
             own_directory(self._scratch.parents[1], 0o700)
             self._scratch.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._shell.remote.forward_socket(self._socket, SOCKET)

@@ -46,14 +46,14 @@ class View:
     def describe(self) -> Message:
         """One line: who leads, and every node that is not ready and reachable."""
         if self.error:
-            return said("{manager} says {error}", manager=self.manager, error=self.error)
+            return said("{manager} reports: {error}", manager=self.manager, error=self.error)
         wrong = [
             said("{node} {condition}", node=node.hostname, condition=_condition(node))
             for node in self.nodes
             if not _healthy(node)
         ]
         seen = said(
-            "{manager} says leader {leader}, {number} nodes",
+            "{manager} reports leader {leader}, {number} nodes",
             manager=self.manager,
             leader=self.leader or said("none"),
             number=len(self.nodes),

@@ -129,7 +129,7 @@ def _mistakes(challenge: Challenge) -> Iterator[tuple[Where, Message]]:
     if lab.managers % 2 == 0:
         yield (
             ("lab", "managers"),
-            said("{even} managers tolerate no more failures than {odd} would", even=lab.managers, odd=lab.managers - 1),
+            said("{even} managers are no more fault-tolerant than {odd}", even=lab.managers, odd=lab.managers - 1),
         )
     for field, engine in (("engine", lab.engine), ("upgrade", lab.upgrade)):
         if engine and engine not in (known := list(releases.releases())):

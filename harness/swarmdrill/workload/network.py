@@ -150,7 +150,7 @@ def has_joined(machine: Machine, network: str) -> Answer[Message]:
     found = json.loads(reply.text)
     members = found.get("Containers") or {}
     answer = said(
-        "{machine} has network {network}, {joined}, {number} endpoints",
+        "{machine}: network {network} ({joined}, {number} endpoints)",
         machine=machine,
         network=found["Id"][:12],
         joined=said("joined") if SANDBOX in members else said("not joined"),

@@ -219,7 +219,7 @@ def _wait_listed(
     def objection(machine: Machine) -> Message:
         try:
             agrees = (own in names_of(machine.engine, kind)) is there
-            return UNSAID if agrees else said("not yet true on {machine}", machine=machine)
+            return UNSAID if agrees else said("still waiting for {machine}", machine=machine)
         except EngineError as problem:
             return without_leader(machine, problem)
 
@@ -230,4 +230,4 @@ def without_leader(machine: Machine, problem: EngineError) -> Message:
     """What a manager says that has no leader for now, to ask it again; any other error is raised."""
     if not leaderless(problem.stderr):
         raise problem
-    return said("{machine} says {words}", machine=machine, words=short(problem.stderr))
+    return said("{machine} reports: {words}", machine=machine, words=short(problem.stderr))

@@ -51,9 +51,9 @@ class StackView:
     def describe(self) -> Message:
         """One line for messages and reports."""
         if self.error:
-            return said("{manager} says {error}", manager=self.manager, error=self.error)
+            return said("{manager} reports: {error}", manager=self.manager, error=self.error)
         if self.gone:
-            return said("{manager} says the stack is gone", manager=self.manager)
+            return said("{manager} no longer lists the stack", manager=self.manager)
         seen = said(
             "{manager} lists services {services:,} (running: {running:,})",
             manager=self.manager,

@@ -80,7 +80,7 @@ def describe(found: Sequence[TaskView]) -> Message:
     if not found:
         return said("no task")
     return said(
-        "{tasks:,}", tasks=[said("{state}, should be {desired}", state=t.state, desired=t.desired) for t in found]
+        "{tasks:,}", tasks=[said("{state} (desired: {desired})", state=t.state, desired=t.desired) for t in found]
     )
 
 
@@ -94,7 +94,9 @@ def none_on(through: Machine, name: str, node: str) -> Answer[Message]:
     # One that takes another's place should be ready before it should run (swarmkit, orchestrator/restart).
     wanted = [task for task in listed_once_led(through, name) if task.desired in ("ready", "running")]
     if not wanted:
-        return Never(said("{through} lists no task of {name} that should run", through=through, name=name))
+        return Never(
+            said("{through} lists no task of {name} whose desired state is running", through=through, name=name)
+        )
     there = sum(task.node == node for task in wanted)
     if not there:
         return Done(said("none of {number} desired tasks exists", number=len(wanted)))

@@ -11,13 +11,14 @@ from conftest import on_each, run
 from swarmdrill.base import events, trace
 from swarmdrill.base.errors import ClaimRefuted, LabBroken
 from swarmdrill.base.messages import quoted, said
+from swarmdrill.procedures.document import numbered
 
 POOL = ThreadPoolExecutor(1)
 pytestmark = pytest.mark.usefixtures("lab", "tmp_path")
 
 
 def test_tree():
-    with trace.phase("restore"):
+    with numbered("12"):
         with trace.step("stop docker"):
             on_each(lambda name: run(name, "service docker stop", out=f"stopped {name}\n", why=said("rest")))
         trace.observe(said("docker service ls"), "web 3/3", machine="manager1")

@@ -143,7 +143,7 @@ def test_without_a_key_that_is_said_and_fewer_disasters_are_red(runner: Path, jo
     next_run(runner)
     write_drill(runner / "a repository", "stack-removed")
     done = job(runner)
-    assert (done.returncode, "the drill had swarm-left" in done.stdout) == (1, True)
+    assert (done.returncode, "since its last passing certificate: swarm-left" in done.stdout) == (1, True)
 
 
 @pytest.mark.parametrize("job", [github, gitlab])

@@ -140,7 +140,7 @@ def test_a_record_of_which_the_disk_wrote_a_part_is_torn_at_the_end_and_damage_e
 def test_a_record_of_an_unknown_kind_is_damage() -> None:
     log = WrittenLog()
     log.write(9, b"")
-    with pytest.raises(DamagedLog, match="its kind is 9"):
+    with pytest.raises(DamagedLog, match="unknown record type 9"):
         log.read()
 
 

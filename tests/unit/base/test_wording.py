@@ -6,6 +6,7 @@ from swarmdrill.base.languages import translated
 from swarmdrill.base.messages import from_record, placeholders, said
 from swarmdrill.base.wording import rewordings
 from swarmdrill.demo.narration import by_key
+from swarmdrill.demo.shares import share_of
 from swarmdrill.results import store
 from swarmdrill.results.claims import all_claims
 from swarmdrill.results.ledger import Digests, Standing
@@ -33,6 +34,12 @@ def test_plain_text_is_not_reworded():
 
 def test_a_recorded_step_keeps_its_narration():
     assert "Volume data" in by_key("beside the document: remove the volume").why
+
+
+def test_a_reworded_expectation_keeps_its_stored_frequency():
+    share = share_of("manager-joins-a-large-swarm", "the new manager never becomes a follower")
+    assert share is not None
+    assert share == share_of("manager-joins-a-large-swarm", "it never is a manager that follows")
 
 
 def test_a_trial_survives_a_rewording_but_not_a_change_of_its_claim():

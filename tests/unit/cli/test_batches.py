@@ -70,7 +70,7 @@ def test_one_stack_never_stands_for_another(verdicts: Verdicts, capsys: Printed)
     assert ("procedure[blog]" in history, "procedure[shop]" in history) == (True, True)
     Path(DRILLS[1]).write_text(Path(DRILLS[0]).read_text())
     assert main(["certify", *DRILLS]) == 2
-    assert "has this name too" in capsys.readouterr().err
+    assert "uses the same name" in capsys.readouterr().err
     assert not batch.documents(Path("reports/jobs/shop"))
 
 

@@ -57,7 +57,7 @@ def test_each_recorded_run_is_a_lesson(tmp_path: Path, name: str, language: str)
     # A question is read before its answer.
     seen = "".join(read.seen)
     assert translated(lesson.said("Predict each result, then check it"), language) in seen
-    assert translated(lesson.said("seen: {observed}", observed=""), language).strip() not in seen
+    assert translated(lesson.said("observed: {observed}", observed=""), language).strip() not in seen
     # Once more, it replaces its own page and is the same.
     assert main.main(words) == ExitStatus.GOOD
     assert file.read_text(encoding="utf-8") == page

@@ -207,7 +207,7 @@ def test_the_command_writes_both_and_says_what_changed(tmp_path: Path, capsys: p
     said = capsys.readouterr().out.splitlines()
     assert said == [
         "2 stored runs, 2 shown",
-        "changed: a passed 1/1, now failed 1/1",
+        "changed: a: was passed 1/1, now failed 1/1",
         str(reports / "history" / "index.html"),
         str(reports / "history" / "history.json"),
     ]

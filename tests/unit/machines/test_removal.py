@@ -161,8 +161,8 @@ class TestReap:
         assert [thing.what for thing in provider.things] == ["volume xyz", "network xyz", "container c"]
         assert first.describe() == (
             f"not removed: volume xyz, network xyz of lab 'xyz' in '{tmp_path}/data': {tmp_path} is not a "
-            "directory where swarmdrill stores labs. If nobody needs them, run swarmdrill clean --lab=xyz, which "
-            "deletes no directories."
+            "directory where swarmdrill stores labs. To remove them without deleting any directory, "
+            "run swarmdrill clean --lab=xyz."
         )
         assert second.things == ("container c",)
         assert not (tmp_path / "data.lock").exists(), "to look is to leave nothing"
@@ -193,7 +193,7 @@ class TestReap:
         silent = SimpleNamespace(service="unix:///gone.sock", answers=lambda: False)
         monkeypatch.setattr(registry, "of_lab", lambda _: silent)
         (told,) = removal.reap(host())
-        reason = "unix:///gone.sock does not answer, and its machines may still be there"
+        reason = "unix:///gone.sock does not answer, so the lab's nodes may still exist"
         assert told.describe().endswith(f": {reason}. It will be removed once that service is back.")
         with pytest.raises(LabBroken, match=reason):
             removal.remove(lab)

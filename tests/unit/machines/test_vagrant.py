@@ -48,6 +48,6 @@ def test_a_machine_that_ended_by_itself_is_named_with_its_last_words(
         vagrant._call(lab, Clock(), 5, "up", fails)
     assert str(broken.value).splitlines()[1:] == [
         "The container started either never left the state",
-        "swarmdrill-run-7-c0ffee-manager2 ended; it said last:",
+        "swarmdrill-run-7-c0ffee-manager2 exited; its last output:",
         "mount: bad superblock",
     ]

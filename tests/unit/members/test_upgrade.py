@@ -157,10 +157,10 @@ class TestIngress:
     @pytest.mark.parametrize(
         ("network", "there", "said"),
         [
-            ({"Id": "n1", "Containers": SANDBOX}, True, "has network n1, joined, 1 endpoints"),
-            ({"Id": "n1", "Containers": {"task": {}}}, False, "has network n1, not joined, 1 endpoints"),
-            ({"Id": "n1", "Containers": None}, False, "has network n1, not joined, 0 endpoints"),
-            ({"Id": "n2", "Containers": SANDBOX}, False, "has network n2, joined"),
+            ({"Id": "n1", "Containers": SANDBOX}, True, "network n1 (joined, 1 endpoints)"),
+            ({"Id": "n1", "Containers": {"task": {}}}, False, "network n1 (not joined, 1 endpoints)"),
+            ({"Id": "n1", "Containers": None}, False, "network n1 (not joined, 0 endpoints)"),
+            ({"Id": "n2", "Containers": SANDBOX}, False, "network n2 (joined"),
             (None, False, "No such network: ingress"),
         ],
     )

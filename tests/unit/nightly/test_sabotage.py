@@ -92,7 +92,7 @@ def test_docker_s_failures_are_counted_apart_from_the_lab_s() -> None:
     beside = replace(broken, case="hot", docker=("file exists",))
     by_docker = replace(beside, case="gpg", problem=f"unknown: {DOCKER_FAILED}")
     assert record.rates([broken, beside, by_docker])[1:] == (
-        "specificity: 0 of 0 drills of good ones not refused",
+        "specificity: 0 of 0 drills of good procedures accepted",
         "not judged, since Docker itself failed: 1",
         "not judged, since the lab broke: 2",
     )
@@ -113,7 +113,7 @@ def test_the_last_drill_of_each_counts_and_none_is_lost(tmp_path: Path, monkeypa
     page = record.PAGE.read_text(encoding="utf-8")
     assert "| stack-removed | 12 s | not measured | 2.34 MB | 31 s |" in page
     assert "- sensitivity: 1 of 2 bad procedures" in page
-    assert "- specificity: 1 of 1 drills of good ones" in page
+    assert "- specificity: 1 of 1 drills of good procedures" in page
     assert "- of all 5 recorded drills 2 had an unexpected result" in page
     assert "- without a stored result, " in page
     assert "`y` at its last drill (2026-12-20): wrongly said: nodes-lost" in page

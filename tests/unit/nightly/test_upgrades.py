@@ -97,8 +97,10 @@ def test_no_outcome_is_lost(tmp_path: Path) -> None:
     text = page.with_pairs(f"{page.BEGIN}\n{page.END}\n", records)
     assert "| 20.10.24 | 28.5.2 | ✓ GO 1 of 1 | packages replaced | 0.0 s | 0.4 s | 0 of 1 |" in text
     assert "| 26.1.5 | 28.5.2 | ✓ GO 1 of 3, ✗ NO-GO 1 of 3, ? UNKNOWN 1 of 3 |" in text
-    assert "| sometimes: 1 of 3 drills, of 2 pairs | 26.1.5 to 28.5.2, leader last |" in text
-    assert all(words in text for words in ("not joined", "the lab broke", "do not go back: refused", "| not tried |"))
+    assert "| sometimes: 1 of 3 drills across 2 version pairs | 26.1.5 to 28.5.2, leader last |" in text
+    assert all(
+        words in text for words in ("not joined", "the lab broke", "without a restore failed: refused", "| not tried |")
+    )
     marks = [each.text for each in ElementTree.fromstring(page.picture(records)).iter() if each.text in {*"✓✗?"}]
     assert "".join(marks) == "✓" + "✓✗?" + "✓✗?", "one pair, the other, and the legend"
 

@@ -211,7 +211,7 @@ def test_a_bad_number_of_trials_is_refused_in_one_line(tmp_path: Path) -> None:
     for arguments in (["--repeat=0"], ["--repeat=0", "-nauto"]):
         session = drill(tmp_path, *arguments)
         assert session.status == pytest.ExitCode.USAGE_ERROR
-        assert session.text.strip() == "ERROR: --repeat '0': the range is 1 to 1000 times"
+        assert session.text.strip() == "ERROR: --repeat '0': use 1 to 1000 repetitions"
 
 
 def test_how_a_scenario_ended_stays_where_its_tear_down_is_interrupted(tmp_path: Path) -> None:

@@ -35,7 +35,7 @@ def pytest_of_its_own(directory: Path, *arguments: str) -> subprocess.CompletedP
         ('@scenario(id="a", title=" ")', "scenario 'a' has no title"),
         ('@scenario(id="a", title="A", severity="fatal")', "severity 'fatal': choose one of blocker"),
         ('@scenario(id="a", title="A", shape=Shape(managers=9))', "9 managers: a lab has 1 to 7"),
-        ('@scenario(id="a", title="A", shape=Shape(managers=4))', "4 managers tolerate no more failures than 3"),
+        ('@scenario(id="a", title="A", shape=Shape(managers=4))', "4 managers are no more fault-tolerant than 3"),
         ('@scenario(id="a", title="A", shape=Shape(managers="3"))', "managers='3': expected a number, without quotes"),
         ('@scenario(id="a", title="A", shape=Shape(engine="99.9"))', "Docker Engine '99.9' is not in the catalogue"),
         ('@scenario(id=1, title="A")', "id=1: expected type str"),

@@ -158,7 +158,7 @@ def test_who_only_asks_gets_no_lab(tmp_path: Path, question: str) -> None:
 def test_an_option_that_is_no_good_is_refused_in_any_session(project: Path) -> None:
     done = session(project, *PLUGIN, "--managers=2")
     assert done.returncode == pytest.ExitCode.USAGE_ERROR
-    assert done.stderr.startswith("ERROR: --managers '2': an even number of managers tolerates no more failures than 1")
+    assert done.stderr.startswith("ERROR: --managers '2': an even number of managers is no more fault-tolerant than 1")
 
 
 def test_a_bad_variable_is_refused_where_there_is_a_scenario(tmp_path: Path) -> None:
@@ -166,7 +166,7 @@ def test_a_bad_variable_is_refused_where_there_is_a_scenario(tmp_path: Path) -> 
         found = drill(tmp_path, *arguments, SWARMDRILL_MANAGERS="2")
         assert found.status == pytest.ExitCode.USAGE_ERROR, found.text
         assert (
-            "ERROR: SWARMDRILL_MANAGERS '2': an even number of managers tolerates no more failures than 1" in found.text
+            "ERROR: SWARMDRILL_MANAGERS '2': an even number of managers is no more fault-tolerant than 1" in found.text
         )
 
 

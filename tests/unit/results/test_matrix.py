@@ -73,7 +73,7 @@ class TestCell:
         cell = only_cell(build([a_claim()], [a_run(*held, failed)]))
         assert (cell.finding, cell.counts) == (CellFinding.HELD, Counts(held=12, unknown=1))
         (unknown,) = (each for each in cell.scenarios[0].sightings if each.outcome is UNKNOWN)
-        assert unknown.comparisons[0].observed == "the scenario failed before: timed out after 90 s"
+        assert unknown.comparisons[0].observed == "the scenario failed before this check: timed out after 90 s"
 
     def test_a_trial_that_failed_after_one_of_its_verdicts_leaves_the_claim_unknown(self) -> None:
         failed = record(says("D1", HELD), claims=("D1",), status="failed", reason="timed out after 90 s")

@@ -19,7 +19,7 @@ from swarmdrill.base.events import Outcome
 Place = tuple[tuple[str, int], int]
 NEGATED = {**DRILLS, **UNPAIRED}
 # Three hot copies that agree cannot refute a warning, so this one holds or is unknown. Another verdict can refute A11.
-ONLY_SUPPORTS = "test_hot_copy: A11: the election decides whether several changes survive, not just the one in flight"
+ONLY_SUPPORTS = "test_hot_copy: A11: the survival of more than one change depends on which manager is elected"
 
 
 def scenarios() -> list[str]:

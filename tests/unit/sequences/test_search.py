@@ -63,7 +63,7 @@ class TestPlantedErrors:
         two = r"(manager\d and manager\d)"
         assert re.fullmatch(
             rf"back up {two}; change \(change-1\); stop all; restore \1; start all: "
-            r"manager\d leads and shows nothing; allowed: change-1",
+            r"the leader, manager\d, shows nothing; the model allows change-1",
             found.contradiction,
         )
 

@@ -52,14 +52,14 @@ class TestLeader:
 
     def test_one_that_names_another_is_shown(self, cluster: Cluster, engines: dict[str, PretendedEngine]) -> None:
         say(engines, "manager2", "manager2", "manager1")
-        with pytest.raises(ConditionNotMet, match="manager3 says leader manager1"):
+        with pytest.raises(ConditionNotMet, match="manager3 reports leader manager1"):
             cluster.leader()
 
     def test_one_question_is_enough_while_nobody_leads(
         self, cluster: Cluster, engines: dict[str, PretendedEngine]
     ) -> None:
         say(engines, "", "manager2", "manager2")
-        with pytest.raises(ConditionNotMet, match="last seen: manager1 says leader none, 3 nodes\n"):
+        with pytest.raises(ConditionNotMet, match="last seen: manager1 reports leader none, 3 nodes\n"):
             cluster.leader()
         first, *others = asked(engines)
         assert first >= 2
@@ -80,5 +80,5 @@ class TestReady:
     def test_one_that_is_not_listed(self, cluster: Cluster, engines: dict[str, PretendedEngine]) -> None:
         say(engines, "manager1", "manager1", "manager1")
         engines["manager2"].lists("node ls", *nodes("manager1")[:2])
-        with pytest.raises(ConditionNotMet, match="manager2 says leader manager1, 2 nodes"):
+        with pytest.raises(ConditionNotMet, match="manager2 reports leader manager1, 2 nodes"):
             cluster.wait_ready()

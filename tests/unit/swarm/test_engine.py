@@ -60,7 +60,7 @@ def test_what_is_closed_is_made_anew_and_what_has_ended_is_not(docker: Shim, eng
     assert list((tmp_path / "sockets").iterdir())
     engine.end()
     (tmp_path / "sockets").rmdir()
-    with pytest.raises(MachineUnreachable, match="manager1: its lab has been released"):
+    with pytest.raises(MachineUnreachable, match="manager1: the connection to its lab is already closed"):
         engine.docker("node", "ls")
     assert not (tmp_path / "sockets").exists()
 

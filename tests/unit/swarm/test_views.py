@@ -17,29 +17,29 @@ LEADER, FOLLOWER, WORKER = node("manager1", leader=True), node("manager2"), node
 @pytest.mark.parametrize(
     ("view", "healthy", "line"),
     [
-        (View("m", (LEADER, FOLLOWER, WORKER)), True, "m says leader manager1, 3 nodes"),
-        (View("m", (node("manager1"), FOLLOWER)), False, "m says leader none, 2 nodes"),
-        (View("m"), False, "m says leader none, 0 nodes"),
-        (View("m", error="context deadline exceeded"), False, "m says context deadline exceeded"),
+        (View("m", (LEADER, FOLLOWER, WORKER)), True, "m reports leader manager1, 3 nodes"),
+        (View("m", (node("manager1"), FOLLOWER)), False, "m reports leader none, 2 nodes"),
+        (View("m"), False, "m reports leader none, 0 nodes"),
+        (View("m", error="context deadline exceeded"), False, "m reports: context deadline exceeded"),
         (
             View("m", (LEADER, node("manager2", state="down", reachability="unreachable"))),
             False,
-            "m says leader manager1, 2 nodes, manager2 down/unreachable",
+            "m reports leader manager1, 2 nodes, manager2 down/unreachable",
         ),
         (
             View("m", (LEADER, node("manager2", reachability="unreachable"))),
             False,
-            "m says leader manager1, 2 nodes, manager2 ready/unreachable",
+            "m reports leader manager1, 2 nodes, manager2 ready/unreachable",
         ),
         (
             View("m", (LEADER, node("m2", state="unknown"))),
             False,
-            "m says leader manager1, 2 nodes, m2 unknown/reachable",
+            "m reports leader manager1, 2 nodes, m2 unknown/reachable",
         ),
         (
             View("m", (LEADER, node("worker1", state="down", reachability=""), node("w2", state="x", reachability=""))),
             False,
-            "m says leader manager1, 3 nodes, worker1 down, w2 x",
+            "m reports leader manager1, 3 nodes, worker1 down, w2 x",
         ),
     ],
 )

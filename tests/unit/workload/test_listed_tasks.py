@@ -62,8 +62,8 @@ class TestNotRunning:
 
     def test_one_that_is_listed_as_something_else_or_not_at_all_does_not_run(self) -> None:
         through = listing("t1 orphaned shutdown node1", "t3 running running node1")
-        assert tasks.wait_not_running(cluster(), through, "web", {"t1", "t2"}) == "orphaned, should be shutdown"
+        assert tasks.wait_not_running(cluster(), through, "web", {"t1", "t2"}) == "orphaned (desired: shutdown)"
 
     def test_one_that_stays_ends_it_with_how_it_is_listed(self) -> None:
-        with pytest.raises(ConditionNotMet, match="running, should be shutdown"):
+        with pytest.raises(ConditionNotMet, match=r"running \(desired: shutdown\)"):
             tasks.wait_not_running(cluster(), listing("t1 running shutdown node1"), "web", {"t1"})

@@ -34,13 +34,13 @@ def test_every_manager_is_asked_for_that_kind_only(cluster: Cluster, engines: di
 
 def test_one_manager_without_it_is_named(cluster: Cluster, engines: dict[str, PretendedEngine]) -> None:
     engines["manager1"].lists("secret ls", {"Name": "password"})
-    with pytest.raises(ConditionNotMet, match=r"every manager has secret/password.*: not yet true on manager2$"):
+    with pytest.raises(ConditionNotMet, match=r"every manager has secret/password.*: still waiting for manager2$"):
         wait_everywhere(cluster, "secret/password")
 
 
 def test_one_manager_that_still_has_it_is_named(cluster: Cluster, engines: dict[str, PretendedEngine]) -> None:
     engines["manager1"].lists("secret ls", {"Name": "password"})
-    with pytest.raises(ConditionNotMet, match=r"no manager has secret/password.*: not yet true on manager1$"):
+    with pytest.raises(ConditionNotMet, match=r"no manager has secret/password.*: still waiting for manager1$"):
         wait_nowhere(cluster, "secret/password")
 
 

@@ -97,7 +97,7 @@ def rates(records: Sequence[JudgedCase]) -> Sequence[str]:
     return (
         f"sensitivity: {sum(right[False])} of {len(right[False])} bad procedures caught with the right reason and no "
         "wrong one",
-        f"specificity: {sum(right[True])} of {len(right[True])} drills of good ones not refused",
+        f"specificity: {sum(right[True])} of {len(right[True])} drills of good procedures accepted",
         *(f"{why}: {len(found)}" for why, found in apart.items() if found),
     )
 
@@ -106,7 +106,7 @@ def history(records: Sequence[JudgedCase]) -> Iterable[str]:
     """What the rates of the last drills leave out: earlier drills, revised cases, cases without a drill."""
     decided = [each for each in records if each.decided]
     yield (
-        f"of all {len(records)} recorded drills {sum(bool(each.problem) for each in decided)} had an unexpected "
+        f"of all {len(records)} recorded drills, {sum(bool(each.problem) for each in decided)} had an unexpected "
         f"result, and {len(records) - len(decided)} were not judged"
     )
     known, drilled = [*cases()], {each.case for each in records}

@@ -76,7 +76,7 @@ def _of_troubles(records: Sequence[DrilledPair]) -> Iterator[str]:
         seen = [each for each in tried if each.seen[trouble.id]]
         word = "reproduced" if len(seen) == len(tried) else "sometimes" if seen else "not reproduced"
         pairs = len({(each.before, each.after) for each in tried})
-        verdict = f"{word}: {len(seen)} of {len(tried)} drills, of {pairs} pairs" if tried else "not tried"
+        verdict = f"{word}: {len(seen)} of {len(tried)} drills across {pairs} version pairs" if tried else "not tried"
         where = "; ".join(dict.fromkeys(map(_name, seen)))
         yield _row(f"[{trouble.id}]({trouble.link})", trouble.text, verdict, where)
 
@@ -86,11 +86,11 @@ def _of_the_rest(records: Sequence[DrilledPair]) -> Iterator[str]:
     amiss = [each for each in records if each.reasons or each.refused or each.back]
     for each in amiss:
         yield f"- {_name(each)}, {each.when[:10]}, commit {each.commit}: {SIGNS[each.verdict]}"
-        back = [f"engines alone do not go back: {each.back}"] if each.back else []
+        back = [f"rollback without a restore failed: {each.back}"] if each.back else []
         for words in dict.fromkeys((*each.reasons, *(f"refused: {call}" for call in each.refused), *back)):
             yield f"    - `` {' '.join(words.split())} ``"
     if not amiss:
-        yield "There was none."
+        yield "None."
 
 
 def _name(drilled: DrilledPair) -> str:
@@ -109,7 +109,7 @@ def _counted(drilled: Sequence[DrilledPair]) -> str:
 def _how(drilled: Sequence[DrilledPair]) -> str:
     if all(each.unmanaged is None for each in drilled):
         return "nothing upgraded"
-    return "machines exchanged" if any(each.exchanged for each in drilled) else "packages replaced"
+    return "nodes replaced" if any(each.exchanged for each in drilled) else "packages replaced"
 
 
 def _back(drilled: Sequence[DrilledPair]) -> str:

@@ -81,7 +81,7 @@ TROUBLES = (
     Trouble(
         "E4",
         "claims.md#E4",
-        "Managers do not come up with all their objects on state directories that another version wrote.",
+        "Managers fail to start, or lose objects, with state written by another version.",
         _other_version_is_refused,
         upwards_only=False,
     ),
@@ -96,21 +96,23 @@ TROUBLES = (
     ),
     Trouble(
         *_thread("neuroforgede/swarmsible", 11),
-        "Where the leader is upgraded first, a member is listed with the id of another.",
+        "If the leader is upgraded first, a node is listed with another node's ID.",
         _misnamed,
         (Variant.LEADER_FIRST,),
     ),
-    Trouble(*_thread("moby/swarmkit", 2284), "After the upgrade the swarm is lost, or a member of it.", _swarm_is_lost),
+    Trouble(
+        *_thread("moby/swarmkit", 2284), "The swarm or one of its nodes is lost after the upgrade.", _swarm_is_lost
+    ),
     Trouble(
         *_thread("moby/moby", 38014),
-        "With what an older engine does not know, a manager does not come back, or an object is not as it was.",
+        "After a downgrade, unsupported options stop a manager or are dropped from objects.",
         _newer_things_harm,
         (Variant.NEW_OPTIONS, Variant.CLUSTER_VOLUME),
         upwards_only=False,
     ),
     Trouble(
         *_thread("moby/moby", 47331),
-        "No task runs any more on a network whose subnet is written with a host's address.",
+        "Tasks no longer run on a network whose subnet has host bits set.",
         _no_task_runs,
         (Variant.HOST_BITS,),
     ),

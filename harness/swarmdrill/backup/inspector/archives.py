@@ -114,7 +114,7 @@ class InnerArchive:
             if member.path == self.path:
                 yield member.open()
                 return
-        raise ValueError(f"{self.path} has gone")
+        raise ValueError(f"{self.path} no longer exists")
 
 
 Archive = Path | InnerArchive | PipedArchive

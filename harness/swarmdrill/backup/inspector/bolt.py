@@ -24,7 +24,7 @@ def check(beginning: bytes, size: int) -> None:
         raise ValueError("it is not a database")
     _, used = max(found)
     if size < used:
-        raise ValueError(f"it has {size} bytes, of {used}")
+        raise ValueError(f"it has only {size} of {used} bytes")
 
 
 def _meta(content: bytes, at: int) -> tuple[int, int] | None:

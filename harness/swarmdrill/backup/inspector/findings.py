@@ -155,7 +155,7 @@ def _of_certificate(
         except identity.UNREADABLE:
             fitting = False
         if not fitting:
-            what = said("{path} does not belong to {certificate}", path=path, certificate=identity.CERTIFICATE)
+            what = said("{path} does not match {certificate}", path=path, certificate=identity.CERTIFICATE)
             yield Finding(Weight.FATAL, what, means)
 
 

@@ -252,7 +252,7 @@ class _Look:
             self._find(
                 Weight.FATAL,
                 said("the entries {first} to {last} are missing", first=newest + 1, last=first - 1),
-                said("they are in neither an intact snapshot nor the log, so the state cannot be rebuilt"),
+                said("neither the log nor an intact snapshot contains them, so the state cannot be rebuilt"),
             )
         elif newest and newest not in {each.index for each in log.snapshots}:
             self._find(
@@ -264,7 +264,7 @@ class _Look:
             self._find(
                 Weight.FATAL,
                 said(
-                    "its log marks entry {commit} as committed but contains entries {first} to {last}",
+                    "its log marks entry {commit} as committed but contains only entries {first} to {last}",
                     commit=log.state.commit,
                     first=newest,
                     last=log.last_index,

@@ -135,7 +135,7 @@ class Replay:
         if not 0 <= end <= self._log.last_index or (base is None and first > 1):
             whole = [each.index for each in self._snapshots if each.index >= first - 1]
             oldest = 0 if first <= 1 else min(whole, default=first - 1)
-            raise LookupError(f"its log is known from entry {oldest} to {self._log.last_index}")
+            raise LookupError(f"its log covers only entries {oldest} to {self._log.last_index}")
         found, members = self._at_first(base)
         for entry in self._entries(base.index if base else 0, end):
             content = self._keys.open(entry.sealed)
@@ -202,7 +202,7 @@ def _changes(request: bytes) -> Iterator[tuple[ChangeKind, ObjectKind, bytes]]:
     for action in parse("InternalRaftRequest", request).action:
         change, target = _CHANGES.get(action.action), action.WhichOneof("one")
         if target is None or change is None:
-            raise NoMessage("an entry changes a kind of object that is not known")
+            raise NoMessage("an entry changes an unknown kind of object")
         yield change, _KINDS[target], getattr(action, target)
 
 

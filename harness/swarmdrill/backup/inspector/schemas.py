@@ -15,8 +15,13 @@ def schemas() -> Mapping[Path, dict[str, Any]]:
     return {
         file: published(adapter, stored.SCHEMA, title=title, description=_PRINTED.format(command))
         for file, adapter, title, command in (
-            (stored.SCHEMA_FILE, stored.STORED, "Backups of Docker Swarm managers, looked into", "inspect --json"),
-            (stored.HISTORY_FILE, stored.HISTORIES, "What the logs of managers hold", "inspect --history --json"),
+            (stored.SCHEMA_FILE, stored.STORED, "Inspection of Docker Swarm manager backups", "inspect --json"),
+            (
+                stored.HISTORY_FILE,
+                stored.HISTORIES,
+                "Changes recorded in the managers' logs",
+                "inspect --history --json",
+            ),
             (stored.DIFFERENCE_FILE, stored.DIFFERENCE, "Differences between two backups", "diff --json"),
         )
     }

@@ -160,7 +160,7 @@ class StateDirectories:
         if self._kept[part["root"]] > _MOST_BYTES:
             raise TooMuch(f"a state directory of more than {_MOST_BYTES >> 20} MB")
         if self._room.left < 0:
-            raise TooMuch(f"more than {_MOST_TOGETHER >> 20} MB of several managers")
+            raise TooMuch(f"more than {_MOST_TOGETHER >> 20} MB of state in total")
 
     def states(self) -> tuple[StateFiles, ...]:
         """What was found, each under its name. Raises UsageProblem where a part is no file."""

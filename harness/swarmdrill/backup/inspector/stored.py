@@ -124,7 +124,7 @@ def read_statuses(file: Path) -> tuple[Status, ...]:
     except ValueError as error:
         why = problem(error) if isinstance(error, ValidationError) else str(error)
         raise UsageProblem(
-            said("{file} is not output of `swarmdrill inspect --status`: {why}", file=file, why=why)
+            said("{file} was not written by `swarmdrill inspect --status`: {why}", file=file, why=why)
         ) from error
 
 

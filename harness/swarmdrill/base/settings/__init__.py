@@ -210,8 +210,7 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         raise refuse(
             "managers",
             said(
-                "an even number of managers tolerates no more failures than {fewer} would; use 1, 3, 5 or 7, or set "
-                "{even}",
+                "an even number of managers is no more fault-tolerant than {fewer}; use 1, 3, 5 or 7, or set {even}",
                 fewer=managers - 1,
                 even=origin["even_managers"],
             ),
@@ -220,8 +219,8 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
     client = _packages(values["client"])
     if client and not all(map(_PACKAGE.fullmatch, client)):
         raise refuse("client", said("expected no, yes, or a comma-separated list of Debian packages"))
-    repeat = number("repeat", int, 1, 1000, said("the range is 1 to 1000 times"))
-    examples = number("examples", int, 1, 1000, said("the range is 1 to 1000 sequences"))
+    repeat = number("repeat", int, 1, 1000, said("use 1 to 1000 repetitions"))
+    examples = number("examples", int, 1, 1000, said("use 1 to 1000 sequences"))
     scale = number("timeout_scale", float, 0.1, 100, said("it must be between 0.1 and 100"))
     try:
         shard = _shard(values["shard"])

@@ -75,7 +75,7 @@ OPTIONS: tuple[Option, ...] = (
             " engine, then DOCKER_HOST, then the current context"
         ),
     ),
-    Option("engine", "26.1.5", said("Docker Engine version on the machines, as `swarmdrill doctor` lists them")),
+    Option("engine", "26.1.5", said("Docker Engine version for the nodes; `swarmdrill engines` lists the versions")),
     Option("managers", "3", said("number of managers: 1, 3, 5 or 7")),
     Option("workers", "0", said("number of workers, 0 to 8")),
     Option(

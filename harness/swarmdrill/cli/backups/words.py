@@ -165,12 +165,12 @@ def of_all(all_: BackupSet, number: int, *, advise: bool = True) -> Iterator[str
         return
     if not all_.of_one_moment:
         yield said(
-            "✗ the backups are inconsistent; the newest is {newest}. Restoring them all leads to",
+            "✗ the backups are inconsistent; the newest is {newest}. Possible results of restoring them all:",
             newest=all_.newest,
         )
         yield from (f"    {localized(outcome)}" for outcome in all_.outcomes)
         for names, outcomes in all_.of_majorities.items():
-            yield said("  restoring {names} alone leads to", names=names)
+            yield said("  possible results of restoring only {names}:", names=names)
             yield from (f"    {localized(outcome)}" for outcome in outcomes)
         for name, differing in all_.differing.items():
             if differing:

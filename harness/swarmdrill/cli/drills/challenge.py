@@ -40,8 +40,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         choices=WORDS,
         metavar="WHAT",
         help=said(
-            "list the challenges, start one, check your repair, get a hint, explain the fault, solve it "
-            "automatically, reset it, or try (test) one that you wrote"
+            "the action: list, start, check (your repair), hint, explain (the fault), solve (automatically), reset, "
+            "or try (test a challenge that you wrote)"
         ),
     )
     parser.add_argument(
@@ -144,7 +144,7 @@ def _start(which: str, teller: Teller, settings: Settings, *, to_try: bool) -> E
 def _try(cluster: Cluster, begun: Begun, teller: Teller) -> ExitStatus:
     status = ExitStatus.GOOD
     for each in tried(cluster, begun):
-        mark = said("right") if each.right else said("WRONG")
+        mark = said("PASS") if each.right else said("FAIL")
         teller.say(said("{mark}: {what}: {said}", mark=mark, what=each.what, said=each.said))
         status = status if each.right else ExitStatus.FAILED
     return status

@@ -98,8 +98,8 @@ def _remove_built(host: Host) -> bool:
         print(
             localized(
                 said(
-                    "kept {usual}, because the work directory is {state}; remove it with `swarmdrill clean "
-                    "--state-dir={state_name}`",
+                    "kept {usual}, which is not the current work directory ({state}); remove it with `swarmdrill "
+                    "clean --state-dir={state_name}`",
                     usual=usual,
                     state=places.state(),
                     state_name=places.STATE_NAME,

@@ -76,11 +76,11 @@ def _report_ages(last_good: Mapping[str, Certificate | None], limit: timedelta) 
     for name, good in last_good.items():
         if good is not None and files.age(good) <= limit:
             issued = f"{good.issued:%Y-%m-%d %H:%M}"
-            print(localized(said("✓ {name}: the last good drill was on {issued}", name=name, issued=issued)))
+            print(localized(said("✓ {name}: the last passing drill was on {issued}", name=name, issued=issued)))
             continue
         all_recent = False
         when = (
-            said("the last good drill was {days} days ago", days=files.age(good).days)
+            said("the last passing drill was {days} days ago", days=files.age(good).days)
             if good
             else said("no drill has ever passed")
         )

@@ -99,7 +99,9 @@ def _require_own_names(drills: Mapping[str, ReadDrill]) -> None:
     first: dict[str, str] = {}
     for word, drill in drills.items():
         if (other := first.setdefault(drill.drill.name, word)) != word:
-            raise drill.file.problem(("name",), said("{other} has this name too: give each its own", other=other))
+            raise drill.file.problem(
+                ("name",), said("{other} uses the same name: give each drill a unique name", other=other)
+            )
 
 
 def _job(word: str, drill: ReadDrill, arguments: argparse.Namespace, given: Settings) -> batch.BatchJob:
@@ -218,7 +220,7 @@ def _impossible_disasters(
             yield said("{disaster} needs three managers or more", disaster=each.value)
     secrets = drill.drill.external.secrets or any(compose.file.data.get("secrets") for compose in stacks.values())
     if Disaster.SECRETS_REMOVED in chosen and not secrets and not drill.drill.has_setup_steps:
-        yield said("secrets-removed needs a stack with secrets")
+        yield said("the disaster secrets-removed needs a stack with secrets")
 
 
 def _lab(settings: Settings, wanted: LabWanted, *, as_host: bool) -> dict[str, str]:

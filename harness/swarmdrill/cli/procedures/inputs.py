@@ -48,7 +48,7 @@ def procedure_files(drill: ReadDrill, settings: Settings) -> Mapping[str, Path]:
     """Load the Python procedure, if any, and return its files. Raises UsageProblem if it cannot run on this lab."""
     procedure = coded_in(drill, loading.named)
     if why := lacking(registry.asked_for(settings), needs_of(procedure)):
-        raise drill.file.problem(("procedure",), said("it needs {what}", what=why))
+        raise drill.file.problem(("procedure",), said("this procedure needs {what}", what=why))
     return files_of(drill, procedure)
 
 

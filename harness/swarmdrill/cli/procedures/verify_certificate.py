@@ -63,7 +63,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         )
     )
     if found["previous"]:
-        print(localized(said("  the certificate before it has the SHA-256 {previous}", previous=found["previous"])))
+        print(localized(said("  SHA-256 of the previous certificate: {previous}", previous=found["previous"])))
     return ExitStatus.GOOD
 
 
@@ -76,6 +76,6 @@ def _beside(envelope: Path, statement: signature.Statement) -> list[str]:
         if not envelope.name.endswith(files.SIGNED) or not file.exists():
             continue
         if hashlib.sha256(file.read_bytes()).hexdigest() != digest:
-            raise signature.NotAuthentic(said("{file} is not what was signed", file=file))
+            raise signature.NotAuthentic(said("{file} has changed since it was signed", file=file))
         names.append(file.name)
     return names

@@ -32,7 +32,7 @@ def of_certificate(found: Certificate, directory: Path, language: str = "en") ->
     for result in found.disasters:
         lines.append(f"  {_MARKS[result.verdict]} {result.disaster.value}: {result.verdict.value}")
         lines += [f"      {shown(line)}" for line in _details(found, result)]
-    left_out = [said("{disaster}: not drilled this time", disaster=each.value) for each in found.left_out]
+    left_out = [said("{disaster}: not tested in this run", disaster=each.value) for each in found.left_out]
     lines += [f"  - {shown(each)}" for each in left_out]
     lines += [f"  {shown(each)}" for each in substituted(found.substitutions)]
     signed = said("signed: {file}", file=directory / files.ENVELOPE)
@@ -56,7 +56,7 @@ def warn(warnings: Sequence[Message]) -> None:
 def why_dropped(disasters: Sequence[Disaster]) -> Message:
     """Why a run is red whose certificate is good: it says less than the last one, and nobody may have noticed."""
     return said(
-        "the drill had {disasters:,} in its last passing certificate but no longer does. If that is "
+        "disasters were removed from the drill since its last passing certificate: {disasters:,}. If that is "
         "intended, run it again.",
         disasters=[each.value for each in disasters],
     )

@@ -86,7 +86,7 @@ def _say(matrix: Matrix) -> None:
     """What it comes down to, on the terminal."""
     stored = amount(len(matrix.ledger), "stored run")
     if len(matrix.runs) != len(matrix.ledger):
-        stored = said("{stored}, {runs} with current evidence", stored=stored, runs=len(matrix.runs))
+        stored = said("{stored} ({runs} with current evidence)", stored=stored, runs=len(matrix.runs))
     print(localized(stored))
     for kind, heading in words.HEADINGS.items():
         rows = matrix.of_kind(kind)

@@ -76,7 +76,7 @@ def _say(found: grid.Grid) -> None:
         print(
             localized(
                 said(
-                    "changed: {name} {was} {old_share}, now {now} {share}",
+                    "changed: {name}: was {was} {old_share}, now {now} {share}",
                     name=change.row.name,
                     was=recalled(was.outcome),
                     old_share=was.share,

@@ -70,7 +70,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add(
         "--depth",
         default=Depth.QUICK.value,
-        help=said("quick, or full to also test interruptions and rollback from every step"),
+        help=said("test depth: `quick`, or `full` to also test interruptions and a rollback from every step"),
     )
     add("--plan", action="store_true", help=said("print the plan and exit"))
     add("--max-outage", metavar="TIME", help=said("NO-GO if a service outage lasts longer than this: 5s"))

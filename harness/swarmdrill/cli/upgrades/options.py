@@ -51,7 +51,7 @@ def engines(arguments: argparse.Namespace, settings: Settings) -> tuple[str, ...
 def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roster) -> UpgradeRequest:
     """Build the upgrade request. Raises UsageProblem."""
     if (arguments.max_failed or 0) < 0:
-        raise UsageProblem(said("--max-failed {number}: 0 or more", number=arguments.max_failed))
+        raise UsageProblem(said("--max-failed {number}: expected 0 or more", number=arguments.max_failed))
     longest = None
     if arguments.max_outage is not None:
         longest = read_time("--max-outage", arguments.max_outage, "sm", "5s or 1m").total_seconds()
@@ -59,7 +59,9 @@ def request(arguments: argparse.Namespace, names: tuple[str, ...], roster: Roste
     if arguments.moves is not None and arguments.order:
         raise UsageProblem(said("use --order or --moves, not both"))
     if arguments.trials is not None and (order is not MemberOrder.RANDOM or arguments.trials < 1):
-        raise UsageProblem(said("--trials {number}: 1 or more, with --order=random", number=arguments.trials))
+        raise UsageProblem(
+            said("--trials {number}: expected 1 or more, together with --order=random", number=arguments.trials)
+        )
     given = arguments.moves is not None
     return UpgradeRequest(
         names,

@@ -36,7 +36,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print the checks. Exit 1 on an error, or else 3 if something that was asked for could not be checked."""
     validate_inputs(arguments)
     if arguments.depth != Depth.QUICK or any(map(vars(arguments).get, _REHEARSAL_OPTIONS)) or arguments.max_failed == 0:
-        raise UsageProblem(said("these options require --from=VERSION; without it only the preflight checks run"))
+        raise UsageProblem(said("rehearsal options require --from=VERSION; without it only the preflight checks run"))
     found = run_checks(arguments, settings, [] if arguments.after is None else [_target(arguments, settings)])
     print(*map(redact, check_lines(found)), sep="\n")
     if any(each.result is CheckResult.ERROR for each in found):
@@ -65,7 +65,7 @@ def run_checks(
         if (text or clients) and target in releases.known():
             found += _check_with_engine(target, text, clients, settings)
         else:
-            why = said("not checked: this needs the engine; pass the path to its packages as --to")
+            why = said("not checked: this needs the target engine; pass the path to its packages as --to")
             found += check_without_engine(target, config, clients, why, rules.default_min_api(target))
     return found
 

@@ -92,4 +92,4 @@ def _drill(arguments: argparse.Namespace, asked: UpgradeJob, shape: Settings, ke
 def _lab(shape: Settings) -> Mapping[str, str]:
     lab = {name: str(getattr(shape, name)) for name in ("provider", "managers", "workers")}
     is_emulated = registry.asked_for(shape).pace() > 1
-    return lab | ({"processors": "emulated, so seconds are an order of magnitude"} if is_emulated else {})
+    return lab | ({"processors": "emulated, so times are rough estimates"} if is_emulated else {})

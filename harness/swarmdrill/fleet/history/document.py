@@ -36,7 +36,9 @@ class HistoryRow:
     kind: Annotated[Text, Field(description="claim, trouble, scenario, procedure or upgrade")]
     name: Text
     title: Text
-    cells: Annotated[tuple[Counted | None, ...], Field(description="one for each run; null: it says nothing of it")]
+    cells: Annotated[
+        tuple[Counted | None, ...], Field(description="one per run; null if that run has no result for it")
+    ]
 
 
 @dataclass(frozen=True, config=OPEN)
@@ -63,7 +65,7 @@ class BrokenReason:
 class HistoryDocument:
     """The newest runs, the newest first."""
 
-    stored: Annotated[int, Field(description="how many runs there are, also older ones", ge=0)]
+    stored: Annotated[int, Field(description="total number of stored runs, including those not shown", ge=0)]
     runs: tuple[HistoryRun, ...]
     rows: tuple[HistoryRow, ...]
     changes: tuple[HistoryChange, ...]

@@ -129,7 +129,11 @@ def _of_programs(path: Path, files: Path) -> str:
         told = ended.stdout if ended.ok else ""
     if not (version := _VERSION.search(told) or _VERSION.search(path.name)):
         raise UsageProblem(
-            said("cannot run the dockerd in {path} to read its version: rename that path to docker-VERSION", path=path)
+            said(
+                "cannot run dockerd from {path} to detect its version: rename the directory or archive to "
+                "docker-VERSION",
+                path=path,
+            )
         )
     return version[0]
 

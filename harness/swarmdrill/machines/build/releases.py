@@ -124,12 +124,12 @@ def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineReleas
         return UsageProblem(said("{file}: engine {version}: {what}", file=file, version=version, what=what))
 
     if unknown := sorted(entry.keys() - _FIELDS):
-        raise wrong(f"there is no field {unknown[0]}; there are {', '.join(sorted(_FIELDS))}")
+        raise wrong(f"unknown field {unknown[0]}; the valid fields are {', '.join(sorted(_FIELDS))}")
     if not isinstance(entry.get("suite"), str):
-        raise wrong("suite is missing: the Debian suite that its machines are made from, such as trixie")
+        raise wrong("suite is missing: set it to the nodes' Debian release, such as trixie")
     packages = entry.get("packages", [])
     if not isinstance(packages, list) or not all(isinstance(each, str) for each in packages):
-        raise wrong('packages is a list of names: ["docker-ce"]')
+        raise wrong('packages must be a list of names: ["docker-ce"]')
     if not all(isinstance(entry.get(name, ""), str) for name in ("files", "repository", "base", "origin")):
         raise wrong("files, repository and base must be strings")
     if (repository := entry.get("repository", "")) and (

@@ -67,7 +67,7 @@ def _with_lab_notes(outcome: DrillOutcome, asked: CertifyRequest, cluster: Clust
     )
 
 
-@scenario(id="procedure", title=said("The procedure brings the swarm back after"), restarts=4)
+@scenario(id="procedure", title=said("The procedure restores the swarm after a disaster"), restarts=4)
 def test_disaster(
     cluster: Cluster, disaster: Disaster, pytestconfig: pytest.Config, request: pytest.FixtureRequest
 ) -> None:

@@ -11,7 +11,7 @@ from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.verify.restore import PLUGIN_NAME, RestoredBackup, VerifyJob
 
 
-@scenario(id="backup", title=said("The backup brings its swarm back"), restarts=1)
+@scenario(id="backup", title=said("The swarm can be restored from the backup"), restarts=1)
 def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     """Puts the backup on machines with its names and addresses and no way out, and starts them."""
     job = job_of(pytestconfig) or Job(pytestconfig.pluginmanager.get_plugin(PLUGIN_NAME))

@@ -38,7 +38,7 @@ from swarmdrill.base.events import (
     Waiting,
 )
 from swarmdrill.base.languages import localized, spoken
-from swarmdrill.base.messages import said
+from swarmdrill.base.messages import Message, said
 from swarmdrill.base.text import padded
 from swarmdrill.report import timeline
 from swarmdrill.report.allure.fixtures import tidy_fixtures
@@ -116,7 +116,7 @@ class AllureReport:
                 self._timed(event)
 
     def _start(self, event: StepStarted) -> None:
-        result = self._add(event.step, event.title, event.at)
+        result = self._add(event.step, _step_name(event.title), event.at)
         if result is not None:
             around = self._open.get(event.step)
             pending = self._filter.hold(PendingStep(result, optional=False))
@@ -276,6 +276,14 @@ def _command_status(exit_status: int | None) -> str:
     if exit_status is None:
         return AllureStatus.BROKEN
     return AllureStatus.PASSED if exit_status == 0 else AllureStatus.FAILED
+
+
+def _step_name(title: Message) -> Message:
+    """Move a procedure's step number to the end, because Allure puts its own number before each step."""
+    if title.key != "{number:>2} {who}: {what}":
+        return title
+    args = title.args
+    return said("{who}: {what} (procedure step {number})", who=args["who"], what=args["what"], number=args["number"])
 
 
 def _command_name(event: CommandFinished, times: int) -> str:

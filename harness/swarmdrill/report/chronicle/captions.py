@@ -78,4 +78,4 @@ def election_told(kind: str, term: int, other: str) -> Message | None:
 
 def probes_told(good: int, asked: int) -> Message:
     """How many of the tasks that listen on port 80 answer."""
-    return said("{good} of {asked} answer", good=good, asked=asked) if asked else said("no task is listening")
+    return said("{good} of {asked} tasks answer", good=good, asked=asked) if asked else said("no task is listening")

@@ -52,7 +52,7 @@ def as_markdown(matrix: Matrix, before: changes.FrozenPage | None = None) -> str
 
 def _summary(matrix: Matrix) -> list[str]:
     others = "" if matrix.procedure != PROCEDURES[0] else " Select another with: `--procedure`."
-    lines = [f"- **Procedure: {plain(matrix.procedure)}.** What it backs up and restores is shown here.{others}"]
+    lines = [f"- **Procedure: {plain(matrix.procedure)}.** Only its results are shown.{others}"]
     left_out = runs.left_out(matrix.ledger, matrix.procedure)
     if left_out:
         lines.append(f"- **Left out:** {plain(left_out)}.")
@@ -70,7 +70,7 @@ def _summary(matrix: Matrix) -> list[str]:
         lines.append(f"- **{words.failures(matrix)}.**{reasons}")
     if never := [row for row in matrix.rows if row.never_varied]:
         names = ", ".join(claim_link(row.claim.id) for row in never)
-        lines.append(f"- **Expected to vary and never seen to: {len(never)}.** {names}.")
+        lines.append(f"- **Expected to vary, but constant so far: {len(never)}.** {names}.")
     if matrix.runs:
         first, last = (plain(words.date(found.run)) for found in (matrix.runs[0], matrix.runs[-1]))
         when = first if first == last else f"{first} to {last}"

@@ -16,8 +16,10 @@ Share = Annotated[float, Field(ge=0, le=1)]
 HeldShare = Annotated[
     tuple[Share, Share] | None,
     Field(
-        description="Wilson's interval, at 95 %, of the share of trials in which the claim holds; "
-        "null where none is evidence, or several scenarios are and it varies."
+        description=(
+            "95 % Wilson interval of the share of trials in which the claim held; null without evidence, or if "
+            "the result varies and comes from several scenarios."
+        )
     ),
 ]
 
@@ -74,7 +76,7 @@ class SightingEntry:
     """One thing that was seen."""
 
     outcome: Outcome
-    times: Annotated[int, Field(description="In how many trials the same was seen.", ge=1)]
+    times: Annotated[int, Field(description="Number of trials with this observation.", ge=1)]
     run: Annotated[Text, Field(description="Id of the newest run that has it.")]
     trial: int | None
     verdicts: tuple[ComparisonEntry, ...]
@@ -88,10 +90,10 @@ class Scenario:
     title: Text
     counts: CountsEntry
     held_share_95: HeldShare
-    reason: Annotated[Text, Field(description="Why it is no evidence, else empty.")]
-    command: Annotated[Text, Field(description="Repeats it, in a shell in the checkout.")]
+    reason: Annotated[Text, Field(description="Why it does not count as evidence; otherwise empty.")]
+    command: Annotated[Text, Field(description="Shell command that repeats it in a checkout.")]
     sightings: Annotated[tuple[SightingEntry, ...], Field(description="The newest few of each outcome.")]
-    untold: Annotated[Number, Field(description="How many trials saw something that is not among the sightings.")]
+    untold: Annotated[Number, Field(description="Number of trials whose observation is not listed in sightings.")]
 
 
 @dataclass(frozen=True, config=OPEN)
@@ -103,17 +105,15 @@ class CellEntry:
     finding: CellFinding
     expected: Outcome | None
     unexpected: bool
-    depends_on_scenario: Annotated[bool, Field(description="It varies, and each scenario always says the same.")]
+    depends_on_scenario: Annotated[bool, Field(description="The result differs between scenarios, but not within one.")]
     reason: Annotated[Text, Field(description="Why it is not checked, else empty.")]
     counts: CountsEntry
     held_share_95: HeldShare
     scenarios: tuple[Scenario, ...]
-    outdated: Annotated[CountsEntry, Field(description="Trials of sources that changed since: no evidence of today.")]
+    outdated: Annotated[CountsEntry, Field(description="Outdated trials, which do not count as current evidence.")]
     mended: Annotated[
         Mapping[Text, Number],
-        Field(
-            description="Known troubles that scenarios met and mended, and in how many of the trials in which it held."
-        ),
+        Field(description="For each known issue, how many of the confirming trials needed its workaround."),
     ]
 
 
@@ -131,9 +131,9 @@ class WrittenEntry:
 
     since: Text
     commit: Text
-    hindsight: Annotated[bool, Field(description="What is expected had been observed by then.")]
+    hindsight: Annotated[bool, Field(description="The expectation was written after the observation.")]
     runs: Annotated[tuple[Text, ...], Field(description="Ids of the stored runs that it rests on.")]
-    narrowed: Annotated[tuple[Text, ...], Field(description="Ids of claims that took over what had refuted it.")]
+    narrowed: Annotated[tuple[Text, ...], Field(description="IDs of the claims that cover its counterexamples.")]
 
 
 @dataclass(frozen=True, config=OPEN)
@@ -144,10 +144,10 @@ class ClaimEntry:
     kind: Literal["claim", "trouble"]
     text: Text
     source: SourceEntry
-    because: Annotated[Text, Field(description="Why it is expected so.")]
+    because: Annotated[Text, Field(description="Rationale for the expectation.")]
     out_of_reach: Annotated[Text, Field(description="Why no scenario can check it, else empty.")]
     written: WrittenEntry
-    never_varied: Annotated[bool, Field(description="It is expected to vary, and no stored run has its other face.")]
+    never_varied: Annotated[bool, Field(description="Expected to vary, but all stored runs have the same outcome.")]
     finding: CellFinding
     unexpected: bool
     cells: Annotated[tuple[CellEntry, ...], Field(description="One for each column, in the same order.")]
@@ -169,29 +169,29 @@ class RunEntry:
     scenarios: Annotated[Number, Field(description="How many scenario runs it has.")]
     failed: Number
     broken: Number
-    commit: Annotated[Text, Field(description="The harness's; empty where it is not known.")]
-    today: Annotated[Number, Field(description="How many of its scenario runs are of today's sources.")]
+    commit: Annotated[Text, Field(description="The swarmdrill commit; empty if unknown.")]
+    today: Annotated[Number, Field(description="Number of its scenario runs that are current.")]
 
 
 @dataclass(frozen=True, config=OPEN)
 class MixedRunEntry(RunEntry):
     """A stored session with scenarios of another procedure than the table's: they are in no cell."""
 
-    left_out: Annotated[Mapping[Text, Number], Field(description="How many they are, by the procedure's name.")]
+    left_out: Annotated[Mapping[Text, Number], Field(description="Counts by procedure name.")]
 
 
 @dataclass(frozen=True, config=OPEN)
 class Table:
     """All of it."""
 
-    columns: Annotated[tuple[ColumnEntry, ...], Field(description="What claims were checked on, older engines first.")]
+    columns: Annotated[tuple[ColumnEntry, ...], Field(description="The tested lab setups, oldest engine first.")]
     summary: Summaries
     claims: Annotated[
         tuple[ClaimEntry, ...],
-        Field(description="Every claim of the registry: those proper first, then known troubles."),
+        Field(description="All registered claims, followed by the known issues."),
     ]
     runs: Annotated[tuple[RunEntry | MixedRunEntry, ...], Field(description="Oldest first.")]
     strays: Annotated[
         tuple[Text, ...], Field(description="Ids that stored verdicts name and the registry does not have.")
     ]
-    procedure: Annotated[Text, Field(description="The way to back up and restore that was drilled.")]
+    procedure: Annotated[Text, Field(description="The tested backup procedure.")]

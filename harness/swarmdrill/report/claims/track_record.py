@@ -38,7 +38,7 @@ def as_markdown(matrix: Matrix) -> str:
     lines = ["# Track record", "", GENERATED, "", INTRODUCTION, ""]
     lines += table(["known issue", "seen", "command that reproduces it"], rows) if rows else ["There are none yet."]
     if cases := [_case(row) for row in matrix.of_kind("claim") if row.claim.id in FIELD_CASES]:
-        lines += ["", "## Cases from the field that are claims", "", FIELD_INTRODUCTION, ""]
+        lines += ["", "## Reported cases registered as claims", "", FIELD_INTRODUCTION, ""]
         lines += table(["case", "found", "command that drills it"], cases)
     return "\n".join(lines) + "\n"
 

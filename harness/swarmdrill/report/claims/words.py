@@ -153,8 +153,8 @@ def uncompared(matrix: Matrix) -> str:
     if not number:
         return ""
     return said(
-        "Of {amount} expected to vary, {number} cannot be compared with earlier results: they have too few trials, "
-        "or are themselves the baseline.",
+        "{amount} expected to vary; {number} of these cannot be compared with earlier results, because they have too"
+        " few trials or are the baseline.",
         amount=amount(len(varying), "cell"),
         number=number,
     )

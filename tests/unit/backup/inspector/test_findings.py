@@ -98,11 +98,11 @@ def cut_off(end: int) -> Callable[[dict[str, bytes]], None]:
         (without(AUTHORITY), "swarm-root-ca.crt is missing"),
         (
             with_content(AUTHORITY, authority("another")[0].public_bytes(Encoding.PEM)),
-            "swarm-root-ca.crt does not belong to certificates/swarm-node.crt",
+            "swarm-root-ca.crt does not match certificates/swarm-node.crt",
         ),
         (
             with_content(NODE_KEY, certified("n9", "manager", 60)[1]),
-            "swarm-node.key does not belong to certificates/swarm-node.crt",
+            "swarm-node.key does not match certificates/swarm-node.crt",
         ),
         (with_content(NODE_CERTIFICATE), "swarm-node.crt is damaged: it is empty"),
         (with_content("docker-state.json"), "docker-state.json is damaged: it is empty"),
@@ -113,7 +113,7 @@ def cut_off(end: int) -> Callable[[dict[str, bytes]], None]:
         (with_content("worker/tasks.db", b"no database"), "worker/tasks.db is damaged: it is not a database"),
         (
             with_content("worker/tasks.db", a_database()[:9000]),
-            "tasks.db is damaged: it has 9000 bytes, of 16384",
+            "tasks.db is damaged: it has only 9000 of 16384 bytes",
         ),
         (
             with_content("worker/tasks.db", a_database().replace((10).to_bytes(8, "little"), bytes(8))[:4096]),
@@ -163,7 +163,7 @@ def test_the_private_key_of_a_locked_one_is_looked_at_with_the_unlock_key() -> N
     headers = files[NODE_KEY].partition(b"\n\n")[0]
     files[NODE_KEY] = headers + b"\n\n" + locked_with(UNLOCK, certified("n9", "manager", 60)[1]).partition(b"\n")[2]
     (problem,) = fatal(inspect(StateFiles("it", files, NOW), NOW, unlock_keys=[UNLOCK]))
-    assert problem == "certificates/swarm-node.key does not belong to certificates/swarm-node.crt"
+    assert problem == "certificates/swarm-node.key does not match certificates/swarm-node.crt"
     assert inspect(StateFiles("it", files, NOW), NOW).is_good, "without it nobody can know"
 
 
@@ -217,7 +217,7 @@ def test_a_log_that_contradicts_itself(committed: int) -> None:
     written = WrittenBackup()
     written.snapshot(3, {})
     (words,) = fatal(looked_into(written, committed=committed))
-    assert words == f"its log marks entry {committed} as committed but contains entries 3 to 3"
+    assert words == f"its log marks entry {committed} as committed but contains only entries 3 to 3"
 
 
 def test_entries_that_neither_log_nor_snapshot_have() -> None:

@@ -74,7 +74,7 @@ def test_each_manager_has_room_of_its_own(tmp_path: Path, monkeypatch: pytest.Mo
     assert len(read_backup(tmp_path / "all")) == 9
     for path in (tmp_path / "all").glob("*/docker-state.json"):
         path.write_bytes(b"x" * MEGABYTE)
-    with pytest.raises(UsageProblem, match="contains more than 3 MB of several managers: inspect one"):
+    with pytest.raises(UsageProblem, match="contains more than 3 MB of state in total: inspect one"):
         read_backup(tmp_path / "all")
     (tmp_path / "all" / "manager1" / "state.json").write_bytes(b"x" * 2 * MEGABYTE)
     with pytest.raises(UsageProblem, match="contains a state directory of more than 2 MB"):

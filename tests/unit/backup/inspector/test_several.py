@@ -260,5 +260,5 @@ class TestKnownAgain:
 
     def test_nothing_else_is_a_status(self, tmp_path: Path) -> None:
         (tmp_path / "it").write_text("{}")
-        with pytest.raises(UsageProblem, match="is not output of `swarmdrill inspect --status`"):
+        with pytest.raises(UsageProblem, match="was not written by `swarmdrill inspect --status`"):
             read_statuses(tmp_path / "it")

@@ -69,7 +69,7 @@ def test_who_changes_a_certificate_is_found_out(name: str, capsys: pytest.Captur
     plain = Path("reports") / name
     plain.write_bytes(plain.read_bytes() + b"\n")
     assert main(verify) == ExitStatus.FAILED
-    assert f"{name} is not what was signed" in capsys.readouterr().out
+    assert f"{name} has changed since it was signed" in capsys.readouterr().out
     assert main(["verify-certificate", "nowhere", "--key=certificate.key.pub"]) == ExitStatus.BAD_REQUEST
 
 
@@ -104,7 +104,7 @@ def test_only_a_whole_good_drill_of_late_counts(found: tuple[Certificate, ...], 
 
 def test_what_was_not_drilled_is_said_where_the_verdict_is() -> None:
     found = certificate(0, disasters=BOTH[:1], left_out=BOTH[1:])
-    assert "all-managers-lost: not drilled this time" in words.of_certificate(found, Path())
+    assert "all-managers-lost: not tested in this run" in words.of_certificate(found, Path())
     assert "Not tested in this run: all-managers-lost." in page.render(found)
     assert "restores (1 of 2 drilled), " in page.badge(found)
     assert "drilled)" not in page.badge(certificate(0))

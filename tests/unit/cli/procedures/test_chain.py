@@ -176,7 +176,7 @@ def test_a_secret_that_changes_in_a_drill_is_noticed_although_no_certificate_nam
 
 def test_a_class_that_needs_snapshots_boots_no_containers(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["certify", str(ROOT / "examples/procedures/snapshots/drill.yaml")]) == ExitStatus.BAD_REQUEST
-    assert "it needs snapshots" in capsys.readouterr().err
+    assert "this procedure needs snapshots" in capsys.readouterr().err
 
 
 def test_an_archive_of_images_that_is_cut_off_boots_nothing(capsys: pytest.CaptureFixture[str]) -> None:

@@ -54,7 +54,9 @@ def test_a_job_that_lost_a_disaster_and_moved_fails_in_the_merge(gone: list[str]
     drop()
     assert (shard(1), shard(2), main(MERGE), main(MERGE)) == (0, 0, 1, 1)
     (failure,) = failures()
-    assert failure.startswith("shop: the drill had swarm-left")
+    assert failure.startswith(
+        "shop: disasters were removed from the drill since its last passing certificate: swarm-left"
+    )
     assert (shard(2), main(MERGE), failures()) == (0, 0, [])
 
 

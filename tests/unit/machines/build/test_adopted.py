@@ -80,7 +80,7 @@ def test_another_base_is_another_engine() -> None:
     [
         (PROGRAMS[1:], AMD64, "has no .deb files, and no dockerd"),
         (PROGRAMS, ARM64, "dockerd is built for arm64, but this host's architecture is amd64"),
-        (PROGRAMS, AMD64, "rename that path to docker-VERSION"),
+        (PROGRAMS, AMD64, "rename the directory or archive to docker-VERSION"),
         ([DOCKERS.replace("amd64", "arm64")], b"a", "is built for arm64, but this host's architecture is amd64"),
         (["containerd.io_1.7.27-1_amd64.deb"], b"a", "has 0 engine packages"),
         ([DOCKERS], b"", "is not a Debian package"),

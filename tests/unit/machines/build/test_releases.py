@@ -92,7 +92,10 @@ class TestOwn:
             ('[engine."1.0.0"]\nfiles = "debs"', "engine 1.0.0: suite is missing"),
             ('[engine."1.0.0"]\nsuite = "sid"', "there is nothing to install"),
             ('[engine."1.0.0"]\nsuite = "sid"\nfiles = "none"', "there are neither .deb files nor a dockerd in"),
-            ('[engine."1.0.0"]\nsuite = "sid"\npackage = "x"', "there is no field package; there are base, expired"),
+            (
+                '[engine."1.0.0"]\nsuite = "sid"\npackage = "x"',
+                "unknown field package; the valid fields are base, expired",
+            ),
             ("engine = 1", "each engine must be a TOML table, such as"),
             ("[engine", "Expected ']'"),
         ],

@@ -76,7 +76,10 @@ def attachment(results: Path, item: dict[str, Any], at: int = 0) -> str:
 def test_commands_of_parallel_threads_are_under_their_step(results: Path) -> None:
     (restore,) = steps(scenario(results, "test_tree"))
     (stop,) = steps(restore)
-    assert (restore["name"], stop["name"]) == ("restore", "stop docker")
+    assert (restore["name"], stop["name"]) == (
+        "all managers: stop the docker service (procedure step 12)",
+        "stop docker",
+    )
     assert sorted(names(stop)) == [f"manager{n} $ service docker stop" for n in (1, 2, 3)]
     assert {step["status"] for step in steps(stop)} == {"passed"}
 

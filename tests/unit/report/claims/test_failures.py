@@ -49,4 +49,4 @@ def test_a_share_with_nothing_to_compare_with_is_said_to_be_so() -> None:
         matrix = build([claim], [today], outdated=[earlier])
         assert only_cell(matrix).uncompared is uncompared
         for page in (markdown.as_markdown(matrix), html.as_html(matrix)):
-            assert ("Of 1 cell expected to vary, 1 cannot be compared with earlier results" in page) is uncompared
+            assert ("1 cell expected to vary; 1 of these cannot be compared with earlier results" in page) is uncompared

@@ -131,7 +131,7 @@ class TestPage:
         failed = record(claims=("D1",), status="failed", reason="timed out")
         page = as_html(build([a_claim()], [a_run(record(says("D1", HELD)), failed)]))
         assert re.search("<small>1 of 1</small><small>95[^<]*</small><small>1 unknown</small>", page)
-        assert "<dd>the scenario failed before: timed out</dd>" in page
+        assert "<dd>the scenario failed before this check: timed out</dd>" in page
 
     def test_only_a_reason_that_is_borne_out_is_said_beside_the_claim(self) -> None:
         claim = a_claim(because="It is so.", out_of_reach="No such host.")

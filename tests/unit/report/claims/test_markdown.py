@@ -168,7 +168,7 @@ class TestClaims:
         )
         assert "Written on 2026-11-24 (commit f963c40), after the outcome had been observed." in page
         assert f"It is based on {run_id(1)}. Never seen to vary: no stored run has the opposite outcome." in page
-        assert "- **Expected to vary and never seen to: 1.** [D1](#D1)." in page
+        assert "- **Expected to vary, but constant so far: 1.** [D1](#D1)." in page
 
     def test_it_names_the_procedure(self) -> None:
         assert "- **Procedure: document.**" in self.page

@@ -26,9 +26,9 @@ hints:
     ja: manager1で/var/lib/docker/swarm/docker-state.jsonを退避し、dockerを再起動して新しいクラスタを強制します。他の2台は削除して、参加し直させます。
 explain:
   en: |
-    A node's certificate lasts 90 days, and only a running swarm renews it. The one in a backup ages too (moby#24132).
+    A node's certificate lasts 90 days, and only a running swarm renews it. The certificate in a backup expires too (moby#24132).
     An engine that forces a new cluster accepts its expired certificate and signs a new one, since the CA's key is in its state.
-    Here no clock was moved: the swarm's own CA signed each certificate again, with dates in the past.
+    This challenge changed no clocks: the swarm's own CA signed each certificate again, with dates in the past.
   ja: |
     ノードの証明書の有効期間は90日で、更新されるのはSwarmが動いている間だけです。バックアップの中の証明書も期限が切れます(moby#24132)。
     CAの鍵は状態の中にあるので、新しいクラスタを強制したエンジンは、期限切れの証明書を受け入れて新しい証明書を発行します。

@@ -7,7 +7,7 @@ lab: {engine: 26.1.5, upgrade: 28.5.2}
 brief:
   en: |
     A colleague was upgrading Docker from 26.1.5 to 28.5.2 when the connection broke. Finish the upgrade on all three managers.
-    The packages are in /root/packages on each. Keep the configuration files that are there.
+    The packages are in /root/packages on each. Keep the existing configuration files.
   ja: |
     同僚がDockerを26.1.5から28.5.2へアップグレードしている途中で、接続が切れました。3台すべてのアップグレードを完了させてください。
     パッケージは各マシンの/root/packagesにあります。設定ファイルは今のものを残してください。
@@ -36,7 +36,7 @@ hints:
     ja: "`docker node ls`で各エンジンのバージョンが、`dpkg --audit`でインストールが途中のパッケージが分かります。"
   - en: Repair manager2 first. While it is down, restarting manager1 loses the quorum.
     ja: 先にmanager2を直します。manager2がいない間にmanager1を再起動すると、過半数を失います。
-  - en: "On manager2: `apt-get install --fix-broken`, restart containerd and docker, make it active. On manager1: `apt-get install /root/packages/*.deb`, and restart both."
+  - en: "On manager2: `apt-get install --fix-broken`, restart containerd and docker, and reactivate the node. On manager1: `apt-get install /root/packages/*.deb`, and restart both."
     ja: "manager2で`apt-get install --fix-broken`を実行し、containerdとdockerを再起動してActiveに戻します。次にmanager1で`apt-get install /root/packages/*.deb`を実行し、同じく再起動します。"
 explain:
   en: |

@@ -35,7 +35,7 @@ hints:
     ja: 次に、失った2台の古いエントリを削除し、2台を1台ずつマネージャとして参加させます。
 explain:
   en: |
-    A swarm of three needs two. `--force-new-cluster` makes manager1 the only member, and keeps services, secrets, configs and networks. Give it
+    A swarm of three managers needs two for a quorum. `--force-new-cluster` makes manager1 the only member, and keeps services, secrets, configs and networks. Give it
     `--advertise-addr`, or it may choose another address. The old entries of manager2 and manager3 stay until somebody removes them.
   ja: |
     3台のSwarmには2台必要です。`--force-new-cluster`はmanager1だけをメンバーにし、サービス、シークレット、コンフィグ、ネットワークを残します。
