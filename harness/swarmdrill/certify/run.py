@@ -53,7 +53,7 @@ def run_drill(order: Order, disaster: Disaster, cluster: Cluster, client: Machin
 
 def _disaster_and_restore(course: Course, disaster: Disaster) -> Costs:
     """Cause the disaster, run the restore and measure the recovery."""
-    since, what = course.backups[-1].began, said("a write succeeds after the backup began")
+    since, what = course.backups[-1].began, said("a write succeeds after the start of the backup")
     course.cast.cluster.wait(what, partial(course.pulse.marked_since, since), seconds=MARKED_SECONDS)
     before, struck = record_restore_point(course), time.time()
     course.struck = True

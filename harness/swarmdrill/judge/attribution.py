@@ -114,7 +114,9 @@ def attribute(causes: Collection[Cause], health: LabHealth) -> Attribution:
         return Attribution(Culprit.PROCEDURE)
     faults = [fault for machine in health.machines for fault in islice(_lab_faults(machine), 1)]
     if blamed & BY_WAITING and (slow := [each.name for each in health.machines if each.overloaded]):
-        faults.append(said("{machines:,} are overloaded; the cause may be this host or the procedure", machines=slow))
+        faults.append(
+            said("overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=slow)
+        )
     if faults:
         return Attribution(Culprit.LAB, tuple(faults))
     failures = [*health.docker, *_engine_bugs(health)]

@@ -74,7 +74,7 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
         elif host.is_out or (host.running and host.node_id != listed[0].id):  # the list can be the backup's
             text = said("{machine} is not a member of the swarm", machine=name)
         elif listed[0].availability != availability.get(old, "active"):
-            text = said("{machine} is set to {what}", machine=name, what=listed[0].availability)
+            text = said("{machine} has availability {what}", machine=name, what=listed[0].availability)
         else:
             continue
         is_joining = not host.is_out and not any(each.is_ready for each in listed)
@@ -136,7 +136,7 @@ def check_traffic(baseline: Baseline, now: Observation) -> Findings:
         if not path.works:
             (broken if _worked(path, baseline) else unproven)[path.network].append(path)
     for network, paths in unproven.items():
-        why = said("These paths were not seen working in the baseline: {paths:;}", paths=_describe_paths(paths))
+        why = said("These paths were not confirmed to work in the baseline: {paths:;}", paths=_describe_paths(paths))
         yield NotChecked(f"network/{network}", why)
     for network in [name for name in broken if not name.startswith(OWN)] or broken:
         lines = _describe_paths(broken[network])

@@ -35,8 +35,10 @@ class SwarmState:
         """One line: what the engine of which machine says."""
         state = self.state or said("nothing")
         if self.error:
-            return said("{machine} says {state}: {error}", machine=self.machine, state=state, error=self.error)
-        return said("{machine} says {state}", machine=self.machine, state=state)
+            return said(
+                "{machine} reports swarm state {state}: {error}", machine=self.machine, state=state, error=self.error
+            )
+        return said("{machine} reports swarm state {state}", machine=self.machine, state=state)
 
 
 def swarm_state(engine: Engine) -> SwarmState:

@@ -121,7 +121,7 @@ def _shown_by(cluster: Cluster, machine: Machine) -> Holds:
     except EngineRefused:  # for another reason than a leader that it has not
         raise
     except ConditionNotMet as problem:
-        trace.observe(said("a manager that does not answer"), of_error(problem))
+        trace.observe(said("unresponsive manager"), of_error(problem))
         return Holds.SILENT
     old, newest = BACKED_UP in names, NEWEST in names
     if old and newest:

@@ -187,7 +187,7 @@ def _writes(cluster: Cluster) -> bool:
     except EngineRefused:  # for another reason than a leader that it has not
         raise
     except ConditionNotMet as problem:
-        trace.observe(said("the leader commits nothing"), of_error(problem))
+        trace.observe(said("the leader cannot commit a write"), of_error(problem))
         return False
     return True
 

@@ -206,7 +206,7 @@ def require_no_doubts(observed: Message, problem: Exception | None = None) -> No
         return
     if isinstance(problem, ConditionNotMet) and problem.momentary and (leader := judgement.leads()):
         words = said(
-            "checked only once, while there was no leader; {leader} is now the leader: {observed}",
+            "inconclusive: the check ran only once, before {leader} was elected leader: {observed}",
             leader=leader,
             observed=observed,
         )

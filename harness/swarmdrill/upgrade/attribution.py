@@ -60,5 +60,5 @@ class LabGuard:
         if load.is_overloaded(late, self.pace):
             return said("requests were late by {seconds:.2f} s: this host is overloaded", seconds=late)
         if names := overloaded(self.course.cast.cluster):
-            return said("{machines:,} are overloaded; the cause may be this host or the procedure", machines=names)
+            return said("overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=names)
         return None

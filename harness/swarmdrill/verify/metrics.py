@@ -16,8 +16,8 @@ def write(found: Verification, file: Path) -> None:
     def gauge(name: str, what: str, *labels: str) -> Gauge:
         return Gauge(f"{_PREFIX}_{name}", what, labels, registry=registry)
 
-    gauge("last_run_timestamp_seconds", "When backups were verified last").set(found.looked.timestamp())
-    gauge("offline", "Whether the verdict rests on the files alone").set(found.offline)
+    gauge("last_run_timestamp_seconds", "Time of the last verification").set(found.looked.timestamp())
+    gauge("offline", "1 if only the files were checked, without a restore").set(found.offline)
     verdict = gauge("verdict", "1 for the verdict of the last run, 0 for the others", "verdict")
     for each in BackupVerdict:
         verdict.labels(each.value).set(each is found.verdict)

@@ -125,7 +125,7 @@ class TriedServices:
         self._contained = {each.task for own in cluster.on_each(containers, cluster.managers).values() for each in own}
         left = [name for each, name in self.names.items() if not self._runs(each) and not self._final(each)]
         return (
-            NotYet(said("{names:,} are not running", names=left))
+            NotYet(said("not running: {names:,}", names=left))
             if left
             else Done(said("each service is running or cannot start"))
         )

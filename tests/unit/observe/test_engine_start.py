@@ -43,7 +43,7 @@ def test_one_that_ended_has_the_words_of_its_last_panic() -> None:
 def test_one_that_runs_without_its_swarm_has_no_panic() -> None:
     found = start(alive=True, error="cannot read the list of tasks")
     assert (found.failed, found.panic) == (True, "")
-    assert "manager1 says error: cannot read the list of tasks" in found.describe()
+    assert "manager1 reports swarm state error: cannot read the list of tasks" in found.describe()
 
 
 @pytest.mark.parametrize(("alive", "why"), [(False, "is not running"), (True, "leader none")])

@@ -86,7 +86,7 @@ class TestAnAnswerOfAMoment:
             raise problem
 
     def test_once_somebody_leads_nothing_is_known(self, events: list[Event]) -> None:
-        with pytest.raises(LabBroken, match="checked only once, while there was no leader; manager2 is now the leader"):
+        with pytest.raises(LabBroken, match="the check ran only once, before manager2 was elected leader"):
             self.ends(said("manager2"), self.refusal)
         assert [outcome for *_, outcome in verdicts(events)] == [Outcome.UNKNOWN]
 

@@ -30,7 +30,11 @@ def course(*causes: Cause) -> Any:
 
 @pytest.mark.parametrize(
     ("before", "meanwhile", "slow", "doubt"),
-    [(0.2, 0, [], "late by 0.20 s"), (0, 0.3, [], "late by 0.30 s"), (0, 0, ["manager1"], "manager1 are overloaded")],
+    [
+        (0.2, 0, [], "late by 0.20 s"),
+        (0, 0.3, [], "late by 0.30 s"),
+        (0, 0, ["manager1"], "overloaded nodes: manager1"),
+    ],
 )
 def test_a_busy_host_explains_only_waits(
     before: float, meanwhile: float, slow: list[str], doubt: str, monkeypatch: pytest.MonkeyPatch

@@ -36,7 +36,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from=26.1.5 --to={here}/docker.tgz", "is neither a directory nor a complete tar archive"),
         ("--from=26.1.5 --to=28.5.2 --moves=follower3", "--moves 'follower3': each step must have the form"),
         ("--from=26.1.5 --to=28.5.2 --moves=leader --order=random", "use --order or --moves, not both"),
-        ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: 1 or more, with --order=random"),
+        ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: expected 1 or more, together with --order=random"),
         ("--from=26.1.5 --to=28.5.2 --daemon-json={here}/none.json", "none.json cannot be read"),
         ("--to=28.5.2 --api-client=traefik", "expected NAME=API"),
         ("--to=28.5.2 --api-client=1.24 --max-failed=0", "require --from=VERSION"),
@@ -45,7 +45,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from=26.1.5 --to=28.5.2 --plan --api-client=traefik", "expected NAME=API"),
         ("--from=26.1.5 --to=28.5.2 --plan --backup={here}/none", "none: there is no such file"),
         ("--from=26.1.5 --to=28.5.2 --plan --http-port=80", "--http-port requires --stack"),
-        ("--from=26.1.5 --to=28.5.2 --max-failed=-1", "--max-failed -1: 0 or more"),
+        ("--from=26.1.5 --to=28.5.2 --max-failed=-1", "--max-failed -1: expected 0 or more"),
     ],
 )
 def test_a_bad_request_is_one_line(

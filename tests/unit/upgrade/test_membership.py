@@ -34,7 +34,7 @@ def test_all_is_as_before(pretended_time: PretendedTime) -> None:
 def test_a_machine_without_ingress(pretended_time: PretendedTime) -> None:
     members, ingress = after_two_steps(pretended_time, Lie.INGRESS_IS_LOST)
     assert members == ""
-    assert "manager2 has network" in str(ingress)
+    assert "manager2: network" in str(ingress)
     assert "not joined" in str(ingress)
 
 

@@ -215,3 +215,11 @@ def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
 )
 def test_version_ranges(value, pattern, expected):
     assert matches(value, [pattern]) is expected
+
+
+def test_a_warning_describes_what_is_unknown(tmp_path):
+    file = tmp_path / "compose.yaml"
+    file.write_text("services: {proxy: {image: 'traefik:v2.11'}}")
+    found = {each.id: each.found for each in check_risks(RULES, "29.0.0", [read_stack(file, {})])}
+    assert "proxy (cannot determine: the image's exact version)" in found["traefik-api"]
+    assert "proxy (cannot determine: the current Docker version)" in found["open-files-limit"]

@@ -18,8 +18,8 @@ def gaps(found: Sequence[Certificate], digests: Collection[str]) -> Iterator[Mes
     for each in found:
         if each.previous and each.previous not in digests and each.previous not in pruned:
             yield said(
-                "the certificate before the one issued on {issued} was removed or replaced: no certificate has the "
-                "SHA-256 {digest}",
+                "the certificate issued on {issued} refers to a predecessor that was removed or replaced (SHA-256 "
+                "{digest})",
                 issued=f"{each.issued:%Y-%m-%d %H:%M}",
                 digest=each.previous,
             )

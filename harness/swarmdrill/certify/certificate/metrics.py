@@ -21,13 +21,17 @@ def write(found: Sequence[Certificate], good: Mapping[str, Certificate | None], 
     def gauge(name: str, what: str, *labels: str) -> Gauge:
         return Gauge(f"{_PREFIX}_{name}", what, ["drill", *labels], registry=registry)
 
-    last = gauge("last_run_timestamp_seconds", "When it was drilled last")
-    success = gauge("last_success_timestamp_seconds", "When everything was restored last")
-    restores = gauge("restores", "Whether the last drill restored everything; 0 also where that is unknown", "disaster")
+    last = gauge("last_run_timestamp_seconds", "Time of the last drill")
+    success = gauge("last_success_timestamp_seconds", "Time of the last passing drill")
+    restores = gauge(
+        "restores", "1 if the last drill restored everything; 0 if it did not or the result is unknown", "disaster"
+    )
     verdict = gauge("verdict", "1 for the last verdict, 0 for the others", "verdict")
-    of_disaster = gauge("disaster_verdict", "The same for each disaster", "disaster", "verdict")
-    rto = gauge("rto_seconds", "From the first step of the restore until users were served", "disaster")
-    rpo = gauge("rpo_seconds", "How old the last change was that came back", "disaster")
+    of_disaster = gauge(
+        "disaster_verdict", "1 for the last verdict of each disaster, 0 for the others", "disaster", "verdict"
+    )
+    rto = gauge("rto_seconds", "Time from the first restore step until users were served", "disaster")
+    rpo = gauge("rpo_seconds", "Age of the last restored change", "disaster")
     Gauge(f"{_PREFIX}_problems", "Certificates that were changed or are missing", registry=registry).set(problems)
     for each in found:
         last.labels(each.name).set(each.issued.timestamp())

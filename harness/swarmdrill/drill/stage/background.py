@@ -81,7 +81,7 @@ def _run_to_its_end(machine: Machine, unit: str, name: str, timeout: float) -> t
         lost = None
     except MachineUnreachable as gone:
         lost = gone
-    what, ended = said("the disconnected step finishes"), partial(_step_ended, machine, unit, name)
+    what, ended = said("the step finishes in the background"), partial(_step_ended, machine, unit, name)
     last = wait_until(what, ended, timeout=timeout, clock=machine.shell.clock)
     if "laid" in last and "started" not in last:
         raise lost or LabBroken(said("systemd did not start {unit}", unit=unit))

@@ -75,7 +75,7 @@ def _stack_removed(scene: Scene) -> Cast:
 
 def _secrets_removed(scene: Scene) -> Cast:
     if not scene.names("secret"):
-        raise UsageProblem(said("secrets-removed needs a swarm with secrets"))
+        raise UsageProblem(said("the disaster secrets-removed needs a swarm with secrets"))
     using = tuple(
         each.name
         for each in scene.state.beginning("service/")

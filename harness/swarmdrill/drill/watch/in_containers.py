@@ -24,7 +24,7 @@ def run(cluster: Cluster, probe: Probe, services: Collection[str]) -> tuple[str,
                 reply = machine.engine.docker(*words, why=why, recorded=False)
                 if reply.done and probe.is_good(reply.stdout):
                     return "", True
-                answers = "answers something else" if reply.done else f"says {short(reply.stderr)}"
+                answers = "returned unexpected output" if reply.done else f"says {short(reply.stderr)}"
                 problem, has_run = f"{each.container[:12]} on {machine.name} {answers}", True
         except EngineError as error:
             problem = f"{machine.name} says {short(error.stderr)}"

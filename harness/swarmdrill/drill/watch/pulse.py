@@ -294,7 +294,7 @@ class Pulse:
 
     def _manager(self) -> tuple[Machine | None, str, float]:
         """Return the first manager that reports a leader, the error if none does, and the time of the request."""
-        problem, began, unseen = "no manager is there", time.time(), 0
+        problem, began, unseen = "no manager is available", time.time(), 0
         for machine in self.cluster.managers:
             asked = time.time()
             why = said("check that the swarm can be managed")
@@ -310,7 +310,7 @@ class Pulse:
                 ready = sum(node["Status"] == "Ready" for node in nodes) >= len(self.cluster.machines)
                 self.readiness.append(Sample(time.time(), "" if ready else "some nodes are not ready"))
                 return machine, "", asked
-            problem = f"{machine.name} knows no leader"
+            problem = f"{machine.name} has no leader"
         # The managers that could not be reached may have a quorum among themselves.
         return None, NOT_OBSERVED if unseen > len(self.cluster.managers) // 2 else problem, began
 

@@ -142,5 +142,5 @@ def together(samples: Samples, expected: Mapping[str, int]) -> list[Sample]:
     for _, name, sample in sorted((each.at, name, each) for name, answers in samples.items() for each in answers):
         latest[name] = sample
         good = all(number >= expected[probe] for probe, number in _good(latest, expected).items())
-        row.append(replace(sample, problem="" if good else sample.problem or "others are not good"))
+        row.append(replace(sample, problem="" if good else sample.problem or "the probe fails on other nodes"))
     return row

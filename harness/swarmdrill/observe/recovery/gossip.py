@@ -67,7 +67,7 @@ def delay_at_random(cluster: Cluster) -> Message:
     low = int(seconds) // RANGE_SECONDS * RANGE_SECONDS
     delay = said("{low} to {high} s", low=low, high=low + RANGE_SECONDS)
     stays(
-        said("wait a random time so that trials start at different points of the workers' rejoin interval"),
+        said("wait a random time, so that trials are not synchronised with the workers' rejoin timer"),
         lambda: Done(delay),
         seconds=seconds,
     )

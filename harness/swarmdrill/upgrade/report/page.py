@@ -144,7 +144,9 @@ def _calls(found: UpgradeOutcome) -> Iterator[str]:
             if found.mixed
             else said("an upgraded manager (none had the old version)")
         )
-        yield said("{tried} commands on {by}; {refused} failed", tried=found.tried, by=by, refused=len(found.refused))
+        yield said(
+            "{tried} commands were run on {by}; {refused} failed", tried=found.tried, by=by, refused=len(found.refused)
+        )
     yield from _refused(found)
 
 

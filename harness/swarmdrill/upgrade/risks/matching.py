@@ -11,6 +11,16 @@ from swarmdrill.upgrade.risks.rules import Condition, Rule, RuleSet
 from swarmdrill.upgrade.risks.subjects import Subject, config_attributes, swarm_subjects
 
 COVERAGE, KNOWN_RISKS = "rules-coverage", "known-risks"
+# Descriptions of the attributes that a source can leave undetermined. Others are shown as the rule names them.
+_DESCRIPTIONS = {
+    "api_too_old": said("whether its DOCKER_API_VERSION is supported"),
+    "current_version": said("the current Docker version"),
+    "min_api": said("the target's minimum API version"),
+    "multi_node": said("the number of nodes"),
+    "pinned": said("whether it is pinned to one node"),
+    "storage_driver": said("the storage driver"),
+    "tag": said("the image's exact version"),
+}
 
 
 def check_risks(
@@ -110,7 +120,8 @@ def _holds(condition: Condition, subject: Subject) -> bool | None:
 
 def _with_unknowns(rule: Rule, subject: Subject) -> str:
     tests = (test for each in (*rule.when, *rule.unless, *rule.certain) for test in each.items())
-    unknown = sorted({name for name, patterns in tests if _holds([{name: patterns}], subject) is None})
+    names = {name for name, patterns in tests if _holds([{name: patterns}], subject) is None}
+    unknown = [_DESCRIPTIONS.get(name, name) for name in sorted(names)]
     return (
         said("{name} (cannot determine: {attributes:,})", name=subject.name, attributes=unknown)
         if unknown

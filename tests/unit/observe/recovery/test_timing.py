@@ -144,7 +144,7 @@ RUNS = [*STARTED, "elect", "nodes ready", "tasks run"]
     ("happens", "phase", "seconds", "why", "ended"),
     [
         (nobody_leads, "elect", 120, "every manager reports the same leader", STARTED),
-        (a_node_is_missing, "nodes ready", 90, "manager1 says leader manager1, 1 nodes", [*STARTED, "elect"]),
+        (a_node_is_missing, "nodes ready", 90, "manager1 reports leader manager1, 1 nodes", [*STARTED, "elect"]),
         (a_task_is_rejected, "tasks run", 240, "no task of web runs on worker1", RUNS[:-1]),
         (nobody_answers, "served", 180, "manager1, manager2 and worker1 cannot see", [*RUNS, "discovery whole"]),
     ],
