@@ -4,27 +4,27 @@ description: Proves that your backup procedure brings your Docker Swarm back, an
 
 inputs:
   drill:
-    description: The drill, from the top of your repository.
+    description: Path of the drill file, relative to the repository root.
     default: drill.yaml
   key:
-    description: The private key that signs, from a secret. Without one, nobody can check the signature later.
+    description: The private signing key, from a secret. Without one, nobody can check the signature later.
     default: ""
   options:
-    description: More options of `swarmdrill certify`, with blanks between them, such as --trials=3.
+    description: Extra options for `swarmdrill certify`, separated by spaces, such as --trials=3.
     default: ""
   package:
-    description: Which swarmdrill, as pip takes it - a wheel in your repository, or a git URL. Default - this commit.
+    description: The swarmdrill package to install, as a wheel in your repository or a git URL. Defaults to this commit.
     default: ""
   name:
     description: The name of the artifact and of the cache. Give each drill of a repository its own.
     default: certificate
   minutes:
-    description: When the drill is ended. Keep it ten minutes below the job's time-out, so that the reports are kept.
+    description: Time limit for the drill. Keep it ten minutes below the job's timeout, so that the reports are kept.
     default: "50"
 
 outputs:
   verdict:
-    description: restores, restores-with-losses, does-not-restore, or unknown (also where there is no certificate).
+    description: restores, restores-with-losses, does-not-restore, or unknown (also if there is no certificate).
     value: ${{ steps.certify.outputs.verdict }}
 
 runs:

@@ -100,4 +100,4 @@ def test_an_old_qemu_that_has_to_emulate(product: Product, tmp_path: Path) -> No
     qemu = tmp_path / "qemu-system-x86_64"
     qemu.write_text("#!/bin/sh\necho 'QEMU emulator version 7.2.17 (Debian)'\n")
     qemu.chmod(0o755)
-    refused(product, "QEMU is unusable: this is QEMU 7.2.17", PATH=f"{tmp_path}:{os.environ['PATH']}")
+    refused(product, "QEMU is unusable: QEMU 7.2.17 is installed", PATH=f"{tmp_path}:{os.environ['PATH']}")

@@ -106,7 +106,7 @@ def test_a_controller_that_is_killed_leaves_nothing_and_costs_another_one_nothin
 ) -> None:
     killed, other = (drill(product, fleet.option(FULL), name) for name in ("full-flow", "remove-and-rejoin"))
     other.wait_until(lambda: len(fleet.says(FULL, "docker ps -qf name=manager").split()) == 6, "two labs")
-    assert "drills there now" in product.swarmdrill("hosts", "clean", fleet.option(FULL)).stderr
+    assert "another run is using" in product.swarmdrill("hosts", "clean", fleet.option(FULL)).stderr
     killed.process.send_signal(signal.SIGKILL)
     passed_once(other, "remove-and-rejoin")
     nothing_is_left(fleet, FULL)

@@ -110,7 +110,7 @@ class TestPage:
         assert made.startswith("# A\n")
         assert made.endswith(f"{end}\nrest\n")
         assert "`make bench BASE=decbe5f N=2` of abcdef0 on 2026-11-25, 2 cores" in made
-        assert "| what | decbe5f | HEAD | ratio | limit |" in made
+        assert "| measurement | decbe5f | HEAD | ratio | limit |" in made
         assert page.with_table(made, self.bench("decbe5f", "abcdef0")) == made
 
     def test_a_page_with_another_table_is_seen(self, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -19,10 +19,10 @@ def over(now: dict[str, list[float]]) -> list[str]:
 
 def test_medians_ranges_and_the_ratios_of_rounds() -> None:
     found = figures.table({"decbe5f": BASE, "HEAD": head(up=[10.5, 11.0, 9.9])}, ["decbe5f", "HEAD"])
-    assert "| what | decbe5f | HEAD | ratio | limit |" in found
+    assert "| measurement | decbe5f | HEAD | ratio | limit |" in found
     row = next(line for line in found.splitlines() if "vagrant up" in line)
     assert "| 10.0 s (9.0 to 11.0, n = 3) | 10.5 s (9.9 to 11.0, n = 3) | 1.05 (1.00 to 1.10) |" in row
-    assert row.endswith("| 1.05 times |")
+    assert row.endswith("| 1.05 times the base |")
     assert "| 4.0 ms (4.0 to 4.0, n = 3) |" in found
 
 
@@ -35,7 +35,7 @@ def test_as_fast_as_before_is_not_above_a_limit() -> None:
     [
         ("up", [10.6, 10.6, 10.6], "1.06 times, at most 1.05"),
         ("command", [0.0043] * 3, "one command on a machine: 1.07 times"),
-        ("flow", [62.0, 62.0, 62.0], "1.13 times the shell, at most 1.10"),
+        ("flow", [62.0, 62.0, 62.0], '1.13 times "full flow: shell script", at most 1.10'),
         ("long log, memory", [300.0] * 3, "300 MB, at most 256 MB"),
     ],
 )
@@ -45,7 +45,7 @@ def test_what_is_above_its_limit_is_named(name: str, values: list[float], words:
 
 def test_the_quickstart_is_limited_by_its_longer_scenario():
     assert over(head(quickstart=[1240.0], **{"longer scenario": [1000.0]})) == []
-    assert "1.26 times the longer scenario" in over(head(quickstart=[126.0], **{"longer scenario": [100.0]}))[0]
+    assert '1.26 times "the longer of' in over(head(quickstart=[126.0], **{"longer scenario": [100.0]}))[0]
 
 
 def test_one_slow_round_is_no_reason() -> None:
@@ -62,7 +62,7 @@ def test_what_the_base_does_not_have_is_left_empty() -> None:
     row = next(
         each
         for each in figures.rows({"b": BASE, "HEAD": head(entry=[0.03])}, ["b", "HEAD"])
-        if "loads" in each.cells[0]
+        if "entry point" in each.cells[0]
     )
     assert row.cells[1:4] == ("", "30.0 ms (30.0 to 30.0, n = 1)", "")
 

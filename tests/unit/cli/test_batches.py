@@ -101,7 +101,7 @@ def test_another_stack_or_commit_is_refused_by_name(monkeypatch: pytest.MonkeyPa
     shard(2)
     Path("wiki/compose.yaml").write_text("services: {other: {image: nginx}}\n")
     assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
-    assert "their wiki differs" in capsys.readouterr().err
+    assert "are from different runs (wiki: " in capsys.readouterr().err
     monkeypatch.setattr(facts, "source", lambda _: {"commit": "decade", "clean": True})
     assert (shard(1), main(["merge", "1", "2"])) == (0, 2)
     assert "decade versus c0ffee" in capsys.readouterr().err

@@ -41,7 +41,7 @@ def test_each_step_has_its_reason_and_no_answer_is_told_before_its_question(name
     for page in told(recorded.named(name).events, *PageKind):
         assert page.prose or page.kind is not PageKind.STEP
         if page.kind is PageKind.ANSWER and page.prose:
-            assert not any(page.prose[0].removeprefix("seen: ") in line for line in before)
+            assert not any(page.prose[0].removeprefix("observed: ") in line for line in before)
             before = []
         else:
             before += page.lines

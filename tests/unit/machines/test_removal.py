@@ -211,7 +211,7 @@ class TestRemove:
         lab.plan_file.write_text('{"id": "xyz"}')
         lab.mark()
         monkeypatch.setattr(removal, "end_processes", lambda mark: pytest.fail("processes of somebody were ended"))
-        with pytest.raises(LabBroken, match=r"lab 'run-1-c0ffee-.*' was not removed: .* is the plan of 'xyz'"):
+        with pytest.raises(LabBroken, match=r"lab 'run-1-c0ffee-.*' was not removed: .* belongs to lab 'xyz'"):
             removal.remove(lab)
         assert len(provider.things) == 1
         assert lab.directory.exists()

@@ -114,7 +114,7 @@ def test_the_last_drill_of_each_counts_and_none_is_lost(tmp_path: Path, monkeypa
     assert "| stack-removed | 12 s | not measured | 2.34 MB | 31 s |" in page
     assert "- sensitivity: 1 of 2 bad procedures" in page
     assert "- specificity: 1 of 1 drills of good procedures" in page
-    assert "- of all 5 recorded drills 2 had an unexpected result" in page
+    assert "- of all 5 recorded drills, 2 had an unexpected result" in page
     assert "- without a stored result, " in page
     assert "`y` at its last drill (2026-12-20): wrongly said: nodes-lost" in page
     assert "hot-copy" not in page

@@ -206,7 +206,7 @@ def test_calls_by_one_version_are_not_mixed(through: str, is_covered: bool, tmp_
     found = decided(done(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", through)])]))
     write(found, tmp_path)
     assert ("management commands while versions are mixed" not in found.not_covered) == is_covered
-    assert ("2 commands on managers of either version" in (tmp_path / page.MARKDOWN).read_text()) == is_covered
+    assert ("2 commands were run on managers of either version" in (tmp_path / page.MARKDOWN).read_text()) == is_covered
 
 
 def test_what_nobody_tried_is_not_covered() -> None:

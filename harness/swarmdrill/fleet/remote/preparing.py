@@ -38,7 +38,7 @@ ABLE = (
 # Another controller may have another swarmdrill. The pattern does not match itself.
 UNUSED = (
     f'{{ ! grep -qsa "$(pwd -P)/{PYTHON[:-1]}[{PYTHON[-1]}]" /proc/[0-9]*/cmdline || '
-    '{ echo "another swarmdrill drills there now: wait for it, or name another directory in a file" >&2; exit 1; }; }'
+    '{ echo "another run is using this host: wait for it, or set another directory in a --hosts file" >&2; exit 1; }; }'
 )
 DIGEST = f"{PYTHON} -c 'from swarmdrill.fleet.remote import package; print(package.digest())'"
 

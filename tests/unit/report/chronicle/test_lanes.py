@@ -54,7 +54,7 @@ def test_a_probe_without_an_answer_is_drawn_and_any_title_stays_text() -> None:
     title, description, *drawn = ET.fromstring(lanes.as_svg(chronicle, quoted("<b> & c")))
     assert title.text == "<b> & c"
     assert "its engine panics" in str(description.text)
-    assert "1 of 2 answer" in [each[0].text for each in drawn if each.get("class") == "c-crashed"]
+    assert "1 of 2 tasks answer" in [each[0].text for each in drawn if each.get("class") == "c-crashed"]
 
 
 def test_the_pictures_of_the_documentation_are_those_of_the_recorded_runs() -> None:
