@@ -104,7 +104,7 @@ def _turn_taken(descriptor: int) -> Answer[None]:
     try:
         fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        return NotYet(said("another process is removing it"))
+        return NotYet(said("another process holds the lock"))
     return Done(None)
 
 

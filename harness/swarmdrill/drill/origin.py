@@ -20,7 +20,7 @@ from swarmdrill.workload.objects import create_network
 
 _ON_ANY_NODE = re.compile(
     r"no suitable node \((?!.*(not available|in use)).*(constraints|insufficient|unsupported|max replicas)|"
-    r"executable file not found|exec: .*no such file|unable to find (user|group)"
+    r"executable file not found|exec: .*no such file|unable to find (user|group)|invalid mount (target|source)"
 )
 _ON_THIS_NODE = re.compile("No such image|invalid mount config|missing plugin|error mounting")
 

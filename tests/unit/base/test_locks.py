@@ -94,7 +94,7 @@ def test_a_turn_is_waited_for_and_comes_when_the_holder_dies(tmp_path: Path) -> 
         assert holder.stdout is not None
         assert holder.stdout.readline() == "held\n"
         with (
-            pytest.raises(LabBroken, match="another process is removing it"),
+            pytest.raises(LabBroken, match="another process holds the lock"),
             locks.turn(tmp_path, said("x"), timeout=0.2),
         ):
             pytest.fail("two processes have their turn")

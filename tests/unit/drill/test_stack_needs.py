@@ -80,6 +80,7 @@ def test_only_probes_of_stand_ins_lose_their_content(tmp_path):
     [
         ("no suitable node (scheduling constraints not satisfied on 3 nodes)", True, True),
         ("no suitable node (scheduling constraints not satisfied on 2 nodes; 1 node not available)", False, False),
+        ("invalid mount target, must be an absolute path: d:/d", True, True),
         ("No such image: shop:1", True, False),
         ("task: non-zero exit (1)", False, False),
     ],

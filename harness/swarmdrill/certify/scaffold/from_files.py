@@ -142,6 +142,9 @@ def _add_probes(found: Draft, stack: ResolvedStack, templates: _Templates) -> No
         if names := templates.names(("services", name, "ports")):
             found.notes.append(said("{name} has no probe: its ports depend on {names:,}.", name=name, names=names))
             continue
-        for port in ports if len(ports) <= _MAX_PORTS else [min(ports, key=lambda each: each["target"])]:
+        if len(ports) > _MAX_PORTS:
+            ports = [min(ports, key=lambda each: each["target"])]
+            found.notes.append(said("{name} publishes many ports, so only the lowest has a probe.", name=name))
+        for port in ports:
             if (probe := probe_for(port["published"], port["target"])) not in found.keys["probes"]:
                 found.keys["probes"].append(probe)

@@ -1,5 +1,6 @@
 """Finds what would stop a stack from running in a lab. Each problem has its file, line and fix."""
 
+import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
@@ -85,6 +86,25 @@ def unschedulable(stack: ResolvedStack, lab: LabTraits) -> Iterator[Message]:
             elif lab.is_sealed and needs_remote_storage(volume):
                 text = said("The lab cannot reach the storage of {name}. Use --stand-in or lab.allow.", name=key)
                 yield stack.at(("volumes", key), text)
+
+
+def oversized(stack: ResolvedStack, cpus: float, memory: float) -> Iterator[Message]:
+    """Yield the reservations that no lab node can grant, on a host with that many CPUs and bytes of memory."""
+    for name, service in section(stack.adaptation.model or {}, "services").items():
+        reserved = section(service, "deploy", "resources", "reservations")
+        for key, limit in (("cpus", cpus), ("memory", memory), ("generic_resources", 0)):
+            amount = len(value) if isinstance(value := reserved.get(key), list) else value
+            if (
+                re.fullmatch(r"\d*\.?\d+", str(amount))
+                and float(str(amount)) > limit
+                and placement.nodes_needed(service)
+            ):
+                text = said(
+                    "{name} reserves more {key} than a lab node has. Lower it in an override file, or use --stand-in.",
+                    name=name,
+                    key=key,
+                )
+                yield stack.at(("services", name, "deploy", "resources", "reservations", key), text)
 
 
 def _no_plugin(driver: object) -> Message:

@@ -232,7 +232,7 @@ def _expand_service(service: Model, directory: Path) -> None:
 
 def _long_mount(mount: Any, directory: Path) -> Model:
     if isinstance(mount, str):
-        if ":" not in mount:
+        if ":" not in mount or re.fullmatch("[A-Za-z]:[^:]*", mount):
             return {"type": "volume", "target": mount}
         source, target, *rest = mount.split(":")
         mount = {"type": "bind" if source.startswith((".", "/", "~")) else "volume", "source": source, "target": target}

@@ -26,8 +26,9 @@ def rejected_settings(name: str, service: Model) -> Iterator[tuple[KeyPath, Mess
     if re.search("[A-Z]", re.split("[:@]", str(service.get("image", "")).rpartition("/")[2])[0]):
         yield ("image",), said("An image's repository name must be lowercase.")
     for number, mount in enumerate(service.get("volumes") or ()):
-        # Docker reads a one-letter volume name as a Windows drive.
-        if not re.match(r"/|.:", str(mount.get("target"))):
+        if re.match("[A-Za-z]:/", target := str(mount.get("target"))):
+            yield ("volumes", number), said("Docker reads a one-letter volume name as a Windows drive. Rename it.")
+        elif not target.startswith("/"):
             yield ("volumes", number), said("A mount's target must be an absolute path.")
     for kind in ("limits", "reservations"):
         memory = str(section(service, "deploy", "resources", kind).get("memory"))

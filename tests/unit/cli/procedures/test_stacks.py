@@ -219,6 +219,29 @@ def test_init_and_the_check_name_what_a_deployment_rejects(capsys):
             assert text.count(words) == 1, words
 
 
+@pytest.mark.parametrize(("volume", "status"), [("d", 2), ("db", 0)])
+def test_a_one_letter_volume_is_refused(capsys, volume, status):
+    stack = {"services": {"a": {"image": "nginx", "volumes": [f"{volume}:/data"]}}, "volumes": {volume: {}}}
+    init({"stack.yml": json.dumps(stack)})
+    assert (main(CHECK), "Windows drive" in capsys.readouterr().err) == (status, bool(status))
+
+
+@pytest.mark.parametrize(
+    ("reserved", "status"),
+    [
+        ({"cpus": "9999"}, 2),
+        ({"memory": str(2**50)}, 2),
+        ({"generic_resources": [{"discrete_resource_spec": {"kind": "gpu", "value": 1}}]}, 2),
+        ({"cpus": "0.5", "memory": str(2**26)}, 0),
+    ],
+)
+def test_reservations_must_fit_a_node(capsys, reserved, status):
+    service = {"image": "nginx", "deploy": {"resources": {"reservations": reserved}}}
+    init({"stack.yml": json.dumps({"services": {"a": service}})})
+    assert (main(["certify", "--check"]), "reserves more" in capsys.readouterr().err) == (status, bool(status))
+    assert main(CHECK) == 0
+
+
 def test_entries_do_not_depend_on_this_checkout(monkeypatch):
     text = NEEDY.replace("public", "'net${V:-1}'").replace("./web.conf", "../web.conf")
     external = init({"stack.yml": text.replace("    secrets:", "    env_file: .env\n    secrets:")}).external
