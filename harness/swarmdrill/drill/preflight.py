@@ -88,8 +88,7 @@ def check_drill(
         if not wanted.has_setup_steps:
             found.problems += checks.unschedulable(stack, lab)
             if provider.host.is_usual:
-                memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-                found.problems += checks.oversized(stack, os.cpu_count() or 1, memory)
+                found.problems += checks.oversized(stack)
             found.problems += checks.missing_images(stack, lab.images) if None not in archives else ()
     found.problems += checks.port_conflicts(found.stacks)
     found.problems += checks.unmet_needs(drill, found.stacks)

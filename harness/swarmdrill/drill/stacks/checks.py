@@ -1,5 +1,6 @@
 """Finds what would stop a stack from running in a lab. Each problem has its file, line and fix."""
 
+import os
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -13,6 +14,7 @@ from swarmdrill.drill.stacks.needs import needs_of, references
 from swarmdrill.drill.stacks.resolved import OBJECT_KINDS, ResolvedStack, section
 from swarmdrill.drill.stacks.service_rules import rejected_settings
 from swarmdrill.drill.stacks.substitutes import LabTraits, needs_remote_storage
+from swarmdrill.host import resources
 
 _MAX_NAME = 63
 _MAX_KIB = {"secrets": 500, "configs": 1000}
@@ -88,23 +90,23 @@ def unschedulable(stack: ResolvedStack, lab: LabTraits) -> Iterator[Message]:
                 yield stack.at(("volumes", key), text)
 
 
-def oversized(stack: ResolvedStack, cpus: float, memory: float) -> Iterator[Message]:
-    """Yield the reservations that no lab node can grant, on a host with that many CPUs and bytes of memory."""
+def oversized(stack: ResolvedStack) -> Iterator[Message]:
+    """Yield the reservations that no lab node on this host can grant."""
     for name, service in section(stack.adaptation.model or {}, "services").items():
-        reserved = section(service, "deploy", "resources", "reservations")
-        for key, limit in (("cpus", cpus), ("memory", memory), ("generic_resources", 0)):
-            amount = len(value) if isinstance(value := reserved.get(key), list) else value
-            if (
-                re.fullmatch(r"\d*\.?\d+", str(amount))
-                and float(str(amount)) > limit
-                and placement.nodes_needed(service)
-            ):
+        for key, value in section(service, "deploy", "resources", "reservations").items():
+            if placement.nodes_needed(service) and _exceeds_host(key, value):
                 text = said(
                     "{name} reserves more {key} than a lab node has. Lower it in an override file, or use --stand-in.",
                     name=name,
                     key=key,
                 )
                 yield stack.at(("services", name, "deploy", "resources", "reservations", key), text)
+
+
+def _exceeds_host(resource: str, amount: object) -> bool:
+    if not re.fullmatch(r"\d*\.?\d+", str(amount)):
+        return resource == "generic_resources" and bool(amount)
+    return float(str(amount)) > (resources.memory("MemTotal") if resource == "memory" else os.cpu_count() or 1)
 
 
 def _no_plugin(driver: object) -> Message:

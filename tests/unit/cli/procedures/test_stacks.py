@@ -235,7 +235,9 @@ def test_a_one_letter_volume_is_refused(capsys, volume, status):
         ({"cpus": "0.5", "memory": str(2**26)}, 0),
     ],
 )
-def test_reservations_must_fit_a_node(capsys, reserved, status):
+def test_reservations_must_fit_a_node(capsys, monkeypatch, reserved, status):
+    monkeypatch.setattr("os.cpu_count", lambda: 2)
+    monkeypatch.setattr("swarmdrill.host.resources.memory", lambda _: 2**30)
     service = {"image": "nginx", "deploy": {"resources": {"reservations": reserved}}}
     init({"stack.yml": json.dumps({"services": {"a": service}})})
     assert (main(["certify", "--check"]), "reserves more" in capsys.readouterr().err) == (status, bool(status))
