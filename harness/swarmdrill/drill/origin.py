@@ -51,7 +51,9 @@ def deploy_stacks(course: Course) -> None:
     observer = observer_of(course, since=0)
     with trace.phase("wait until the stack serves requests"):
         try:
-            wait_deployed(observer, partial(is_permanent, nodes_differ=drill.has_setup_steps))
+            wait_deployed(
+                observer, partial(is_permanent, nodes_differ=drill.has_setup_steps), drill.judge.stable_for or 0
+            )
             listed = partial(services.what_runs, cast.cluster, cast.cluster.managers[0])
             running = cast.cluster.wait(said("every node lists its containers"), listed, seconds=RUNNING_SECONDS)
             course.expected = serving.expected_good(

@@ -43,7 +43,9 @@ def observer_of(course: Course, since: float) -> Observer:
     )
 
 
-def wait_deployed(observer: Observer, is_permanent: Callable[[str], bool] = lambda _: False) -> None:
+def wait_deployed(
+    observer: Observer, is_permanent: Callable[[str], bool] = lambda _: False, stable_for: float = 0
+) -> None:
     """Wait until every service is stable or has finished. Raises ConditionNotMet if one cannot start."""
 
     def deployed() -> Answer[None]:
@@ -54,7 +56,7 @@ def wait_deployed(observer: Observer, is_permanent: Callable[[str], bool] = lamb
             said("{service} is not running: {why}", service=name, why=each.error or said("no task is stable yet"))
             for name, each in seen.services.items()
             # One that crashes from the start is reported as not checked.
-            if not is_deployed(each) and not is_crash_looping(each)
+            if not is_deployed(each, stable_for) and not is_crash_looping(each)
         ]
         if any(
             is_permanent(each.error) and len(each.running) < each.wanted
@@ -64,7 +66,7 @@ def wait_deployed(observer: Observer, is_permanent: Callable[[str], bool] = lamb
             return Never(in_turn(pending))
         return NotYet(in_turn(pending)) if pending else Done(None)
 
-    observer.cluster.wait(said("every service runs"), deployed, seconds=RECOVERY_SECONDS)
+    observer.cluster.wait(said("every service runs"), deployed, seconds=RECOVERY_SECONDS + stable_for)
 
 
 def record_baseline(observer: Observer) -> Observation:

@@ -149,7 +149,12 @@ def _worked(path: NetworkPath, baseline: Baseline) -> bool:
     alike = [each for each in baseline.seen.paths or () if (each.network, each.kind) == (path.network, path.kind)]
     ends = baseline.old_name(path.source), baseline.old_name(path.target), path.service
     same = [each for each in alike if (each.source, each.target, each.service) == ends]
-    return bool(alike) and all(each.works for each in same or alike)
+    if same:
+        return all(each.works for each in same)
+    # Traffic within a node proves nothing about traffic between nodes.
+    as_far = [each for each in alike if (each.source == each.target) == (path.source == path.target)]
+    to_service = [each for each in alike if each.service == path.service]
+    return bool(as_far) and all(each.works for each in (*as_far, *to_service))
 
 
 def _describe_paths(paths: Sequence[NetworkPath]) -> tuple[str, ...]:

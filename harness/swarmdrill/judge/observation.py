@@ -79,6 +79,9 @@ class Service:
         crashed: tasks that were created since the action began and failed without their engine stopping.
         longest_run: the greatest age of a running task so far, in seconds.
         error: the newest task error.
+        rerun: the completed tasks that started after the action had ended.
+        may_finish: whether it looks like a one-shot task: one replica with its own command and a limited restart
+            policy, but no published port or health check.
     """
 
     mode: Literal["replicated", "global", "job"]
@@ -91,6 +94,8 @@ class Service:
     crashed: tuple[TaskRun, ...] = ()
     longest_run: float = 0.0
     error: Text = ""
+    rerun: tuple[TaskRun, ...] = ()
+    may_finish: bool = False
 
 
 @dataclass(frozen=True)

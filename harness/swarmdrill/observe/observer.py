@@ -128,6 +128,7 @@ class Observer:
     unrestored: Callable[[], Mapping[str, bool]] = dict
     scheduling: SchedulingTest = field(default_factory=SchedulingTest)
     read_only: bool = False
+    _created: float = field(default_factory=time.time)
     _machines: Mapping[str, _Machine] = field(default_factory=dict)
     _running: Sequence[Container] = ()
     _services: Sequence[Document] = ()
@@ -210,7 +211,7 @@ class Observer:
         for each in self._services:
             name, tasks = each["Spec"]["Name"], [task for task in self._tasks if task["ServiceID"] == each["ID"]]
             if name == PROBE_SERVICE or not name.startswith(OWN):
-                found[name] = self.tasks.service(each["Spec"], tasks, self._running, self.since)
+                found[name] = self.tasks.service(each["Spec"], tasks, self._running, self.since, self._created)
         if self.recreate and PROBE_SERVICE not in found:
             engine.docker("network", "create", "--driver=overlay", PROBE_SERVICE, why=why)  # it may still exist
             services.create(self.cluster.machine(seen.leader), PROBE_SERVICE, everywhere=True, networks=[PROBE_SERVICE])

@@ -83,8 +83,10 @@ class TaskReader:
         found = (self._inspected.get((each["Id"], "running")) for each in healthy if each["State"] == "running")
         return [each for each in found if each]
 
-    def service(self, spec: Document, tasks: Sequence[Document], running: Sequence[Container], since: float) -> Service:
-        """Describe a service by its spec and tasks. Crashes count if the container started after `since`."""
+    def service(
+        self, spec: Document, tasks: Sequence[Document], running: Sequence[Container], since: float, ended_at: float
+    ) -> Service:
+        """Describe a service by its spec and tasks. The action began at `since` and ended at `ended_at`."""
         name, mode, policy = spec["Name"], spec["Mode"], spec["TaskTemplate"].get("RestartPolicy") or {}
         scheduled = [each for each in tasks if each["DesiredState"] in ("ready", "running")]
         up = {each["ID"] for each in scheduled if each["Status"]["State"] == "running"}
@@ -98,10 +100,11 @@ class TaskReader:
         starting = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
         if unhealthy or starting & self._unhealthy:
             errors.insert(0, said("its health check has not passed"))
+        always_restarts = policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts")
         return Service(
             "replicated" if "Replicated" in mode else "global" if "Global" in mode else "job",
             mode["Replicated"].get("Replicas", 0) if "Replicated" in mode else len(scheduled),
-            always_restarts=policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts"),
+            always_restarts=always_restarts,
             restart_delay=policy.get("Delay", 5e9) / 1e9,
             scheduled=len(scheduled),
             running=runs,
@@ -109,7 +112,16 @@ class TaskReader:
             crashed=tuple(each.run() for each in (*crashed, *unhealthy) if each.started >= since),
             longest_run=self._longest[name],
             error=next(filter(None, errors), ""),
+            rerun=tuple(each.run() for each in ended if each.ending == "completed" and each.started >= ended_at),
+            may_finish=not always_restarts and _is_lone_command(spec),
         )
+
+
+def _is_lone_command(spec: Document) -> bool:
+    container = spec["TaskTemplate"].get("ContainerSpec") or {}
+    is_server = container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports")
+    has_command = container.get("Command") or container.get("Args")
+    return bool(spec["Mode"] == {"Replicated": {"Replicas": 1}} and has_command and not is_server)
 
 
 def _container(machine: Machine, inspected: Document, clock_offset: float) -> Container:

@@ -1,4 +1,4 @@
-"""Sends real traffic between nodes over each overlay network, and to VIPs and ingress ports."""
+"""Sends real traffic between tasks over each overlay network, and to VIPs and ingress ports."""
 
 import json
 import shlex
@@ -52,7 +52,7 @@ def _overlay_paths(
         source = next((each for each in attached if each.machine == here), None)
         if source is None:
             continue
-        for target in (each for each in attached if each.machine != here):
+        for target in (each for each in attached if each != source):
             for kind in ("ping", "full-size", "tcp"):
                 path = NetworkPath(network, kind, here, target.machine, target.service, works=False)
                 yield path, source.pid, target.addresses[id_], NO_PORT

@@ -17,7 +17,7 @@ from swarmdrill.drill.backup import backup_reasons
 from swarmdrill.judge.attribution import DockerFailure, LabHealth
 from swarmdrill.judge.checks import assess
 from swarmdrill.judge.objects import changed_by_backup
-from swarmdrill.judge.observation import Baseline, ProbeResult, TaskRun
+from swarmdrill.judge.observation import Baseline, NetworkPath, ProbeResult, TaskRun
 from swarmdrill.judge.reasons import Cause, Severity
 from swarmdrill.judge.recording import Checkpoint, Recording, conceal, read_recordings
 from swarmdrill.judge.state import ClusterState, SwarmObject
@@ -84,6 +84,25 @@ def test_a_live_recording_has_neither_the_stacks_config_nor_its_secret(good):
 
 def with_web(seen, **changes):
     return replace(seen, services={**seen.services, "app_web": replace(seen.services["app_web"], **changes)})
+
+
+@pytest.mark.parametrize(
+    ("slots", "delay", "causes"), [(2, 5, []), (1, 5, ["service-degraded"]), (0, 5, ["not-serving"]), (0, 3600, [])]
+)
+def test_a_periodic_service_must_run_again_in_every_slot(good, slots, delay, causes):
+    runs = good.observation.services["app_web"].running
+    was = with_web(good.observation, running=(), completed=runs, restart_delay=delay)
+    found = assess(Baseline(was), with_web(was, rerun=runs[:slots]))
+    assert [each.cause for each in found.failures] == causes
+    assert ("service/app_web" in [each.what for each in found.not_checked]) == (delay > 60)
+
+
+@pytest.mark.parametrize(("target", "causes"), [("manager1", ["network-broken"]), ("worker1", [])])
+def test_a_path_within_a_node_is_a_baseline_only_for_such_paths(good, target, causes):
+    path = NetworkPath("back", "ping", "manager1", "manager1", "app_web", works=True)
+    was = replace(good.observation, paths=(path,))
+    found = assess(Baseline(was), replace(was, paths=(replace(path, target=target, works=False),)))
+    assert [each.cause for each in found.failures] == causes
 
 
 def test_a_server_that_now_exits_at_once_has_not_completed(good):
