@@ -212,8 +212,8 @@ class TestPlan:
         with pytest.raises(UsageProblem) as refused:
             make_plan(planned, Settings(**{**vars(settings), **other}))
         assert str(refused.value) == (
-            "lab 'run-1' is docker, engine 26.1.5, 3 managers, 1 workers, "
-            f"but the request is for {shape}: run `swarmdrill down` first"
+            "lab 'run-1' is running with different settings (docker, engine 26.1.5, 3 managers, 1 workers) "
+            f"from those requested ({shape}): run `swarmdrill down` first"
         )
         assert planned.plan_file.read_bytes() == before
 
@@ -223,7 +223,7 @@ class TestPlan:
         assert planned.other_engines == ("manager2 28.5.2",)
         assert [node.made_from for node in planned.plan().nodes] == [None, "node:28.5.2", None, None]
         with pytest.raises(
-            UsageProblem, match=r"'run-1' has changed engines \(manager2 28\.5\.2\): run `swarmdrill down`"
+            UsageProblem, match=r"was changed in lab 'run-1' \(manager2 28\.5\.2\): run `swarmdrill down`"
         ):
             make_plan(planned, settings)
         planned.plan_engine(["manager2"], settings.engine, "node:26.1.5")

@@ -79,8 +79,8 @@ def test_text_without_anything() -> None:
 
 def test_what_one_run_saw_is_said_with_what_may_have_decided_it() -> None:
     one = record("a", "A", "passed", 1.0, trial_outcome=Trial("old state", {"leader": "manager2", "terms": "2,2,4"}))
-    assert "\n      saw old state (leader: manager2; terms: 2,2,4)\n" in as_text([one], None)
-    assert "| saw old state (leader: manager2; terms: 2,2,4) |" in as_markdown([one], None)
+    assert "\n      outcome: old state (leader: manager2; terms: 2,2,4)\n" in as_text([one], None)
+    assert "| outcome: old state (leader: manager2; terms: 2,2,4) |" in as_markdown([one], None)
 
 
 def test_trials_are_one_scenario_with_a_distribution() -> None:

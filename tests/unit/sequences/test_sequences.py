@@ -116,14 +116,14 @@ class TestLedger:
         self.start(self.contested(), shown)
 
     def test_no_other_state_may(self) -> None:
-        with pytest.raises(ClaimRefuted, match=r"shows change-2; allowed: change-1; or nothing"):
+        with pytest.raises(ClaimRefuted, match=r"shows change-2; the model allows change-1; or nothing"):
             self.start(self.contested(), seen(3, "change-2"))
 
     def test_a_minority_of_old_logs_may_not_rule(self) -> None:
         ledger = self.contested()
         ledger.directories["manager2"] = ledger.directories["manager3"]
         prediction = ledger.predict({"manager1": OLD, "manager2": NEW, "manager3": NEW}, predict)
-        with pytest.raises(ClaimRefuted, match=r"shows nothing; allowed: change-1$"):
+        with pytest.raises(ClaimRefuted, match=r"shows nothing; the model allows change-1$"):
             ledger.started(prediction, seen(1))
 
     def test_after_that_it_is_uncertain_what_the_others_hold(self) -> None:
@@ -131,7 +131,7 @@ class TestLedger:
         self.start(ledger, seen(1))
         assert not ledger.in_line
         assert ledger.directories["manager1"].holding == Holding.of(())
-        assert ledger.directories["manager3"].holding.describe() == "nothing, perhaps change-1"
+        assert ledger.directories["manager3"].holding.describe() == "nothing, and possibly change-1"
         ledger.changed("change-2", seen(1, "change-2"))
         ledger.goes_on(seen(3, "change-1"), without="manager1")
 
@@ -159,7 +159,7 @@ class TestLedger:
         assert ledger.in_line
 
     def test_a_change_that_is_lost(self) -> None:
-        with pytest.raises(ClaimRefuted, match=r"shows nothing; allowed: change-1"):
+        with pytest.raises(ClaimRefuted, match=r"shows nothing; the model allows change-1"):
             Ledger(NAMES, "manager1").changed("change-1", seen(1))
 
     def test_another_leader_shows_the_same(self) -> None:
@@ -181,7 +181,7 @@ class TestPlay:
         steps = steps_of([do(ActionKind.CHANGE), do(ActionKind.STOP), do(ActionKind.CHANGE)], NAMES)
         with pytest.raises(Contradiction) as found:
             play(steps, self.subject(1), nothing_is_allowed)
-        assert str(found.value).startswith("change (change-1); stop all; start all: manager")
+        assert str(found.value).startswith("change (change-1); stop all; start all: the leader, manager")
         assert found.value.steps == steps[:3]
 
     @pytest.mark.parametrize("seed", range(6))

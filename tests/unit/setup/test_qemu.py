@@ -202,7 +202,7 @@ def test_under_kvm_and_where_the_archive_has_a_new_one_the_ordinary_install_is_u
 
 @pytest.mark.parametrize(
     ("newer", "why"),
-    [("", "bookworm-backports is unavailable"), ("1:8.2.1+ds-1~bpo12+1", r"bookworm-backports has 8\.2\.1")],
+    [("", "bookworm-backports is unavailable"), ("1:8.2.1+ds-1~bpo12+1", r"available in bookworm-backports: 8\.2\.1")],
 )
 def test_where_backports_cannot_help_nothing_is_installed_and_the_reason_is_given(
     archive: Archive, newer: str, why: str

@@ -159,7 +159,7 @@ def test_what_is_optional_is_left_out_with_a_reason_and_changes_nothing(
         "Node.js is unavailable: version 20.19 or later is needed, but this system's package sources have 18.20.4"
         in said
     )
-    assert "without page: Node.js is missing" in said
+    assert "page is unavailable: Node.js is missing" in said
     assert said.count("\n") == 1
     assert not archive.exists()
 

@@ -61,7 +61,7 @@ def test_one_of_a_trainer_is_read_from_its_folder(tmp_path: Path) -> None:
             r":4:42: the challenge's lab has no nobody; available: managers, all",
         ),
         ("start docker, on: manager3", "start docker, on: workers", ":7:43: the challenge's lab has no workers"),
-        ("version: 1", "version: 1\nlab: {managers: 4}", ":2:17: 4 managers tolerate"),
+        ("version: 1", "version: 1\nlab: {managers: 4}", ":2:17: 4 managers are no more fault-tolerant"),
         ("version: 1", "version: 1\nlab: {upgrade: 1.2.3}", ":2:16: unknown Docker version 1.2.3"),
         ("version: 1", "version: 2", r":1:10: version: Input should be 1"),
         (", {en: c, ja: う}", "", r":5:8: hints: List should have at least 3 items"),

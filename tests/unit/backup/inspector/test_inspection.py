@@ -81,7 +81,7 @@ class TestTheState:
         state = state_at(files, 4)
         assert state is not None
         assert [each.name for each in state.of_kind(ObjectKind.SERVICE)] == ["first"]
-        with pytest.raises(LookupError, match="from entry 0 to 5"):
+        with pytest.raises(LookupError, match="covers only entries 0 to 5"):
             state_at(files, 6)
 
     def test_goes_on_from_the_newest_whole_snapshot(self) -> None:
