@@ -58,10 +58,23 @@ def changes(
 
 
 def workload_failures(
-    course: Course, stage: Message, since: float, checks: Sequence[Check] = WORKLOAD_CHECKS
+    course: Course,
+    stage: Message,
+    since: float,
+    checks: Sequence[Check] = WORKLOAD_CHECKS,
+    *,
+    after_failure: bool = False,
 ) -> dict[str, str]:
-    """Wait until the workload runs as in the baseline. Return what does not, by reason id."""
-    failures = recover(course, stage, observer_of(course, since), Baseline(course.baseline), checks).assess().failures
+    """Wait until the workload runs as in the baseline. Return what does not, by reason id.
+
+    With `after_failure`, the losses of the previous checkpoint get no second deadline.
+    """
+    reported = {each.key for each in course.checkpoints[-1].assess().failures} if after_failure else set()
+    point = recover(course, stage, observer_of(course, since), Baseline(course.baseline), checks, reported=reported)
+    if reported and not point.assess().failures:
+        # Only those losses remain, if any. They still count against this step.
+        point = course.checkpoints[-1] = replace(point, stopped_early=False)
+    failures = point.assess().failures
     return {one.cause.value: in_turn(each.text for each in failures if each.cause is one.cause) for one in failures}
 
 

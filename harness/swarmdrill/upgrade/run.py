@@ -224,7 +224,8 @@ class UpgradeRun:
                 calls = _calls(installer, engine) if move.mixed else ()
                 self.docker += [quoted(each.problem) for each in calls if is_transient(each.problem)]
                 stage = said("{machines:,} to {version}", machines=names, version=engine)
-                failures = comparison.workload_failures(course, stage, began)
+                has_failed = bool(self.steps and self.steps[-1].failures)
+                failures = comparison.workload_failures(course, stage, began, after_failure=has_failed)
                 if move.pause:
                     with trace.step("pause for {seconds} s", seconds=move.pause):
                         time.sleep(move.pause)

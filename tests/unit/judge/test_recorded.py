@@ -23,6 +23,7 @@ from swarmdrill.judge.recording import Checkpoint, Recording, conceal, read_reco
 from swarmdrill.judge.state import ClusterState, SwarmObject
 from swarmdrill.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.upgrade import comparison
 
 # These come from step results, backup files and timings, not from observations of the swarm.
 NOT_OBSERVED = {
@@ -150,6 +151,16 @@ def test_a_reported_loss_gets_no_second_deadline(good, pretended_time, monkeypat
     found = wait_for_recovery(UNSAID, observing(seen), good.baseline, reported=keys).assess()
     assert (pretended_time.now - began >= RECOVERY_SECONDS, bool(found.failures)) == (waits, waits)
     assert waits or "service-degraded" in [each.what for each in found.not_checked]
+
+
+def test_a_loss_counts_in_each_upgrade_step_but_is_waited_for_once(good, pretended_time, monkeypatch):
+    monkeypatch.setattr("swarmdrill.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: pretended_time.now))
+    dead = replace(good.observation, paths=tuple(replace(each, works=False) for each in good.observation.paths))
+    monkeypatch.setattr(comparison, "observer_of", lambda *_: observing(dead))
+    course, began = Mock(baseline=good.baseline.seen, checkpoints=[]), pretended_time.now
+    for step in range(3):
+        assert [*comparison.workload_failures(course, UNSAID, 0, after_failure=step > 0)] == ["network-broken"]
+    assert RECOVERY_SECONDS <= pretended_time.now - began < 2 * RECOVERY_SECONDS  # simulated seconds
 
 
 @pytest.mark.parametrize(("stable_for", "causes"), [(None, []), (20, []), (60, [Cause.SERVICE_DEGRADED])])
