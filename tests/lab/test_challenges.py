@@ -156,7 +156,7 @@ def test_a_network_that_is_left_over_is_mended_in_the_set_up_and_named_later(pro
     words = (f"--state-dir={tmp_path / 'state'}", "--lang=en")
     try:
         begun = product.swarmdrill("challenge", "start", str(tmp_path), *words)
-        assert (begun.returncode, "free manager3" in begun.stdout) == (0, True), begun.stdout + begun.stderr
+        assert (begun.returncode, "interfaces on manager3" in begun.stdout) == (0, True), begun.stdout + begun.stderr
         wait_until(lambda: LEFT_OVER in product.swarmdrill("challenge", "check", *words).stdout, "Docker's words")
     finally:
         product.swarmdrill("down", *words)
