@@ -70,6 +70,7 @@ PhaseHook = ContextVar[Callable[[], None] | None]
 BEFORE_PHASE: PhaseHook = ContextVar("swarmdrill_before_phase", default=None)
 AFTER_PHASE: PhaseHook = ContextVar("swarmdrill_after_phase", default=None)
 _current_step: ContextVar[int] = ContextVar("swarmdrill_step", default=0)
+_failures: ContextVar[list[Message]] = ContextVar("swarmdrill_failures")
 _is_private: ContextVar[bool] = ContextVar("swarmdrill_private", default=False)
 _is_polling: ContextVar[bool] = ContextVar("swarmdrill_polling", default=False)
 _reword: ContextVar[Callable[[BaseException], None] | None] = ContextVar("swarmdrill_reword", default=None)
@@ -141,7 +142,11 @@ def step_of(title: Message, *, phase: bool = False) -> Iterator[None]:
         if phase and (before := BEFORE_PHASE.get()):
             before()
             started = time.time()
-        yield
+        failures: list[Message] = []
+        with _setting(_failures, failures):
+            yield
+        if failures:
+            status, error = StepStatus.FAILED, failures[0].redacted()
     except BaseException as problem:
         if reword := _reword.get():
             reword(problem)
@@ -164,6 +169,11 @@ def step_of(title: Message, *, phase: bool = False) -> Iterator[None]:
                 error=error,
             )
         )
+
+
+def fail_step(why: Message) -> None:
+    """Have the current step end as failed, without interrupting it."""
+    _failures.get([]).append(as_message(why))
 
 
 def refusal_of(kind: type[Exception]) -> AbstractContextManager[None]:

@@ -224,7 +224,8 @@ class Cause(StrEnum):
         "An overlay, VIP or ingress path that worked in the baseline carries no traffic.",
         said(
             "Allow the data path port (UDP 4789 by default) between the nodes, and ESP for encrypted networks. If "
-            "only full-size packets fail, check the MTU."
+            "only full-size packets fail, check the MTU. If the firewall is open, restart Docker on the affected "
+            "node to rebuild its overlay interfaces."
         ),
     )
     SWARM_UNUSABLE = (

@@ -70,7 +70,7 @@ class Checkpoint:
             else:
                 is_open = any(compare_service(name, was, now[name], self.baseline, self.observation))
                 ok = False if name in failed else None if is_open else True
-                rows.append(BeforeAfter(name, _count(was), _count(now[name]), ok))
+                rows.append(BeforeAfter(name, _count(was), _count(now[name], failed=name in failed), ok))
         return rows
 
     def nodes(self) -> list[BeforeAfter]:
@@ -83,10 +83,10 @@ class Checkpoint:
         return rows
 
 
-def _count(service: Service) -> str:
+def _count(service: Service, *, failed: bool = False) -> str:
     if service.mode == "job":
         return "job"
-    if service.completed and not service.running and not service.crashed:
+    if service.completed and not service.running and not service.crashed and not failed:
         return said("completed")
     return f"{len(stable_tasks(service, 0))}/{service.wanted}"
 

@@ -143,7 +143,8 @@ class Observer:
             if seen.leader:
                 seen = replace(seen, services=self._read("services", partial(self._read_services, seen)))
             if seen.leader and not self.read_only:
-                leader, nodes = self.cluster.machine(seen.leader), [seen.hosts[each].node_id for each in seen.eligible]
+                leader = self.cluster.machine(seen.leader)
+                nodes = {seen.hosts[each].node_id: each for each in seen.eligible}
                 seen = replace(seen, scheduling=self._read("scheduling", partial(self.scheduling.poll, leader, nodes)))
             return replace(seen, probes=self._read("probes", self.probes), unread=dict(self._unread))
 

@@ -1,14 +1,14 @@
-"""Tests that a swarm accepts a write and runs a new task."""
+"""Tests that a swarm accepts a write and runs a new task on every eligible node."""
 
 import secrets
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
 from swarmdrill.judge.observation import OWN
-from swarmdrill.swarm.api.lists import TASKS
+from swarmdrill.swarm.api.lists import TASKS, Document
 from swarmdrill.swarm.cluster import WORKLOAD
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineError, short
@@ -18,39 +18,43 @@ _CALL_SECONDS = 10
 
 @dataclass
 class SchedulingTest:
-    """A temporary service whose only task, a shell without input, exits at once."""
+    """A temporary global service whose task, a shell without input, exits at once."""
 
-    passed: bool = False
+    _passed: set[str] = field(default_factory=set)
     _name: str = ""
-    _node: str = ""
+    _is_created: bool = False
 
-    def poll(self, manager: Machine, nodes: Sequence[str]) -> str:
-        """Advance the test on one of these node ids. Return what is still missing, or "" once it has passed."""
-        if self.passed:
-            return ""
+    def poll(self, manager: Machine, nodes: Mapping[str, str]) -> str:
+        """Advance the test. `nodes` has machine names by node id. Return what is missing, or "" on a pass."""
         if not nodes:
             return said("no node is ready and active")
-        why = said("test that a new task can be scheduled")
+        if nodes.keys() <= self._passed:
+            return ""
         try:
-            if self._node not in nodes:
-                self.remove(manager)
-                self._name = f"{OWN}task-{secrets.token_hex(4)}"
-                options = (
-                    *("--detach", "--no-resolve-image", "--log-driver=none", "--network=host", "--entrypoint=sh"),
-                    *("--restart-condition=on-failure", f"--constraint=node.id=={nodes[0]}", f"--name={self._name}"),
-                )
-                manager.engine.docker(
-                    "service", "create", *options, WORKLOAD, why=why, timeout=_CALL_SECONDS
-                ).or_raise()
-                self._node = nodes[0]
-            tasks = manager.engine.listed(TASKS.whole, {"service": self._name}, why=why).documents()
+            tasks = self._tasks(manager)
         except EngineError as problem:
             return short(problem.stderr)
-        if any(each["Status"]["State"] == "complete" for each in tasks):
-            self.passed = True
+        self._passed |= {each["NodeID"] for each in tasks if each["Status"]["State"] == "complete"}
+        pending = [each for each in nodes if each not in self._passed]
+        if not pending:
             self.remove(manager)
             return ""
-        return next(filter(None, (each["Status"].get("Err") for each in tasks)), said("the task has not started"))
+        errors = (each["Status"].get("Err") for each in tasks if each.get("NodeID") == pending[0])
+        error = next(filter(None, errors), said("the task has not started"))
+        return said("{machine}: {line}", machine=nodes[pending[0]], line=error)
+
+    def _tasks(self, manager: Machine) -> Sequence[Document]:
+        why = said("test that a new task can be scheduled")
+        if not self._is_created:
+            self.remove(manager)  # a request that timed out may have created it
+            self._name = f"{OWN}task-{secrets.token_hex(4)}"
+            options = (
+                *("--detach", "--no-resolve-image", "--log-driver=none", "--network=host", "--entrypoint=sh"),
+                *("--restart-condition=on-failure", "--mode=global", f"--name={self._name}"),
+            )
+            manager.engine.docker("service", "create", *options, WORKLOAD, why=why, timeout=_CALL_SECONDS).or_raise()
+            self._is_created = True
+        return manager.engine.listed(TASKS.whole, {"service": self._name}, why=why).documents()
 
     def remove(self, manager: Machine) -> None:
         """Remove the service if possible. Comparisons ignore one that is left behind."""
@@ -58,4 +62,4 @@ class SchedulingTest:
             why = said("remove service {name}", name=self._name)
             with suppress(LabBroken):
                 manager.engine.docker("service", "rm", self._name, why=why, timeout=_CALL_SECONDS)
-        self._name = self._node = ""
+        self._name, self._is_created = "", False

@@ -74,7 +74,8 @@ def workload_failures(
     if reported and not point.assess().failures:
         # Only those losses remain, if any. They still count against this step.
         point = course.checkpoints[-1] = replace(point, stopped_early=False)
-    failures = point.assess().failures
+    if failures := point.assess().failures:
+        trace.fail_step(failures[0].text)
     return {one.cause.value: in_turn(each.text for each in failures if each.cause is one.cause) for one in failures}
 
 

@@ -129,7 +129,7 @@ def _not_covered(done: UpgradeRun) -> Iterator[Message]:
     yield from done.untried
     yield from (each.found for each in done.checks if each.id == FROM_VERSION)
     if not any(step.is_mixed for step in done.steps):
-        yield said("management commands while versions are mixed")
+        yield said("management commands on managers with different versions")
     if not done.request.daemon_json:
         yield NO_CONFIGURATION
 
@@ -155,7 +155,8 @@ def _no_go_reasons(done: UpgradeRun) -> Iterator[tuple[str, Regression, float]]:
         if step.unmanaged > limit and 2 * managers < done.roster.managers:
             text = said("{who}: management outage of {seconds:.0f} s", who=who, seconds=step.unmanaged)
             yield "quorum-lost", Regression(text, waited=True), late
-    yield from (("changed", each, 0) for each in done.changes)
+    reported = {text for step in done.steps for text in step.findings.values()}
+    yield from (("changed", each, 0) for each in done.changes if each.text not in reported)
     # `attribution` has already ended the drill if the lab could explain a failed rollback or repair.
     for way in done.way_back:
         if way.way is RollbackMethod.BACKUP and not way.works:

@@ -242,3 +242,9 @@ class TestRedaction:
     def test_the_check_sees_a_secret_that_was_not_redacted(self) -> None:
         event = Observation(at=0, step=0, machine="", title=said("x"), text=f"token {SECRETS[0]}")
         assert leaking_fields(event) == ["text"]
+
+
+def test_a_step_can_fail_without_an_exception(events):
+    with trace.step("outer"), trace.step("inner"):
+        trace.fail_step(quoted("no leader"))
+    assert [(each.status, each.error) for each in of(StepFinished, events)] == [("failed", "no leader"), ("ok", "")]

@@ -205,7 +205,7 @@ def test_a_restore_that_failed_in_its_own_time_is_not_excused_by_the_moves() -> 
 def test_calls_by_one_version_are_not_mixed(through: str, is_covered: bool, tmp_path: Path) -> None:
     found = decided(done(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", through)])]))
     write(found, tmp_path)
-    assert ("management commands while versions are mixed" not in found.not_covered) == is_covered
+    assert ("management commands on managers with different versions" not in found.not_covered) == is_covered
     assert ("2 commands were run on managers of either version" in (tmp_path / page.MARKDOWN).read_text()) == is_covered
 
 

@@ -93,7 +93,10 @@ def _of_costs(measured: Costs) -> Iterator[Message]:
     elif measured.rto is not None:
         yield said("services were running again {seconds:.1f} s after the restore began", seconds=measured.rto)
     elif measured.more_than is not None:
-        yield said("the stack did not fully recover within {seconds:.0f} s", seconds=measured.more_than)
+        yield said(
+            "the stack had not recovered when the verdict was reached, after {seconds:.0f} s",
+            seconds=measured.more_than,
+        )
     if found := figures.longest(measured.management):
         yield said("longest management outage during backups: {longest}", longest=found.in_words)
     if found := figures.longest(measured.service_outage):

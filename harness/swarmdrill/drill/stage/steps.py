@@ -161,7 +161,7 @@ def _lacks_a_tool(ended: LineEnd) -> bool:
 
 
 def _first_line(line: str) -> str:
-    first, *others = line.strip().splitlines()
+    first, *others = re.sub(r"\A((set -[\w -]+|#.*)\n\s*)+", "", line.strip()).splitlines()
     return f"{first} ..." if others else first
 
 

@@ -47,6 +47,8 @@ def wait_for_recovery(
         observer.scheduling.remove(observer.cluster.machine(seen.leader))
     checkpoint = Checkpoint(stage, baseline, seen, tuple(each.__name__ for each in checks), stopped_early)
     trace.observe(stage, in_turn(checkpoint.assess().problems, none=said("the swarm has recovered")))
+    if failures := checkpoint.assess().failures:
+        trace.fail_step(failures[0].text)
     return checkpoint
 
 
