@@ -69,7 +69,7 @@ def test_rolling_backup(cluster: Cluster) -> None:
     order = [machine.name for machine in cluster.managers]
     procedure = RollingBackup(between=change_before, while_stopped=change_while_stopped)
     backup = procedure.backup(cluster)
-    with phase("one more change, after the last backup"):
+    with phase("make one more change after the last backup"):
         create_config_once_led(cluster, cluster.managers[0], "newest", "made after the last backup")
         logs_held.shared(cluster)
         made = agreed_configs(cluster)

@@ -20,7 +20,7 @@ from swarmdrill.workload.stack import Stack
 @scenario(
     id="restore-one",
     revision=1,
-    title=said("Restore only one manager (the stack stays deleted)"),
+    title=said("Restore only one manager"),
     claims=("D6", "R2", "libnetwork#1765"),
     severity="critical",
     restarts=3,

@@ -51,7 +51,7 @@ BAD = [
         for bad in ("6/5", "0/5", "2", "2/", "a/b", "-1/5")
     ),
     *(
-        ("pause", bad, "expected never, failed, or failed:5")
+        ("pause", bad, "expected `never`, `failed` or `failed:MINUTES`")
         for bad in ("5", "failed:", "failed:0", "failed:inf", "always")
     ),
     ("keep", "forever", "choose one of never, failed, always"),

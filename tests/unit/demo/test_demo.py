@@ -109,7 +109,7 @@ def test_the_list_has_the_name_first(capsys: pytest.CaptureFixture[str]) -> None
 def test_without_a_name_every_scenario_is_listed(capsys: pytest.CaptureFixture[str]) -> None:
     assert main.main(["demo"]) == ExitStatus.GOOD
     (line,) = (each for each in capsys.readouterr().out.splitlines() if each.startswith("restore-one "))
-    assert line.endswith(" s  Restore only one manager (the stack stays deleted)")
+    assert line.endswith(" s  Restore only one manager")
 
 
 @pytest.mark.parametrize(

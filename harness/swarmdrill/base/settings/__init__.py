@@ -229,7 +229,7 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
     try:
         pause = _pause(values["pause"])
     except ValueError:
-        raise refuse("pause", said("expected never, failed, or failed:5 for five minutes")) from None
+        raise refuse("pause", said("expected `never`, `failed` or `failed:MINUTES`")) from None
     return Settings(
         provider=values["provider"],
         docker_host=values["docker_host"],

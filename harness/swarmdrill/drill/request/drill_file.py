@@ -342,7 +342,7 @@ def read_drill(path: Path, *, check_files: bool = True) -> ReadDrill:
     """
     file = read_yaml(path)
     if not isinstance(file.data, dict):
-        raise file.problem((), said("a drill is a mapping that begins with `version: 1`"))
+        raise file.problem((), said("not a drill file: expected YAML keys, starting with `version: 1`"))
     found = ReadDrill(file, as_form(file, Drill, _PARTS, _is_text))
     if check_files:
         found.require_files()
