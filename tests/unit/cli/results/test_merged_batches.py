@@ -30,7 +30,7 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
 
 
 MERGE = ("merge", "1", "2")
-ABLE = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=None)
+ABLE = SimpleNamespace(can=lambda _: (True, ""), pace=lambda: 1, host=SimpleNamespace(is_usual=False))
 AGE = ("certificates", "--max-age=26h")
 
 
