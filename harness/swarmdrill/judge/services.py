@@ -60,7 +60,7 @@ def compare_service(
             yield Reason(Cause.SERVICE_DEGRADED, text, subject=name, evidence=(text,))
             return
         if was.restart_delay >= _SCHEDULE_SECONDS:
-            if not service.rerun:
+            if len(_one_per_slot(service.rerun)) < max(was.wanted, 1):
                 yield NotChecked(f"service/{name}", said("Its next run is not due before the drill ends"))
             return
         # Earlier runs prove nothing about the present: each slot must run again.

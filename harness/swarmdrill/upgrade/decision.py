@@ -155,8 +155,9 @@ def _no_go_reasons(done: UpgradeRun) -> Iterator[tuple[str, Regression, float]]:
         if step.unmanaged > limit and 2 * managers < done.roster.managers:
             text = said("{who}: management outage of {seconds:.0f} s", who=who, seconds=step.unmanaged)
             yield "quorum-lost", Regression(text, waited=True), late
+    # A timeout that a step has reported adds nothing. A conclusive failure does: overload cannot excuse it.
     reported = {text for step in done.steps for text in step.findings.values()}
-    yield from (("changed", each, 0) for each in done.changes if each.text not in reported)
+    yield from (("changed", each, 0) for each in done.changes if not (each.waited and each.text in reported))
     # `attribution` has already ended the drill if the lab could explain a failed rollback or repair.
     for way in done.way_back:
         if way.way is RollbackMethod.BACKUP and not way.works:

@@ -88,7 +88,8 @@ def with_web(seen, **changes):
 
 
 @pytest.mark.parametrize(
-    ("slots", "delay", "causes"), [(2, 5, []), (1, 5, ["service-degraded"]), (0, 5, ["not-serving"]), (0, 3600, [])]
+    ("slots", "delay", "causes"),
+    [(2, 5, []), (1, 5, ["service-degraded"]), (0, 5, ["not-serving"]), (0, 3600, []), (1, 3600, [])],
 )
 def test_a_periodic_service_must_run_again_in_every_slot(good, slots, delay, causes):
     runs = good.observation.services["app_web"].running
