@@ -56,3 +56,9 @@ def test_the_placeholders_of_argparse_are_kept() -> None:
     placeholder = re.compile(r"%(?:\(\w+\))?.")
     for each in ARGPARSE_WORDS:
         assert sorted(placeholder.findall(languages.translated(each, "ja"))) == sorted(placeholder.findall(each))
+
+
+def test_babel_accepts_the_catalogue() -> None:
+    """Otherwise `make translations` fails. Babel takes text such as "95% confidence" for a placeholder."""
+    with (LOCALE / "ja" / "LC_MESSAGES" / f"{DOMAIN}.po").open("rb") as file:
+        assert [message.id for message, _ in read_po(file, locale="ja").check()] == []

@@ -23,7 +23,7 @@ def of_trials(result: DisasterResult) -> Iterator[Message]:
         return
     low, high = (100 * end for end in result.share)
     yield said(
-        "restored in {restored} of {trials} trials (95% confidence interval: {low:.0f} to {high:.0f}%)",
+        "restored in {restored} of {trials} trials (95% CI: {low:.0f} to {high:.0f}%)",
         restored=result.restored,
         trials=result.trials,
         low=low,

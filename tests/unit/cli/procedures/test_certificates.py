@@ -119,7 +119,7 @@ def test_trials_are_told_together() -> None:
         assert f"restored in 3 of {trials} trials" in page.render(found)
         return words.of_certificate(found, Path())
 
-    assert "restored in 3 of 3 trials (95% confidence interval: 44 to 100%)" in told(3)
+    assert "restored in 3 of 3 trials (95% CI: 44 to 100%)" in told(3)
     assert "time until services ran again (RTO): median 12.0 s, lowest 10.0 s, highest 31.0 s" in told(3)
     assert "restored in 3 of 4 trials" in told(4)
     assert "median" not in told(4), "nothing is known of one"
