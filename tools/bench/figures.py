@@ -64,6 +64,8 @@ FIGURES = (
     Figure("replay", "`swarmdrill demo --replay`, time to the first page", unit="ms"),
     Figure("demo, step", "longest delay that a live demo adds to a step", unit="ms"),
     Figure("upgrade", "`swarmdrill upgrade` from 26.1.5 to 28.5.2, followers first, quick"),
+    Figure("rehearsal", "`swarmdrill upgrade --from-backup`", against="rehearsal, stack", times=1.3),
+    Figure("rehearsal, stack", "`swarmdrill upgrade --stack` of the same swarm"),
     Figure("load", "CPU use of the load generator", most=0.15, unit="%"),
     Figure("load, error", "error in the measured latency, 99th percentile", unit="ms"),
     Figure("images", "size of the node images for four Docker versions", most=2200, unit="MB"),

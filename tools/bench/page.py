@@ -55,6 +55,7 @@ PARTS = {
     Table("history", "--history"): "only `history` of 2,000 stored runs; needs no lab",
     Table("demo", "--demo"): "only `demo`",
     Table("upgrade", "--upgrade"): "only `upgrade`",
+    Table("rehearsal", "--rehearsal"): "only `upgrade --from-backup`, against an ordinary `upgrade`",
     Table("risks", "--risks"): "only the offline check of `upgrade`, against `inspect`; needs no lab",
     Table("load", "--load"): "only the load generator of `upgrade`; needs no lab",
     Table("classroom", "--class"): "only a class of 20 trainees; needs 12 GB of memory",

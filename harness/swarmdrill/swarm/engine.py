@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from threading import Lock
-from typing import TYPE_CHECKING, TypeAlias, TypeVar
+from typing import TYPE_CHECKING, Any, TypeAlias, TypeVar
 
 from swarmdrill.base import programs, trace
 from swarmdrill.base.directories import own_directory
@@ -20,7 +20,7 @@ from swarmdrill.host import recorded_calls
 from swarmdrill.host.recorded_calls import RecordedCall
 from swarmdrill.machines.ssh import TIMED_OUT, CommandTimeout, MachineUnreachable
 from swarmdrill.swarm.api import questions
-from swarmdrill.swarm.api.lists import Filters, Listed
+from swarmdrill.swarm.api.lists import Document, Filters, Listed
 from swarmdrill.swarm.replies import FROM_DAEMON, NO_ANSWER, OUT_OF_SEQUENCE, EngineSilent, Reply, late, reply
 from swarmdrill.swarm.shell import Shell
 
@@ -81,29 +81,50 @@ class Engine:
         The reply is that to `what.command`, though no client was run. `filters` are those of the kind's resource, such
         as a label; `timeout` in seconds before scaling.
         """
+        with trace.polling():
+            return self._request(what.command, what.question(filters), what.shown, why=why, timeout=timeout)
+
+    def update_service(self, service: Document, spec: Document, *, why: Message = UNSAID) -> Reply:
+        """Replace the spec of a service, at the version that was listed. The spec is not recorded."""
+        resource = f"/services/{service['ID']}/update?version={service['Version']['Index']}"
+        return self._request(f"service update {spec['Name']}", resource, lambda _: "", body=spec, why=why)
+
+    def _request(
+        self,
+        command: str,
+        resource: str,
+        show: Callable[[Any], str],
+        *,
+        body: Document | None = None,
+        why: Message,
+        timeout: float = CALL_SECONDS,
+    ) -> Reply:
+        """Call the API, and reply as the client's `command` would."""
         self._connect()
-        limit, question = self._limit(timeout), what.question(filters)
+        limit, request = self._limit(timeout), f"{'GET' if body is None else 'POST'} {resource}"
         status, shown, error = None, "", ""
         started = time.monotonic()
         try:
-            answer = questions.get(self._socket, question, timeout=limit)
+            if body is None:
+                answer = questions.get(self._socket, resource, timeout=limit)
+            else:
+                answer = questions.post(self._socket, resource, body, timeout=limit)
             if answer.refused:
                 status, error = 1, f"{FROM_DAEMON} {answer.refused}"
             else:
-                status, shown = 0, what.shown(answer.document)
+                status, shown = 0, show(answer.document)
         except questions.Late:
             error = late(limit)
         except questions.NoAnswer as problem:
             error = f"{NO_ANSWER} {problem}"
         seconds = time.monotonic() - started
-        with trace.polling():
-            trace.command_finished(
-                self.name, f"GET {question}", exit_status=status, stdout=shown, stderr=error, duration=seconds, why=why
-            )
+        trace.command_finished(
+            self.name, request, exit_status=status, stdout=shown, stderr=error, duration=seconds, why=why
+        )
         with self._machine_reached():
             if status is None:
-                raise EngineSilent(self.name, what.command, error)
-            return reply(self.name, what.command, status, shown, error, seconds, limit=limit)
+                raise EngineSilent(self.name, command, error)
+            return reply(self.name, command, status, shown, error, seconds, limit=limit)
 
     def docker(self, *words: str, why: Message = UNSAID, timeout: float = CALL_SECONDS, recorded: bool = True) -> Reply:
         """Run the docker client of this host once, and return the reply; safe to call from several threads.

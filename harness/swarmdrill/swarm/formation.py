@@ -28,8 +28,8 @@ def form(cluster: Cluster) -> None:
             engine.ask(
                 lambda client: client.swarm.init(advertise_address=first.address), why=said("initialise the swarm")
             )
-            _join(cluster, "manager", cluster.managers[1:], through=first)
-            _join(cluster, "worker", cluster.workers, through=first)
+            join(cluster, "manager", cluster.managers[1:], through=first)
+            join(cluster, "worker", cluster.workers, through=first)
     cluster.wait_ready()
 
 
@@ -43,8 +43,8 @@ def form_anew(cluster: Cluster, options: Sequence[str]) -> None:
         first = cluster.managers[0]
         words = ("swarm", "init", f"--advertise-addr={first.address}", *options)
         first.engine.docker(*words, why=said("initialise the swarm")).or_raise()
-        _join(cluster, "manager", cluster.managers[1:], through=first)
-        _join(cluster, "worker", cluster.workers, through=first)
+        join(cluster, "manager", cluster.managers[1:], through=first)
+        join(cluster, "worker", cluster.workers, through=first)
     cluster.wait_ready()
 
 
@@ -57,7 +57,7 @@ def join_token(through: Machine, role: str, *, rotate: bool = False) -> str:
     return through.engine.ask(lambda client: str(client.swarm.join_token(role, rotate=rotate)), why=why)
 
 
-def _join(cluster: Cluster, role: str, machines: Sequence[Machine], *, through: Machine) -> None:
+def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, through: Machine) -> None:
     """Let `machines` join the swarm of the manager `through`, one after another, as `role`: manager or worker.
 
     Raises ConditionNotMet where the manager does not have one as a member after 90 s (scaled).

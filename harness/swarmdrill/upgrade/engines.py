@@ -2,7 +2,7 @@
 
 import re
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
 
@@ -67,6 +67,7 @@ class EngineInstaller:
         has: the engine of each node, by node name; empty after a failed installation.
         key: the unlock key, if autolock is on.
         remarks: the workarounds that were needed.
+        prepare_replacement: configures a replacement node while its Docker is stopped.
     """
 
     course: Course
@@ -74,6 +75,7 @@ class EngineInstaller:
     daemon_json: str = ""
     key: str = field(default="", repr=False)
     remarks: list[Message] = field(default_factory=list)
+    prepare_replacement: Callable[[Machine], None] | None = None
 
     @property
     def cluster(self) -> Cluster:
@@ -224,4 +226,7 @@ class EngineInstaller:
         if self.daemon_json:
             self.configure(machines)
             self.cluster.stop_docker(machines)
+        if self.prepare_replacement:
+            self.cluster.stop_docker(machines)
+            self.cluster.on_each(self.prepare_replacement, machines)
         self.start(machines)

@@ -34,6 +34,8 @@ from swarmdrill.upgrade.outcome import Call, Interruption, Requests, RollbackRes
 from swarmdrill.upgrade.preflight.checks import Check, checks
 from swarmdrill.upgrade.preflight.sources.lab import read_lab
 from swarmdrill.upgrade.request import Depth, UpgradeRequest
+from swarmdrill.upgrade.restored.origin import restore_swarm
+from swarmdrill.upgrade.restored.plan import SwarmCopy
 from swarmdrill.upgrade.rollback import RollbackTester, take_backup
 
 # With fewer managers, losing one loses the quorum.
@@ -58,6 +60,7 @@ class UpgradeRun:
         pace: the lab's slowdown factor.
         is_over: whether the run finished.
         checkpoints: the result of each recovery wait; `upgraded` is the one before any rollback.
+        copy: the user's swarm, if the rehearsal starts from a backup.
     """
 
     request: UpgradeRequest
@@ -84,6 +87,7 @@ class UpgradeRun:
     _had: list[Mapping[str, str]] = field(default_factory=list)
     checkpoints: list[Checkpoint] = field(default_factory=list)
     upgraded: Checkpoint | None = None
+    copy: SwarmCopy | None = field(default=None, repr=False)
 
     def execute(self, order: Order, cluster: Cluster, client: Machine) -> None:
         """Run the rehearsal. The lab cannot be reused afterwards.
@@ -133,12 +137,16 @@ class UpgradeRun:
                 installer.configure(cluster.machines)
                 installer.restart(cluster.machines)
                 cluster.wait_ready()
+            if self.copy:
+                self.untried += restore_swarm(self.copy, installer)
             mixed.start_spare(course.client)
             deploy_stacks(course)
             if course.drill.lab.autolock:
                 installer.key = autolock.key(wait_for_leader(cluster))
             facts = read_lab(cluster)
-            self.checks, self._volumes = (*self.checks, *checks(facts, *self.request.versions[1:])), facts.volumes
+            self._volumes = facts.volumes
+            if not self.copy:  # the original was checked before the boot
+                self.checks = (*self.checks, *checks(facts, *self.request.versions[1:]))
             before = take_backup(course)
         except ConditionNotMet as problem:
             require_healthy_lab(cluster)

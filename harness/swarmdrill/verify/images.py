@@ -38,6 +38,15 @@ def image_name(service: StoredObject) -> str:
     return str(service.details["image"]).partition("@")[0]
 
 
+def load_archives(machine: Machine, archives: Sequence[Path]) -> None:
+    """Load `docker save` archives. Raises UsageProblem for one that Docker rejects."""
+    why = said("load a service image")
+    for archive in archives:
+        reply = machine.engine.docker("load", "--quiet", "--input", str(archive), why=why, timeout=LOAD_SECONDS)
+        if not reply.done:
+            raise UsageProblem(said("{file} cannot be loaded: {why}", file=archive, why=reply.text))
+
+
 def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Sequence[Path]) -> LabImages:
     """Load the archives, and tag a stand-in for each image that is missing. Raises UsageProblem for a bad archive."""
     why = said("load a service image")
@@ -48,10 +57,7 @@ def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
         def has(image: str) -> bool:
             return machine.engine.docker("image", "inspect", "--format={{.Id}}", "--", image, why=why).done
 
-        for archive in archives:
-            reply = machine.engine.docker("load", "--quiet", "--input", str(archive), why=why, timeout=LOAD_SECONDS)
-            if not reply.done:
-                raise UsageProblem(said("{file} cannot be loaded: {why}", file=archive, why=reply.text))
+        load_archives(machine, archives)
         found = set(filter(has, references))
         exact.update(found)
         names = sorted({each.partition("@")[0] for each in references if each not in found})

@@ -24,11 +24,12 @@ from swarmdrill.observe.observer import Observer
 from swarmdrill.observe.recovery.wait import wait_for_recovery
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.replies import Reply
 from swarmdrill.verify.comparison import ISOLATED, compare_objects, listings
 from swarmdrill.verify.images import LabImages, image_name, load_images, unpin
 from swarmdrill.verify.isolation import Traffic, isolate, traffic
 from swarmdrill.verify.packing import repacked
-from swarmdrill.verify.plan import RestorePlan
+from swarmdrill.verify.plan import BackedUpManager, RestorePlan
 from swarmdrill.verify.report import Lack, LackKind, Restored, RestoredAs
 from swarmdrill.verify.running import TriedServices, find_blockers
 
@@ -84,7 +85,7 @@ class RestoredBackup:
         with trace.phase("put the backup on {machines:,}", machines=managers):
             cluster.on_each(lambda machine: machine.run("systemctl stop docker.socket"), managers)
             cluster.stop_docker(managers)
-            cluster.on_each(self._put, managers)
+            cluster.on_each(lambda machine: put_backup(machine, self._members[machine]), managers)
         isolate(cluster, self._members)
         with trace.phase("start the restored swarm"):
             cluster.start_docker(managers)
@@ -102,12 +103,6 @@ class RestoredBackup:
                 self._try(services, images)
         self.traffic = traffic(cluster)
 
-    def _put(self, machine: Machine) -> None:
-        """Replace the machine's state directory with the backup's."""
-        packed = b64encode(repacked(self._members[machine].files)).decode()
-        machine.shell.quietly(f"rm -rf {SWARM_DIR} /var/lib/docker/network; mkdir -m 700 {SWARM_DIR}")
-        machine.shell.quietly(f"base64 --decode | {_SPARSE}{SWARM_DIR}", packed, timeout=COPY_SECONDS)
-
     def _unlock(self) -> None:
         """Unlock all managers at once, because the command returns only when there is a quorum."""
 
@@ -122,9 +117,7 @@ class RestoredBackup:
 
     def _force(self) -> None:
         (machine, member), *_ = self._members.items()
-        address = shlex.quote(member.address)
-        line = f"swarm init --force-new-cluster --advertise-addr {address}"
-        reply = machine.engine.typed(line, why=said("too few managers to elect a leader"))
+        reply = force_new_cluster(machine, member)
         if not reply.done:
             self.problems.append(said("cannot force a new cluster from the backup: {why}", why=reply.text))
 
@@ -199,6 +192,19 @@ class RestoredBackup:
             )
             for each in self.objects
         ]
+
+
+def put_backup(machine: Machine, member: BackedUpManager) -> None:
+    """Replace the state directory of a stopped engine with the backup's."""
+    packed = b64encode(repacked(member.files)).decode()
+    machine.shell.quietly(f"rm -rf {SWARM_DIR} /var/lib/docker/network; mkdir -m 700 {SWARM_DIR}")
+    machine.shell.quietly(f"base64 --decode | {_SPARSE}{SWARM_DIR}", packed, timeout=COPY_SECONDS)
+
+
+def force_new_cluster(machine: Machine, member: BackedUpManager) -> Reply:
+    """Make a restored manager the only manager of its swarm."""
+    line = f"swarm init --force-new-cluster --advertise-addr {shlex.quote(member.address)}"
+    return machine.engine.typed(line, why=said("too few managers to elect a leader"))
 
 
 def _image_lacks(service: StoredObject, images: LabImages) -> list[Lack]:

@@ -27,12 +27,9 @@ def restore(
 ) -> tuple[Verification, ExitStatus]:
     """What the files said and what came back, with the exit status. `keys` is the text with the unlock keys."""
     require_whole(settings)
-    images = tuple(sorted(Path(arguments.images).glob("*.t*"))) if arguments.images else ()
-    if arguments.images and not images:
-        raise UsageProblem(said("--images {directory}: no image archives found", directory=arguments.images))
-    require_loadable(images)
+    images = image_archives(arguments)
     try:
-        shape = _shape(settings, chosen, offline.engine)
+        shape = lab_settings(settings, chosen, offline.engine)
     except LabBroken as problem:
         return _unknown(offline, said("the lab broke: {problem}", problem=first_line_of(problem))), ExitStatus.LAB_BROKE
     opening = {each.address: unlock.opening(keys, each.files) for each in chosen.members}
@@ -49,6 +46,15 @@ def restore(
     write_recordings(settings.reports_dir, [job.results[0].recording])
     found = _with_restored(offline, job.results[0])
     return found, found.verdict.status
+
+
+def image_archives(arguments: argparse.Namespace) -> tuple[Path, ...]:
+    """Return the archives in --images. Raises UsageProblem if it has none, or a damaged one."""
+    images = tuple(sorted(Path(arguments.images).glob("*.t*"))) if arguments.images else ()
+    if arguments.images and not images:
+        raise UsageProblem(said("--images {directory}: no image archives found", directory=arguments.images))
+    require_loadable(images)
+    return images
 
 
 def _unknown(found: Verification, why: Message) -> Verification:
@@ -82,7 +88,8 @@ def _with_restored(offline: Verification, done: RestoredBackup) -> Verification:
     return found
 
 
-def _shape(settings: Settings, chosen: RestorePlan, engine: str) -> Settings:
+def lab_settings(settings: Settings, chosen: RestorePlan, engine: str) -> Settings:
+    """Return the settings of a single-use lab for the backed-up managers."""
     return dataclasses.replace(
         settings,
         engine=engine,

@@ -5,7 +5,7 @@ from functools import partial
 
 from swarmdrill.base import places
 from swarmdrill.base.messages import said
-from swarmdrill.cli.backups import unlock
+from swarmdrill.cli.backups import reading, unlock
 from swarmdrill.upgrade.moves import MemberOrder
 from swarmdrill.upgrade.request import Depth
 
@@ -57,6 +57,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help=said("publish all ports in host mode, for labs without an ingress mesh"),
     )
     add_file("--key", help=said("private signing key (see `keygen`)"))
+    add(
+        "--from-backup",
+        metavar="PATH",
+        action="append",
+        type=places.at_home,
+        help=said("rehearse on an isolated copy of this backup's swarm; may be repeated"),
+    )
+    add("--images", metavar="DIR", type=places.at_home, help=said("archives of the services' images"))
+    reading.add_latest_option(parser)
     add = parser.add_argument_group(said("the plan")).add_argument
     add(
         "--order",

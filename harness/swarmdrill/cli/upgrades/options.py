@@ -81,6 +81,8 @@ def drill(arguments: argparse.Namespace, settings: Settings) -> ReadDrill:
         raise UsageProblem(said("use --drill or --stack, not both"))
     if arguments.http_port and not arguments.stack:
         raise UsageProblem(said("--http-port requires --stack; a drill file defines its own probes"))
+    if vars(arguments).get("from_backup"):
+        return read_drill(WORKLOAD / "restored.yaml")
     if not arguments.stack:
         return read_drill(Path(arguments.drill) if arguments.drill else WORKLOAD / "drill.yaml")
     ports = [port.first for port in read_compose(Path(arguments.stack), {}).ports() if not port.udp]

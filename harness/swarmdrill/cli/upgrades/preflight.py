@@ -45,14 +45,21 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
 
 def run_checks(
-    arguments: argparse.Namespace, settings: Settings, wanted: Sequence[str], first: str = ""
+    arguments: argparse.Namespace,
+    settings: Settings,
+    wanted: Sequence[str],
+    first: str = "",
+    read: Sequence[SwarmFacts] = (),
 ) -> list[Check]:
-    """Check the inputs against each target version in `wanted`. `first` is the value of --from, if any."""
+    """Check the inputs against each target version in `wanted`.
+
+    `first` is the value of --from, if any. `read` are further swarms to check.
+    """
     text, clients, rule_files = read_daemon_json(arguments), arguments.api_client, getattr(arguments, "rules", ())
     if not wanted and (text or clients or rule_files):
         raise UsageProblem(said("--daemon-json, --api-client and --rules require --to=VERSION"))
     rules, config = load_rules(rule_files), json.loads(text) if text else None
-    swarms, found = [*_read_sources(arguments)], list[Check]()
+    swarms, found = [*read, *_read_sources(arguments)], list[Check]()
     # A rehearsal runs these checks on the deployed stack instead of its file.
     for swarm in (each for each in swarms if each.nodes or each.backups or not first):
         found += [*checks(swarm, *wanted), *(other_versions(swarm, first) if first else ())]

@@ -14,7 +14,7 @@ from swarmdrill.certify.certificate import files
 from swarmdrill.cli import batches, launcher
 from swarmdrill.cli.procedures.inputs import check_inputs
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
-from swarmdrill.cli.upgrades import matrix, options, preflight, trials
+from swarmdrill.cli.upgrades import from_backup, matrix, options, preflight, trials
 from swarmdrill.cli.upgrades.trials import STATUSES
 from swarmdrill.drill.job import Job
 from swarmdrill.fleet import batch
@@ -38,25 +38,28 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if not arguments.plan:
         batch.forget(settings.reports_dir)
     preflight.validate_inputs(arguments)
-    if arguments.pair or settings.shard or settings.profile:
+    if copy := from_backup.read_copy(arguments, settings):
+        arguments.before = from_backup.first_engine(copy, arguments, settings)
+    elif arguments.pair or settings.shard or settings.profile:
         return matrix.run(arguments, settings)
     names, drill = options.engines(arguments, settings), options.drill(arguments, settings)
     own = settings_of(drill, arguments, engine=names[0])
     shape = dataclasses.replace(own, engine=names[0], reuse=False, keep="never", repeat=1)
+    shape = from_backup.lab_settings(copy, shape) if copy else shape
     roster = Roster(shape.managers, shape.workers, len(names) - 1)
-    done = UpgradeRun(options.request(arguments, names, roster), roster)
+    done = UpgradeRun(options.request(arguments, names, roster), roster, copy=copy)
     stacks = stacks_of(drill, shape, as_host=arguments.publish_as_host)
     if not (pages := [probe.http for probe in drill.drill.probes if probe.http]):
         raise drill.file.problem((), said("an upgrade drill needs at least one http probe"))
     if arguments.trials and not arguments.plan:
         words = [*arguments.command_line, f"--lang={arguments.lang}"]
         return trials.run(words, roster, range(arguments.seed, arguments.seed + arguments.trials), shape)
-    print(*map(localized, plan.lines(done.request, roster, pages)), sep="\n", flush=True)
+    print(*map(localized, plan.lines(done.request, roster, pages, copy)), sep="\n", flush=True)
     if arguments.plan:
         return ExitStatus.GOOD
     done.checks = [
-        *preflight.run_checks(arguments, shape, names[1:], names[0]),
-        *([] if arguments.backup else [no_backup()]),
+        *preflight.run_checks(arguments, shape, names[1:], names[0], [copy.facts] if copy else []),
+        *([] if arguments.backup or copy else [no_backup()]),
     ]
     key = files.signing_key(arguments.key, shape.state_dir)
     return _drill(arguments, UpgradeJob(drill, stacks, done, as_host=arguments.publish_as_host), shape, key, previous)
@@ -81,7 +84,8 @@ def _drill(arguments: argparse.Namespace, asked: UpgradeJob, shape: Settings, ke
     broke = said("the lab broke: {problem}", problem=done.broke) if done.broke else done.refused or broke
     engines = {name: releases.release(name).source for name in done.request.versions}
     repeat = batches.shown(arguments.command_line)
-    metadata = RunMetadata(_lab(shape), repeat, time.monotonic() - began, engines, digests, previous)
+    lab = {**_lab(shape), **(from_backup.describe(done.copy) if done.copy else {})}
+    metadata = RunMetadata(lab, repeat, time.monotonic() - began, engines, digests, previous)
     found = outcome(done, decide(done, broke), metadata)
     page.write(found, shape.reports_dir, key)
     write_recordings(shape.reports_dir, [Recording(tuple(done.checkpoints)).dump()])

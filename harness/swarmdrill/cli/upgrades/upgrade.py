@@ -12,10 +12,11 @@ __getattr__ = released_names(__name__)
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Run the rehearsal, or only the preflight checks if there is no --from."""
+    """Run the rehearsal, or only the preflight checks if there is no --from or --from-backup."""
     has_input = arguments.check_context or arguments.backup or arguments.daemon_json or arguments.api_client
     checks_stack = arguments.stack and arguments.after and not (settings.shard or settings.profile)
-    if arguments.before is None and not arguments.pair and (has_input or checks_stack):
+    has_origin = any(map(vars(arguments).get, ("pair", "from_backup", "images", "latest")))
+    if arguments.before is None and not has_origin and (has_input or checks_stack):
         return preflight.run(arguments, settings)
     from swarmdrill.cli.upgrades import rehearsal  # noqa: PLC0415  (importing it takes longer than the checks)
 

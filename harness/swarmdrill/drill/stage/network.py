@@ -35,8 +35,8 @@ def why_unsupported(wanted: LabWanted, provider: Provider) -> Message:
 
 
 def isolate(wanted: LabWanted, lab: Lab) -> None:
-    """Isolate the lab if the drill asks for it. Raises UsageProblem or LabBroken if that is not possible."""
-    if not wanted.is_isolated:
+    """Isolate the lab, once, if the drill asks for it. Raises UsageProblem or LabBroken if that is not possible."""
+    if not wanted.is_isolated or (lab.directory / _NAMES).exists():
         return
     provider, plan = registry.of_lab(lab), lab.plan()
     if (why := why_unsupported(wanted, provider)) or not isinstance(provider, Isolating):

@@ -87,6 +87,15 @@ def get(path: Path, resource: str, *, timeout: float) -> Answered:
         connection.close()
 
 
+def post(path: Path, resource: str, document: object, *, timeout: float) -> Answered:
+    """POST a JSON document to a lab's engine. Otherwise like `get`."""
+    connection = _UnixConnection(path, timeout)
+    try:
+        return _answer(connection, resource, json.dumps(document))
+    finally:
+        connection.close()
+
+
 def get_by_context(client: str, context: str, resource: str, *, timeout: float) -> Answered:
     """The same of the engine that a context of the docker client leads to, by whatever way.
 
@@ -118,11 +127,14 @@ def _parts(response: HTTPResponse, line: socket.socket, deadline: float) -> Iter
         yield part
 
 
-def _answer(connection: HTTPConnection, resource: str) -> Answered:
-    """Send only GET requests, so that a question changes nothing."""
+def _answer(connection: HTTPConnection, resource: str, body: str | None = None) -> Answered:
+    """Without a body, send a GET request, which changes nothing."""
     deadline = time.monotonic() + (connection.timeout or 0)
     try:
-        connection.request("GET", resource)
+        if body is None:
+            connection.request("GET", resource)
+        else:
+            connection.request("POST", resource, body, {"Content-Type": "application/json"})
         # The connection forgets it where the daemon will hang up.
         line = connection.sock
         response = connection.getresponse()

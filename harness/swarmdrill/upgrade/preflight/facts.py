@@ -48,7 +48,7 @@ class SwarmFacts:
             return True
         if not self.nodes:
             return None if required else False
-        return sum(all(_satisfies(node, *each) for each in parsed) for node in self.nodes) <= 1
+        return sum(satisfies(node, constraints(service)) for node in self.nodes) <= 1
 
 
 def lookup(document: Any, path: str) -> Any:
@@ -71,6 +71,11 @@ def subnets(network: Document) -> list[str]:
 def engine_version(node: Document) -> str:
     """Return a node's Docker version; empty if the node has never reported."""
     return lookup(node, "Description.Engine.EngineVersion") or ""
+
+
+def satisfies(node: Document, required: Sequence[str]) -> bool:
+    """Whether a node meets placement constraints. Those on its platform or IP address count as met."""
+    return all(_satisfies(node, *_parse_constraint(each)) for each in required)
 
 
 def _parse_constraint(constraint: str) -> tuple[str, bool, str]:

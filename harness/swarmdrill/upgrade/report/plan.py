@@ -7,6 +7,7 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import Message, said
 from swarmdrill.upgrade.moves import LEADER, Move, Roster, format_moves
 from swarmdrill.upgrade.request import Depth, UpgradeRequest
+from swarmdrill.upgrade.restored.plan import SwarmCopy
 
 # Translated to ASCII in Japanese, where these characters have ambiguous width.
 _TREE = (said("├── "), said("└── "), said("│   "))
@@ -18,7 +19,9 @@ _INTERRUPTIONS = (
 )
 
 
-def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iterator[str]:
+def lines(
+    request: UpgradeRequest, roster: Roster, pages: Sequence[str], copy: SwarmCopy | None = None
+) -> Iterator[str]:
     """Yield the steps, the URLs to probe (`pages`) and the expected elections."""
     first, is_full = request.versions[0], request.depth is Depth.FULL
     back = [
@@ -36,6 +39,8 @@ def lines(request: UpgradeRequest, roster: Roster, pages: Sequence[str]) -> Iter
         (said("compare all objects and acknowledged writes with the baseline"), ()),
         (said("test rollback from every step") if is_full else said("test rollback from the last step"), back),
     ]
+    if copy:
+        parts[0] = said("restore the backup in an isolated lab: {nodes}", nodes=copy.describe_nodes()), ()
     if is_full:
         parts.append((said("test interrupted upgrades"), _INTERRUPTIONS))
     way = reduce(lambda old, new: said("{old} to {new}", old=old, new=new), request.versions)

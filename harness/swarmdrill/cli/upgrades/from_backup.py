@@ -1,0 +1,82 @@
+"""`swarmdrill upgrade --from-backup`: check the backups and plan the lab, before anything boots."""
+
+import argparse
+from dataclasses import replace
+from datetime import UTC, datetime
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.base.settings import Settings
+from swarmdrill.cli.backups import reading, restoring, unlock
+from swarmdrill.machines.build import releases
+from swarmdrill.upgrade.preflight.sources.backup import read_backups
+from swarmdrill.upgrade.restored.plan import SwarmCopy, assign_nodes
+from swarmdrill.verify.plan import inspect_backups, is_older, nearest, plan
+
+_EXCLUDED = ("stack", "drill", "http_port", "backup", "pair", "shard", "profile", "managers", "registry")
+
+
+def read_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmCopy | None:
+    """Plan the copy of the swarm; None without --from-backup. Raises UsageProblem for unusable backups."""
+    given = vars(arguments)
+    if not (paths := given.get("from_backup")):
+        if given.get("images") or given.get("latest"):
+            raise UsageProblem(said("--images and --latest require --from-backup"))
+        return None
+    if excluded := [f"--{name.replace('_', '-')}" for name in _EXCLUDED if given.get(name)]:
+        raise UsageProblem(said("--from-backup cannot be combined with {options:,}", options=excluded))
+    if not arguments.after:
+        raise UsageProblem(said("--from-backup requires --to=VERSION"))
+    text = unlock.read(arguments)
+    keys = unlock.keys_in(text)
+    files, errors = reading.read_all(paths, latest=arguments.latest, keys=keys)
+    if errors:
+        raise errors[0]
+    inspected = inspect_backups(files, datetime.now(UTC), keys)
+    if damaged := [said("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in inspected if each.fatal]:
+        raise UsageProblem(said("A damaged backup cannot be used for a rehearsal: {why:;}", why=damaged))
+    restore = plan(files, inspected, keys)
+    if restore.together and not restore.together.of_one_moment and not restore.forced:
+        raise UsageProblem(said("the backups are inconsistent, so the result of a restore is unpredictable"))
+    restore = replace(restore, members=tuple(sorted(restore.members, key=lambda each: each.name)))
+    facts = read_backups(files, keys)
+    workers = None if arguments.workers is None else settings.workers
+    return SwarmCopy(
+        restore,
+        assign_nodes(facts, [each.node_id for each in restore.members], workers),
+        facts,
+        unlock.opening(text, restore.members[0].files) if restore.locked else "",
+        restoring.image_archives(arguments),
+    )
+
+
+def first_engine(copy: SwarmCopy, arguments: argparse.Namespace, settings: Settings) -> str:
+    """Return --from, by default the available version nearest to the backup's. Raises UsageProblem."""
+    first, own = arguments.before or nearest(copy.restore.engine, settings.engine), copy.restore.engine
+    if own == first == releases.resolve(arguments.after):
+        raise UsageProblem(said("The backup already runs Docker {version}. Choose another --to.", version=own))
+    if not arguments.before and (is_older(first, own) or is_older(own, first)):
+        # Starting on another release would skip the very changes that are to be tested.
+        raise UsageProblem(said("The backup's Docker {version} is not built in. Add --from={version}.", version=own))
+    return first
+
+
+def lab_settings(copy: SwarmCopy, settings: Settings) -> Settings:
+    """Return the settings of a lab for the copy. Raises UsageProblem if its engine is too old for the backup."""
+    if is_older(settings.engine, copy.restore.engine):
+        raise UsageProblem(
+            said(
+                "Docker {engine} is older than the backup's version ({own}) and may drop unknown settings",
+                engine=settings.engine,
+                own=copy.restore.engine,
+            )
+        )
+    private = restoring.lab_settings(settings, copy.restore, settings.engine)
+    return replace(private, managers=copy.count("manager"), workers=copy.count("worker"), client=settings.client)
+
+
+def describe(copy: SwarmCopy) -> dict[str, str]:
+    """Identify the backup and its nodes in the report."""
+    first = copy.restore.members[0].inspection
+    swarm = first.identity.cluster_id if first.identity else ""
+    return {"backup": f"{swarm} ({first.written:%Y-%m-%d %H:%M UTC})", "nodes": copy.describe_nodes()}

@@ -1,0 +1,110 @@
+"""Restores the user's backup in an isolated lab and completes the swarm with stand-in nodes."""
+
+import shlex
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import partial
+
+from swarmdrill.base import trace
+from swarmdrill.base.messages import Message, said
+from swarmdrill.base.waiting import Answer, once
+from swarmdrill.drill.stage import network
+from swarmdrill.drill.stage.cast import Cast, members
+from swarmdrill.drill.stage.procedure import DrilledProcedure
+from swarmdrill.drill.stage.steps import StepRun
+from swarmdrill.members import conditions, membership
+from swarmdrill.swarm.cluster import ELECTION_SECONDS, READY_SECONDS, Cluster
+from swarmdrill.swarm.formation import join
+from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.views import view_of
+from swarmdrill.upgrade.engines import EngineInstaller
+from swarmdrill.upgrade.restored.addresses import route_addresses
+from swarmdrill.upgrade.restored.plan import SwarmCopy
+from swarmdrill.upgrade.restored.services import restart_services, start_services
+from swarmdrill.verify.restore import force_new_cluster, put_backup
+
+_NOT_IN_A_BACKUP = said("volume data, plugins, standalone containers and updates in progress")
+_OWN_PROCEDURE = said("your backup scripts (the rollback restores a cold copy of the lab's managers)")
+
+
+def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
+    """Replace the lab's empty swarm with the user's, and return what is not covered.
+
+    Raises ConditionNotMet if the backup does not start, and LabBroken if the lab fails.
+    """
+    course, cluster = installer.course, installer.cluster
+    restored = dict(zip(cluster.managers, copy.restore.members, strict=False))
+    managers, everybody = [*restored], course.cast.everybody
+    # The provider isolates the lab from outside, so this also holds for replacement machines.
+    network.isolate(course.drill.lab, cluster.lab)
+    route = partial(route_addresses, everybody=everybody, originals={m: each.address for m, each in restored.items()})
+    installer.key, installer.prepare_replacement = copy.unlock_key, route
+    with trace.phase("put the backup on {machines:,}", machines=managers):
+        cluster.on_each(Machine.wipe_engine, cluster.machines)
+        cluster.stop_docker(managers)
+        cluster.on_each(route, everybody)
+        cluster.on_each(lambda machine: put_backup(machine, restored[machine]), managers)
+    with trace.phase("start the restored swarm"):
+        installer.start(managers)
+        if copy.restore.forced:
+            force_new_cluster(managers[0], restored[managers[0]]).or_raise()
+        renamed = partial(_have_registered, managers, copy)
+        cluster.wait(said("the restored managers are ready"), renamed, seconds=ELECTION_SECONDS)
+    with trace.phase("replace the other nodes with stand-ins"):
+        _remove_absent_nodes(cluster.of_machines(managers), copy)
+        _join_stand_ins(cluster, [each for each in cluster.machines if each not in restored], copy)
+    with trace.phase("adapt the services to the lab"):
+        omitted = start_services(cluster, copy)
+    course.cast, course.procedure = Cast.now(cluster, course.client), _ThenStart(course.procedure, installer)
+    return [*omitted, *copy.not_covered(), _NOT_IN_A_BACKUP, _OWN_PROCEDURE]
+
+
+def _have_registered(managers: Sequence[Machine], copy: SwarmCopy) -> Answer[Message]:
+    view = view_of(managers[0].engine)
+    ready = {(each.id, each.hostname) for each in view.nodes if each.state == "ready"}
+    wanted = {(copy.nodes[each.name]["ID"], each.name) for each in managers}
+    return once(view.describe(), holds=view.leader is not None and wanted <= ready)
+
+
+def _remove_absent_nodes(cluster: Cluster, copy: SwarmCopy) -> None:
+    manager, present = cluster.managers[0], {each.node_id for each in copy.restore.members}
+    for node in (each for each in members(cluster) if each.id not in present):
+        what = said("{machine} is removed after its demotion", machine=node.hostname)
+        if node.reachability:
+            manager.engine.typed(f"node demote {shlex.quote(node.id)}", why=what).or_raise()
+        remove = partial(membership.remove, shlex.quote(node.id), through=manager, force=True)
+        cluster.wait(what, partial(conditions.replies, remove, lambda reply: reply.done), seconds=READY_SECONDS)
+
+
+def _join_stand_ins(cluster: Cluster, machines: Sequence[Machine], copy: SwarmCopy) -> None:
+    manager = cluster.managers[0]
+    for role in ("manager", "worker"):
+        join(cluster, role, [each for each in machines if each.node.role == role], through=manager)
+    cluster.wait_ready()
+    for machine in machines:
+        spec = copy.nodes[machine.name]["Spec"]
+        labels = (f"--label-add={name}={value}" for name, value in spec["Labels"].items())
+        line = shlex.join(["node", "update", f"--availability={spec['Availability']}", *labels, machine.name])
+        manager.engine.typed(line, why=said("update node {hostname}", hostname=machine.name)).or_raise()
+
+
+@dataclass(frozen=True)
+class _ThenStart:
+    """Starts and unlocks the managers after a procedure, so that the unlock key is never written to a file."""
+
+    steps: DrilledProcedure
+    installer: EngineInstaller
+
+    def backup(self, cast: Cast) -> tuple[StepRun, ...]:
+        return self._start(self.steps.backup(cast))
+
+    def restore(self, cast: Cast) -> tuple[StepRun, ...]:
+        return self._start(self.steps.restore(cast))
+
+    def _start(self, runs: tuple[StepRun, ...]) -> tuple[StepRun, ...]:
+        cluster, services = self.installer.cluster, self.installer.course.baseline.services or {}
+        self.installer.start(cluster.managers)
+        if fragile := [name for name, each in services.items() if each.running and not each.always_restarts]:
+            cluster.wait_ready()
+            restart_services(cluster, fragile)
+        return runs

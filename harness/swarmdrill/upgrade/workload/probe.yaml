@@ -1,0 +1,10 @@
+# Receives the load of --from-backup. Swarm assigns ports from 30000 upwards.
+version: "3.8"
+
+services:
+  probe:
+    image: nginx
+    stop_grace_period: 1s
+    deploy: {mode: global}
+    ports:
+      - {target: 80, published: 29999, mode: host}

@@ -1,0 +1,91 @@
+"""`upgrade --from-backup`, on backups of real swarms."""
+
+import json
+import re
+from base64 import b64decode, b64encode
+
+import pytest
+
+from product.checkout import PROVIDER
+
+pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
+PLANTED = "planted-password"
+PRELUDE = """set -e
+create() { docker service create --detach --no-resolve-image --stop-grace-period 1s --name "$@"; }
+"""
+SHOP = f"""
+docker network create --driver overlay back
+printf {PLANTED} | docker secret create password -
+printf {PLANTED} | docker config create settings -
+docker node update --label-add disk=ssd worker1
+create db --network back --secret password --user postgres --health-cmd pg_isready --constraint node.labels.disk==ssd \
+    --mount src=data,dst=/data --mount type=bind,src=/mnt/archive,dst=/archive postgres:17 postgres -c x={PLANTED}
+create api --network back --config settings --env WORD={PLANTED} --label auth={PLANTED} --replicas 3 \
+    --constraint node.hostname==manager3 --log-driver splunk --log-opt splunk-token={PLANTED} shop/api
+create migrate --mode replicated-job nginx true
+docker swarm update --autolock
+"""
+
+
+def back_up(product, script, managers, *lab):
+    """Return options that name cold backups of the managers, and the script's output."""
+
+    def ssh(node, line):
+        done = product.swarmdrill("ssh", node, "--", line)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    try:
+        up = product.start("up", f"--provider={PROVIDER}", *lab)
+        assert up.wait() == 0, up.text()
+        output = ssh("manager1", PRELUDE + script + "\nsleep 5")
+        stops = [product.start("ssh", each, "--", "sudo systemctl stop docker.socket docker") for each in managers]
+        assert [each.wait() for each in stops] == [0] * len(managers)
+        for each in managers:
+            packed = ssh(each, "sudo tar -czC /var/lib/docker swarm | base64")
+            (product.tmp_path / f"{each}.tgz").write_bytes(b64decode(packed))
+    finally:
+        product.swarmdrill("down")
+    return [f"--from-backup={product.tmp_path / each}.tgz" for each in managers], output
+
+
+def rehearse(product, status, *options, secrets=()):
+    reports, backups = product.tmp_path / "reports", {p: p.read_bytes() for p in product.tmp_path.glob("*.tgz")}
+    done = product.swarmdrill("upgrade", *options, f"--reports-dir={reports}", seconds=1800)
+    print(done.stdout, done.stderr)
+    assert done.returncode == status
+    assert all(path.read_bytes() == content for path, content in backups.items())
+    for secret in secrets:
+        assert secret not in done.stdout + done.stderr
+        assert [each for each in reports.rglob("*") if each.is_file() and secret.encode() in each.read_bytes()] == []
+    return json.loads((reports / "upgrade.json").read_bytes())
+
+
+def test_a_locked_swarm_with_stand_in_nodes(product, whole_checkout):
+    backups, output = back_up(product, SHOP, ("manager2", "manager3"), "--workers=1")
+    key, file = re.search(r"SWMKEY-\S+", output)[0], product.tmp_path / "key"
+    file.write_text(key)
+    secrets = (key, PLANTED, b64encode(PLANTED.encode()).decode())
+    found = rehearse(product, 0, *backups, "--to=28.5.2", f"--unlock-key-file={file}", secrets=secrets)
+    assert found["lab"]["nodes"] == "manager1=manager2, manager2=manager3, manager3=manager1, worker1=worker1"
+    assert {("api", "1/1"), ("db", "1/1")} <= {(each["name"], each["after"]) for each in found["services"]}
+    assert {"migrate did not run: it is a job", "the splunk log driver: api"} <= {*found["not_covered"]}
+
+
+def test_a_fixed_ipv6_subnet_breaks_a_service_whose_image_is_missing(product, whole_checkout):
+    script = """
+    docker network create --driver overlay --subnet 10.66.0.0/24 --subnet fd00:66::/64 six
+    create queue --network six --user rabbitmq rabbitmq:4 rabbitmq-server
+    """
+    backups, _ = back_up(product, script, ("manager1",), "--managers=1")
+    found = rehearse(product, 1, *backups, "--to=28.5.2")
+    assert {"check", "not-serving"} <= {*found["causes"]}
+    assert {"name": "queue", "before": "1/1", "after": "0/1", "ok": False} in found["services"]
+
+
+def test_a_forced_cluster_whose_machines_are_replaced(product, whole_checkout):
+    script = "docker network create --driver overlay back; create web --network back --mode global nginx"
+    backups, _ = back_up(product, script, ("manager2",), "--managers=2", "--even-managers", "--engine=20.10.24")
+    found = rehearse(product, 0, *backups, "--to=26.1.5")
+    assert all(step["exchanged"] for step in found["steps"])
+    assert {"name": "web", "before": "2/2", "after": "2/2", "ok": True} in found["services"]
