@@ -1,10 +1,13 @@
 """One machine of the lab: its shell, its Docker Engine and service, its files."""
 
+import shlex
 import time
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from swarmdrill.backup.layout import DATA_ROOT, NAME
 from swarmdrill.base import trace
+from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.judge.engine_log import ENDED as ENDED  # noqa: PLC0414
 from swarmdrill.machines import docker_unit
@@ -29,6 +32,8 @@ STOPS = said("stop the docker service")
 STARTS = said("start the docker service")
 
 BOTH_LOGS = f"cat {EARLIER_LOG} {ENGINE_LOG} 2>/dev/null"
+# A shell word for the data root. A lab that an earlier release left running lacks the command.
+FIND_DATA_ROOT = f'"$(data-root 2>/dev/null || echo {DATA_ROOT})"'
 
 
 class Taken(StrEnum):
@@ -84,6 +89,20 @@ class Machine:
     ) -> Completed:
         """Run a shell command line, as `Shell.run` does."""
         return self.shell.run(command, why=why, check=check, timeout=timeout, stdin=stdin)
+
+    def data_root(self) -> str:
+        """Ask for the engine's data root, which a user's step may have moved. Docker need not be running.
+
+        The path needs no shell quoting. Raises LabBroken if it would, or if the machine cannot be reached.
+        """
+        path = self.shell.quietly(f"echo {FIND_DATA_ROOT}").strip()
+        if not path.startswith("/") or shlex.quote(path) != path:
+            raise LabBroken(said("{machine}: unsupported data root {path!r}", machine=self.name, path=path))
+        return path
+
+    def swarm_dir(self) -> str:
+        """Ask for the state directory, as `data_root` does."""
+        return f"{self.data_root()}/{NAME}"
 
     def stop_docker(self) -> None:
         """Stop Docker and wait until it has exited. docker.socket is stopped too, or any client would restart it.

@@ -1,4 +1,4 @@
-"""The script that gives a node a new engine, run where nothing of this host can be reached: whom does it kill?"""
+"""The script that gives a node a new engine, run where nothing of this host can be reached."""
 
 import shutil
 import signal
@@ -27,12 +27,13 @@ kill $other
 """
 
 
-def wiped(script: str, tmp_path: Path) -> subprocess.CompletedProcess[str]:
+def wiped(script: str, tmp_path: Path, node: str = NODE) -> subprocess.CompletedProcess[str]:
     """Run the script in namespaces of its own, on directories that are gone afterwards."""
     for name, status in QUIET.items():
         (tmp_path / name).write_text(f"#!/bin/sh\nexit {status}\n", encoding="utf-8")
         (tmp_path / name).chmod(0o755)
     (tmp_path / "wipe-engine").write_text(script, encoding="utf-8")
+    shutil.copy(SCRIPT.with_name("data-root"), tmp_path)
     fence = ["bwrap", "--unshare-all", "--die-with-parent", "--new-session", "--proc", "/proc", "--dev", "/dev"]
     for path in ("/usr", "/bin", "/lib", "/lib64"):
         fence += ["--ro-bind-try", path, path]
@@ -40,7 +41,7 @@ def wiped(script: str, tmp_path: Path) -> subprocess.CompletedProcess[str]:
         fence += ["--tmpfs", path]
     fence += ["--ro-bind", str(tmp_path), "/quiet", "--ro-bind", str(tmp_path / "wipe-engine"), "/wipe-engine"]
     fence += ["--clearenv", "--setenv", "PATH", "/quiet:/usr/bin:/bin"]
-    return subprocess.run([*fence, "sh", "-c", NODE], capture_output=True, text=True, timeout=60)
+    return subprocess.run([*fence, "sh", "-c", node], capture_output=True, text=True, timeout=60)
 
 
 @pytest.fixture(autouse=True)
@@ -64,3 +65,32 @@ def test_to_kill_process_0_would_be_seen(tmp_path: Path) -> None:
     planted = text.replace('[ "$pid" -le 0 ] || ', "")
     assert planted != text
     assert "status 0" not in wiped(planted, tmp_path).stdout
+
+
+def test_it_wipes_the_configured_data_root_and_keeps_containerds_images(tmp_path: Path) -> None:
+    blob = "/var/lib/containerd/io.containerd.content.v1.content/blobs/sha256/1a2b"
+    node = f"""
+    mkdir -p /etc/docker /var/data/swarm /var/data/volumes /var/data/image /var/lib/docker/swarm-bk {blob}
+    echo '{{"data-root": "/var/data"}}' > /etc/docker/daemon.json
+    sh /wipe-engine
+    find /var -empty | sort
+    """
+    left = wiped(SCRIPT.read_text(encoding="utf-8"), tmp_path, node).stdout.split()
+    assert left == ["/var/data/image", blob, "/var/lib/docker"]
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "root"),
+    [
+        ("docker/daemon.json", '{"data-root":\n"/srv//docker/"}', "/srv/docker"),
+        ("docker/daemon.json", '{"graph": "/old"}', "/old"),
+        ("docker/daemon.json", '{"labels": ["data-root=/no"]}', "/var/lib/docker"),
+        ("docker/daemon.json", '{"data-root": ', "/var/lib/docker"),
+        ("default/docker", 'DOCKER_OPTS="--data-root /flag"', "/flag"),
+        ("default/docker", '# DOCKER_OPTS="--data-root /flag"', "/var/lib/docker"),
+        ("systemd/system/docker.service.d/own.conf", "ExecStart=dockerd --data-root=/unit -D", "/unit"),
+    ],
+)
+def test_a_node_reports_its_data_root(tmp_path: Path, file: str, text: str, root: str) -> None:
+    node = f"mkdir -p $(dirname /etc/{file}); echo '{text}' > /etc/{file}; data-root"
+    assert wiped("", tmp_path, node).stdout == f"{root}\n"

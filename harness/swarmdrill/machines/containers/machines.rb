@@ -37,7 +37,7 @@ end
 VagrantPlugins::DockerProvider::Driver.prepend(SwarmdrillAnswers)
 
 module SwarmdrillMachines
-  # What a machine keeps when its container is exchanged for one from another image: /var/lib/docker.
+  # What a machine keeps when its container is exchanged for one from another image: its engine's data (node-init).
   def self.volume(plan, name)
     "swarmdrill-#{plan['id']}-#{name}"
   end

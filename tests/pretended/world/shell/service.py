@@ -12,7 +12,7 @@ from pretended.world.orchestrator import SERVICE
 from pretended.world.shell.line import line
 from swarmdrill.backup.layout import DATA_ROOT, WAL
 from swarmdrill.judge.engine_log import EXHAUSTED, FIRST_WORDS, FOREIGN_SIGNAL, LAST_WORDS, TOLD_TO_END
-from swarmdrill.swarm.machine import ENDED
+from swarmdrill.swarm.machine import ENDED, FIND_DATA_ROOT
 from swarmdrill.workload.stuck_networks import FORGET
 
 if TYPE_CHECKING:
@@ -44,6 +44,11 @@ def freed(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
 def kill(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     daemon.kill(world.now)
     return ""
+
+
+@line(re.escape(f"echo {FIND_DATA_ROOT}"))
+def data_root(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
+    return DATA_ROOT
 
 
 @line(r"wipe-engine")

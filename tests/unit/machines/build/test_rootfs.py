@@ -50,7 +50,14 @@ def test_mmdebstrap_finds_the_overlay_whatever_its_path_holds(asked: list[str], 
     verb, overlay, inside = shlex.split(hooks(asked)[0])
     assert (verb, inside) == ("sync-in", "/")
     programs = sorted(path.name for path in Path(overlay).rglob("sbin/*"))
-    assert programs == ["digest-files", "load-workload", "open-own-socket", "wipe-engine"]
+    assert programs == [
+        "apply-daemon-json",
+        "data-root",
+        "digest-files",
+        "load-workload",
+        "open-own-socket",
+        "wipe-engine",
+    ]
 
 
 def test_mmdebstrap_is_given_the_program_itself(asked: list[str], tmp_path: Path) -> None:
