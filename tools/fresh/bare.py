@@ -9,7 +9,7 @@ from swarmdrill.base.directories import own_directory
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.host.host import this_host
-from swarmdrill.machines.build import rootfs, sandbox
+from swarmdrill.machines.build import sandbox, sources
 from swarmdrill.machines.containers import image
 
 # The README's words, "What it needs": a test compares them. sudo is for who is not root.
@@ -73,8 +73,8 @@ def _make(name: str, scratch: Path) -> None:
     sandbox.run(
         [
             *("env", f"TMPDIR={work}", "mmdebstrap", *_options()),
-            f"--keyring={rootfs.trusted_keys()}",
-            *(release(), str(tree), *rootfs.archive()),
+            f"--keyring={sources.trusted_keys()}",
+            *(release(), str(tree), *sources.archive()),
         ]
     )
     sandbox.run(this_host().docker_command("import", f"--change=LABEL {LABEL}", str(tree), name))

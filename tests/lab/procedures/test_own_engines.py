@@ -17,7 +17,7 @@ import pytest
 
 from product.checkout import BIN, PROVIDER, ROOT
 from product.running import Product
-from swarmdrill.machines.build import packages, releases, rootfs
+from swarmdrill.machines.build import packages, releases, sources
 
 pytestmark = [
     pytest.mark.nightly,
@@ -128,8 +128,8 @@ def test_from_a_repository_once_it_is_signed(product: Product, debs: Path, repos
 def test_on_a_base_without_mmdebstrap(product: Product) -> None:
     """No registry is asked: the base is made here, and then mmdebstrap is one that fails."""
     here = product.tmp_path
-    keyring = f"--keyring={rootfs.trusted_keys()}"
-    run("mmdebstrap", "--quiet", "--variant=minbase", keyring, SUITE, here / "base.tar", *rootfs.archive())
+    keyring = f"--keyring={sources.trusted_keys()}"
+    run("mmdebstrap", "--quiet", "--variant=minbase", keyring, SUITE, here / "base.tar", *sources.archive())
     run("docker", "import", here / "base.tar", BASE)
     (here / "mmdebstrap").symlink_to("/bin/false")
     try:

@@ -6,7 +6,6 @@ with a catalogue of one entry and a copy of its files. From then on it is asked 
 
 import hashlib
 import json
-import platform
 import re
 import shutil
 import tarfile
@@ -19,6 +18,7 @@ from swarmdrill.base import programs
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.machines.build import releases
+from swarmdrill.machines.build.architecture import host_architecture
 
 # Of files that do not say for which Debian they are, and are of no version of the catalogue.
 USUAL_SUITE = "trixie"
@@ -27,8 +27,7 @@ _FILES = "files"
 _ENGINE_PACKAGE = re.compile(r"(?:docker-ce|docker\.io|moby-engine)_(?:\d+(?:%3a|:))?(\d+\.\d+\.\d+).*\.deb")
 _SUITE = re.compile(r"~(bullseye|bookworm|trixie|forky)")
 _VERSION = re.compile(r"\d+\.\d+\.\d+")
-# As Debian calls them: by what uname(1) says, and by `e_machine` of elf(5).
-_OF_HOSTS = {"x86_64": "amd64", "aarch64": "arm64"}
+# Debian's names for `e_machine` of elf(5).
 _OF_PROGRAMS = {62: "amd64", 183: "arm64", 40: "armhf", 21: "ppc64el", 22: "s390x", 243: "riscv64"}
 _AR = b"!<arch>\n"
 _NEEDED = ("dockerd", "docker", "containerd", "runc")
@@ -157,7 +156,7 @@ def _require_files(path: Path, files: Path) -> None:
 
 
 def _require_architecture(file: Path, found: str) -> None:
-    here = _OF_HOSTS.get(platform.machine(), platform.machine())
+    here = host_architecture()
     if found not in (here, "all"):
         raise UsageProblem(
             said(

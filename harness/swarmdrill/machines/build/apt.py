@@ -1,15 +1,24 @@
 """This host's apt with one source and lists of its own: nothing of the host's is changed."""
 
+import re
 from dataclasses import dataclass
 from pathlib import Path
 
 from swarmdrill.base import programs
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import said
+from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines.build.releases import EngineRelease
 
 APT_SECONDS = 600
-_UNSIGNED = ("is not signed", "NO_PUBKEY", "Missing key")
+_UNSIGNED = ("is not signed", "NO_PUBKEY", "Missing key", "BADSIG")
+# Behind a firewall that drops packets, apt's defaults take minutes to fail.
+_QUICK = ("--option=Acquire::Retries=0", "--option=Acquire::http::Timeout=10", "--option=Acquire::https::Timeout=10")
+# Building apt's cache takes seconds, and `versions` needs only the plain lists.
+_LISTS_ONLY = (
+    "--option=pkgCacheFile::Generate=false",
+    "--option=Acquire::IndexTargets::deb::Packages::KeepCompressed=false",
+)
 
 
 @dataclass(frozen=True)
@@ -20,19 +29,28 @@ class Apt:
     source: str
     directory: Path
 
-    def update(self) -> None:
-        """Read the source. Raises UsageProblem where it is the user's and apt does not believe it, else LabBroken."""
+    def update(self, *, quick: bool = False) -> None:
+        """Read the source; if `quick`, with a short timeout and no retries.
+
+        Raises UsageProblem if apt rejects the signature of the release's own repository, else LabBroken.
+        """
         (self.directory / "lists" / "partial").mkdir(parents=True)
         (self.directory / "sources.list").write_text(f"{self.source}\n", encoding="utf-8")
         try:
-            self.run("apt-get", "update", "--error-on=any")
+            self.run("apt-get", "update", "--error-on=any", *_LISTS_ONLY, *(_QUICK if quick else ()))
         except LabBroken as problem:
             refused = [line for line in problem.details.splitlines() if any(words in line for words in _UNSIGNED)]
-            if self.release.repository and refused:
+            if self.source == self.release.repository and refused:
                 name, why = self.release.name, refused[-1]
                 text = said("apt rejected the repository for Docker {name}: {why}", name=name, why=why)
                 raise UsageProblem(text) from None
             raise
+
+    def versions(self, package: str) -> list[str]:
+        """Return the upstream versions of a package in the source, oldest first."""
+        entry = re.compile(rf"\nPackage: {re.escape(package)}\n(?:.+\n)*?Version: (?:\d+:)?(\d+(?:\.\d+)*)".encode())
+        lists = (b"\n" + each.read_bytes() for each in self.directory.glob("lists/*_Packages"))
+        return sorted({found.decode() for each in lists for found in entry.findall(each)}, key=as_numbers)
 
     def run(self, program: str, *words: str, cwd: Path | None = None) -> str:
         """What apt-get or apt-cache prints. Raises LabBroken with its errors."""
@@ -40,6 +58,7 @@ class Apt:
             "Dir::Etc::SourceList": self.directory / "sources.list",
             "Dir::Etc::SourceParts": "-",
             "Dir::Etc::PreferencesParts": "-",
+            "APT::Default-Release": "",
             "Dir::State::Lists": self.directory / "lists",
             "Dir::State::Status": "/dev/null",
             "Dir::Cache": self.directory,

@@ -2,7 +2,6 @@
 
 import hashlib
 import re
-import shutil
 import tempfile
 from collections.abc import Sequence
 from pathlib import Path
@@ -10,8 +9,7 @@ from pathlib import Path
 from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import said
-from swarmdrill.machines.build import releases, rootfs, sandbox
-from swarmdrill.machines.build.apt import Apt
+from swarmdrill.machines.build import releases, sandbox, sources
 from swarmdrill.machines.build.releases import EngineRelease
 
 # What Debian's engine is no engine without, and has in packages of their own.
@@ -19,45 +17,42 @@ _PARTS = re.compile(r"^ +Depends: (containerd|runc|tini|tini-static)$", re.MULTI
 
 
 def of(release: EngineRelease) -> tuple[Path, ...]:
-    """Its packages, downloaded once. None of static binaries, and none where this host's apt knows no Debian archive.
+    """Return its packages, downloaded once. There are none for static binaries, on a base image, or without apt.
 
-    Raises LabBroken where they cannot be downloaded.
+    Raises UsageProblem if no source has the version, and LabBroken if the download fails.
     """
     if release.files:
         return release.debs
     kept = releases.adopted() / f"packages-{hashlib.sha256(repr(release).encode()).hexdigest()[:12]}"
     if not kept.exists():
-        if release.base or not shutil.which("apt-get") or not (archive := rootfs.archive()):
+        if release.base or not sources.has_apt():
             return ()
         with sandbox.turn() as scratch:
             if not kept.exists():  # nobody else got them meanwhile
                 with trace.phase("download the packages of Docker {version}", version=release.version):
                     kept.parent.mkdir(exist_ok=True)
-                    _download(release, archive[0], scratch).rename(kept)
+                    _download(release, scratch).rename(kept)
     return tuple(sorted(kept.glob("*.deb")))
 
 
-def _download(release: EngineRelease, archive: str, scratch: Path) -> Path:
+def _download(release: EngineRelease, scratch: Path) -> Path:
     """A directory below `scratch` with them. apt checks them, and keeps nothing of this in the host's lists."""
     files = Path(tempfile.mkdtemp(dir=scratch))
-    source = release.repository or f"deb [signed-by={rootfs.trusted_keys()}] {archive} {release.suite} main"
-    apt = Apt(release, source, scratch)
-    apt.update()
+    apt = sources.open_repository(release, scratch) if release.repository else sources.open_debian(release, scratch)
     parts = () if release.repository else _PARTS.findall(apt.run("apt-cache", "depends", *release.packages))
     apt.run("apt-get", "download", *release.packages, *parts, cwd=files)
     return files
 
 
-def require_archive() -> str:
-    """Return the Debian archive that this host's apt uses. Raises UsageProblem if there is none."""
-    if not shutil.which("apt-get") or not (archive := rootfs.archive()):
+def require_archive() -> None:
+    """Raise UsageProblem unless this host can download from Debian's archive."""
+    if not sources.has_apt():
         raise UsageProblem(
             said(
-                "lab.packages requires apt with a Debian mirror on this host. Instead, copy the packages with "
+                "lab.packages requires apt on this host. Instead, copy the packages with "
                 "`carry` and install them with `provision`."
             )
         )
-    return archive[0]
 
 
 def tools(release: EngineRelease, names: Sequence[str], installed: str) -> tuple[Path, ...]:
@@ -76,8 +71,8 @@ def tools(release: EngineRelease, names: Sequence[str], installed: str) -> tuple
 
 
 def _download_tools(release: EngineRelease, names: Sequence[str], installed: str, scratch: Path) -> Path:
-    apt = Apt(release, f"deb [signed-by={rootfs.trusted_keys()}] {require_archive()} {release.suite} main", scratch)
-    apt.update()
+    require_archive()
+    apt = sources.open_debian(release, scratch)
     (status := scratch / "status").write_text(installed, encoding="utf-8")
     options = (f"--option=Dir::State::Status={status}", "--simulate", "--no-install-recommends", "--no-upgrade")
     try:

@@ -1,4 +1,4 @@
-"""The Docker Engine versions that nodes can have: those of `nodes/engines.toml`, and a user's own beside his files."""
+"""The Docker versions that nodes can have: the catalogue, the user's `engines.toml`, and Docker's repository."""
 
 import hashlib
 import re
@@ -12,11 +12,14 @@ from swarmdrill.base import places
 from swarmdrill.base.documents.text_file import load_toml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
+from swarmdrill.machines.build import docker_repository
 
 CATALOGUE = Path(__file__).parents[1] / "nodes" / "engines.toml"
 # In the directory that is worked in.
 OWN = "engines.toml"
-_FIELDS = frozenset({"suite", "packages", "expired_release_ok", "repository", "files", "base", "origin"})
+# An empty file for each version from Docker's repository that was built here.
+_USED = "from-docker"
+_FIELDS = frozenset({"suite", "packages", "expired_release_ok", "repository", "files", "base", "origin", "archive"})
 
 
 @dataclass(frozen=True)
@@ -33,6 +36,8 @@ class EngineRelease:
         base: an OCI image of that suite from which container nodes are built; empty where they are made from packages.
         name: what it is asked for by: its version, perhaps with `+` and what tells it from others of that version.
         origin: where it is from, where it is a copy.
+        archive: the URL of a dated Debian archive, used once the mirror no longer has the suite or the version.
+        mirror: the Debian archive to build from; set by `sources.locate`.
     """
 
     version: str
@@ -45,6 +50,13 @@ class EngineRelease:
     base: str = ""
     name: str = ""
     origin: str = field(default="", repr=False)
+    archive: str = field(default="", repr=False)
+    mirror: str = field(default="", repr=False)
+
+    @property
+    def is_from_docker(self) -> bool:
+        """Whether it comes from Docker's own repository, or a mirror of it."""
+        return docker_repository.SIGNED_BY in self.repository
 
     @property
     def debs(self) -> tuple[Path, ...]:
@@ -80,32 +92,62 @@ def adopted() -> Path:
 
 
 def known() -> dict[str, EngineRelease]:
-    """All that can be asked for, by name; a user's own take the place of those that come with this."""
+    """Return the engines that are defined or were built here, by name. The user's own override the catalogue."""
     given = {name: each for file in sorted(adopted().glob(f"*+*/{OWN}")) for name, each in _read(file).items()}
-    return {**releases(), **own(), **given}
+    found = {**releases(), **own(), **given}
+    used = filter(docker_repository.is_version, sorted(file.name for file in adopted().glob(f"{_USED}/*")))
+    return found | {name: _from_docker(name) for name in used if name not in found}
+
+
+def remember(built: EngineRelease) -> None:
+    """Add a version from Docker's repository to the `known` engines."""
+    if built.is_from_docker:
+        (adopted() / _USED).mkdir(parents=True, exist_ok=True)
+        (adopted() / _USED / built.name).touch()
 
 
 def resolve(name: str) -> str:
-    """Return the catalogue's name for `28`, `v28.5.2` or a package version, if exactly one matches; else `name`."""
+    """Return the version that `v28.5.2`, a package version or a unique prefix in the catalogue means; else `name`."""
     names = {**releases(), **own()}
     spelled = re.fullmatch(r"(?:v|\d+:)?(\d+(?:\.\d+){0,2})(?:(?:\+dfsg|[-~]\d)\S*)?", name)
     if name in names or not spelled:
         return name
+    if docker_repository.is_version(spelled[1]):
+        return spelled[1]
     matches = [each for each in names if f"{each}.".startswith(f"{spelled[1]}.")]
     return matches[0] if len(matches) == 1 else name
 
 
 def release(name: str) -> EngineRelease:
-    """The release of that name, the user's own first. Raises UsageProblem that lists those there are."""
+    """Return the user's release of that name, else the catalogue's, else Docker's. Raises UsageProblem."""
     file = adopted() / name / OWN
     there = _read(file) if "+" in name and file.is_file() else {**releases(), **own()}
-    if name not in there:
-        raise UsageProblem(
-            said(
-                "Docker Engine '{version}' is not in the catalogue; choose one of {known:,}", version=name, known=there
-            )
+    if name in there:
+        return there[name]
+    if docker_repository.is_version(name):
+        return _from_docker(name)
+    raise UsageProblem(
+        said(
+            "Docker Engine '{version}' is not in the catalogue; choose one of {known:,}, "
+            "or any full version from 20.10 on, such as 29.1.3",
+            version=name,
+            known=there,
         )
-    return there[name]
+    )
+
+
+def _from_docker(version: str) -> EngineRelease:
+    suite, url = docker_repository.suite(version), docker_repository.url()
+    return EngineRelease(
+        version=version,
+        suite=suite,
+        packages=docker_repository.packages(version),
+        expired_release_ok=False,
+        repository=f"deb {docker_repository.SIGNED_BY} {url} {suite} stable",
+        name=version,
+        origin=f"{url} {suite}",
+        archive=next((each.archive for each in releases().values() if each.suite == suite), ""),
+    )
 
 
 def _read(file: Path) -> dict[str, EngineRelease]:
@@ -132,6 +174,8 @@ def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineReleas
         raise wrong('packages must be a list of names: ["docker-ce"]')
     if not all(isinstance(entry.get(name, ""), str) for name in ("files", "repository", "base", "origin")):
         raise wrong("files, repository and base must be strings")
+    if not isinstance(archive := entry.get("archive", ""), str) or not re.fullmatch(r"(https?://\S+)?", archive):
+        raise wrong("archive must be the HTTP or HTTPS URL of a Debian archive")
     if (repository := entry.get("repository", "")) and (
         "signed-by=" not in repository or re.search("trusted=|allow-", repository.partition("]")[0])
     ):
@@ -152,6 +196,7 @@ def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineReleas
         base=entry.get("base", ""),
         name=version,
         origin=entry.get("origin", ""),
+        archive=archive,
     )
 
 

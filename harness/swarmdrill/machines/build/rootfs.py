@@ -12,15 +12,14 @@ from dataclasses import dataclass, field, replace
 from io import BytesIO
 from pathlib import Path
 
-from swarmdrill.base import programs
 from swarmdrill.base.directories import own_directory
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import how_to
-from swarmdrill.host import tools
 from swarmdrill.machines.build import sandbox
-from swarmdrill.machines.build.apt import Apt
+from swarmdrill.machines.build.architecture import host_architecture
 from swarmdrill.machines.build.releases import EngineRelease
+from swarmdrill.machines.build.sources import archive, has_apt, locate, trusted_keys
 
 NODES = Path(__file__).parents[1] / "nodes"
 WORKLOAD = "nginx:latest"
@@ -30,6 +29,7 @@ TOOLS = ("curl", "gpg", "gpg-agent", "jq", "openssh-client", "openssl", "python3
 # What a node of any kind is made from, beside its engine.
 NODE_PACKAGES = (
     *("ca-certificates", "init-system-helpers", "iproute2", "iptables", "openssh-server", "procps", "systemd-sysv"),
+    "nftables",  # docker-ce 29 depends on it, and an upgrade in place downloads nothing on the node
     *TOOLS,
 )
 SOURCES = "etc/apt/sources.list.d/engine.list"
@@ -99,6 +99,8 @@ def bootstrap(release: EngineRelease, recipe: Recipe, target: Path) -> None:
                 setup=how_to("setup"),
             )
         )
+    if not has_apt():
+        raise UsageProblem(said("mmdebstrap needs apt-get, which is missing: install apt, or use --base=debian:13"))
     keyring = trusted_keys()
     own_directory(sandbox.work(), 0o755)
     nodes = _readable(NODES)
@@ -131,7 +133,7 @@ def bootstrap(release: EngineRelease, recipe: Recipe, target: Path) -> None:
             *(['--aptopt=Acquire::Check-Valid-Until "false"'] if release.expired_release_ok else []),
             release.suite,
             str(target),
-            *archive(),
+            *([release.mirror] if release.mirror else archive()),
         ]
     )
 
@@ -166,12 +168,11 @@ Bootstrap = Callable[[EngineRelease, Recipe, Path], None]
 
 
 def machine(release: EngineRelease, recipe: Recipe, scratch: Path, make: Bootstrap | None = None) -> Path:
-    """A machine's root file system with the workload in it, as a tar in `scratch`. Raises as `bootstrap` does.
+    """A machine's root file system with the workload in it, as a tar in `scratch`.
 
-    `make` stands for `bootstrap`.
+    `make` stands for `bootstrap`. Raises as `locate` and `bootstrap` do.
     """
-    if release.repository and make is None:  # mmdebstrap does not tell why apt refuses one
-        Apt(release, release.repository, scratch / "apt").update()
+    release = locate(release, scratch)
     make = make or bootstrap
     made = scratch / "node.tar"
     with ThreadPoolExecutor() as pool:
@@ -190,13 +191,13 @@ def workload_archive(release: EngineRelease, scratch: Path, make: Bootstrap) -> 
     engine's seccomp profile refuses (clone3 before 20.10.10, moby#42680). The format is that of `docker save`
     (moby, image/spec/v1.2.md: "Combined Image JSON + Filesystem Changeset Format").
     """
-    layer, archive = scratch / "workload-layer.tar", scratch / "workload.tar"
+    layer, saved = scratch / "workload-layer.tar", scratch / "workload.tar"
     make(release, _WORKLOAD, layer)
     with layer.open("rb") as file:
         layer_id = hashlib.file_digest(file, "sha256").hexdigest()
     config = json.dumps(
         {
-            "architecture": "amd64",
+            "architecture": host_architecture(),
             "os": "linux",
             "config": {"Cmd": ["nginx", "-g", "daemon off;"], "ExposedPorts": {"80/tcp": {}}},
             "rootfs": {"type": "layers", "diff_ids": [f"sha256:{layer_id}"]},
@@ -206,40 +207,16 @@ def workload_archive(release: EngineRelease, scratch: Path, make: Bootstrap) -> 
     ).encode()
     config_name = f"{hashlib.sha256(config).hexdigest()}.json"
     manifest = [{"Config": config_name, "RepoTags": [WORKLOAD], "Layers": [f"{layer_id}/layer.tar"]}]
-    with tarfile.open(archive, "w") as tar:
+    with tarfile.open(saved, "w") as tar:
         tar.add(layer, arcname=f"{layer_id}/layer.tar")
         _add(tar, f"{layer_id}/VERSION", b"1.0")
         _add(tar, f"{layer_id}/json", json.dumps({"id": layer_id}).encode())
         _add(tar, config_name, config)
         _add(tar, "manifest.json", json.dumps(manifest).encode())
-    return archive
+    return saved
 
 
 def _add(tar: tarfile.TarFile, name: str, content: bytes) -> None:
     entry = tarfile.TarInfo(name)
     entry.size = len(content)
     tar.addfile(entry, BytesIO(content))
-
-
-def trusted_keys() -> Path:
-    """The keys of Debian's archive, and nobody else's. Raises UsageProblem where they are missing."""
-    if not tools.DEBIAN_KEYRING.exists():  # without it, mmdebstrap would believe whatever this host's apt believes
-        raise UsageProblem(
-            said(
-                "{keyring} is missing, so Debian's packages cannot be verified: run `{setup}`",
-                keyring=tools.DEBIAN_KEYRING,
-                setup=how_to("setup"),
-            )
-        )
-    return tools.DEBIAN_KEYRING
-
-
-def archive() -> list[str]:
-    """The Debian archive this machine is configured with, or nothing: mmdebstrap then uses its own default."""
-    columns = "$(ORIGIN) $(LABEL) $(REPO_URI)"
-    targets = programs.run(["apt-get", "indextargets", "--format", columns, "Created-By: Packages"], timeout=60)
-    for line in targets.stdout.splitlines():
-        origin, label, uri = line.split(" ", 2)
-        if origin == label == "Debian":
-            return [uri]
-    return []

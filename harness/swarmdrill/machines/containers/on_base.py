@@ -6,6 +6,7 @@ import shutil
 import tempfile
 from pathlib import Path
 from secrets import token_hex
+from urllib.parse import unquote
 
 from swarmdrill.base.programs import CALL_SECONDS
 from swarmdrill.host.host import Host
@@ -42,7 +43,7 @@ def _give(release: EngineRelease, recipe: rootfs.Recipe, given: Path) -> None:
     files = {given / "hooks" / hook: rootfs.NODES / hook for hook in recipe.hooks}
     files |= {given / "debs" / each.name: each for each in recipe.debs}
     if key := re.search(r"signed-by=/([^\s\]]+)", release.repository):
-        files[given / "before" / key[1]] = Path("/", key[1])
+        files[given / "before" / unquote(key[1])] = Path("/", unquote(key[1]))
     for to, file in files.items():
         to.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(file, to)
@@ -59,12 +60,20 @@ def _commands(release: EngineRelease, recipe: rootfs.Recipe) -> list[str]:
     packages = [*recipe.packages, *(f"{_GIVEN}/debs/{each.name}" for each in recipe.debs)]
     # The image keeps services from starting, which is right for the build alone.
     unwanted = " ".join(f"{_MADE}/{path}" for path in (*rootfs.UNREAD, *rootfs.CACHES, "usr/sbin/policy-rc.d"))
+    update = shlex.join(["apt-get", "--quiet", *late, "update"])
+    install = "apt-get --quiet --yes --no-install-recommends install"
+    # Debian's images have no certificates, so they cannot read an HTTPS repository at first.
+    add_repository = [
+        update,
+        f"{install} ca-certificates",
+        f"echo {shlex.quote(release.repository)} > /{rootfs.SOURCES}",
+    ]
     return [
         "export DEBIAN_FRONTEND=noninteractive",
         f"cp -R {_GIVEN}/before/. /",
-        *([f"echo {shlex.quote(release.repository)} > /{rootfs.SOURCES}"] if release.repository else []),
-        shlex.join(["apt-get", "--quiet", *late, "update"]),
-        shlex.join(["apt-get", "--quiet", "--yes", "--no-install-recommends", "install", *packages]),
+        *(add_repository if release.repository else []),
+        update,
+        f"{install} {shlex.join(packages)}",
         f"mkdir {_MADE}",
         f"tar --create --one-file-system --exclude=.{_MADE} --exclude=.{_GIVEN} --directory=/ . | tar -xC {_MADE}",
         f"cp -R {_GIVEN}/over/. {_MADE}",

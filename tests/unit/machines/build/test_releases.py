@@ -16,10 +16,13 @@ PLAN = releases.releases()
 def test_an_unknown_version_lists_those_there_are() -> None:
     with pytest.raises(UsageProblem) as refused:
         releases.release("1.2.3")
-    assert str(refused.value) == f"Docker Engine '1.2.3' is not in the catalogue; choose one of {', '.join(PLAN)}"
+    assert str(refused.value) == (
+        f"Docker Engine '1.2.3' is not in the catalogue; choose one of {', '.join(PLAN)}, "
+        "or any full version from 20.10 on, such as 29.1.3"
+    )
 
 
-@pytest.mark.parametrize("version", ["", "26", "26.1", "26.1.5 ", "v26.1.5"])
+@pytest.mark.parametrize("version", ["", "26", "26.1", "26.1.5 ", "v26.1.5", "29.1", "29.01.3", "29.1.3\n", "22.0.0"])
 def test_a_version_is_named_in_full(version: str) -> None:
     with pytest.raises(UsageProblem, match="choose one of"):
         releases.release(version)
@@ -94,8 +97,9 @@ class TestOwn:
             ('[engine."1.0.0"]\nsuite = "sid"\nfiles = "none"', "there are neither .deb files nor a dockerd in"),
             (
                 '[engine."1.0.0"]\nsuite = "sid"\npackage = "x"',
-                "unknown field package; the valid fields are base, expired",
+                "unknown field package; the valid fields are archive, base, expired",
             ),
+            ('[engine."1.0.0"]\nsuite = "sid"\narchive = "[trusted=yes] http://a"', "archive must be"),
             ("engine = 1", "each engine must be a TOML table, such as"),
             ("[engine", "Expected ']'"),
         ],
@@ -116,3 +120,25 @@ def test_an_unambiguous_version_is_resolved(name):
 @pytest.mark.parametrize("name", ["2", "20.10", "26.1.4", "26.1.5-rc.1", "26.1.5+0a1b2c"])
 def test_any_other_version_is_not_guessed(name):
     assert releases.resolve(name) == name
+
+
+@pytest.mark.parametrize("name", ["29.1.3", "v29.1.3", "5:29.1.3-1~ubuntu.24.04~noble"])
+def test_a_version_outside_the_catalogue_comes_from_docker(name):
+    found = releases.release(releases.resolve(name))
+    assert (found.version, found.source) == ("29.1.3", "https://download.docker.com/linux/debian bookworm")
+    assert str(places.PACKAGE) not in repr(found), "image tags must not depend on the installation"
+
+
+def test_it_is_known_once_it_was_built(tmp_path, monkeypatch):
+    monkeypatch.setattr(places, "state", lambda: tmp_path)
+    found = releases.release("29.1.3")
+    assert releases.known() == PLAN
+    releases.remember(found)
+    assert releases.known() == {**PLAN, "29.1.3": found}
+
+
+@pytest.mark.parametrize("url", ["mirror", "http://a\ndeb [trusted=yes] http://b", "https://me:secret@a/debian"])
+def test_a_malformed_mirror_is_refused(url, monkeypatch):
+    monkeypatch.setenv("SWARMDRILL_DOCKER_REPOSITORY", url)
+    with pytest.raises(UsageProblem, match=r"^SWARMDRILL_DOCKER_REPOSITORY: expected an HTTP"):
+        releases.release("29.1.3")

@@ -1,0 +1,53 @@
+"""The layout of Docker's own apt repository, which supplies the versions outside the catalogue."""
+
+import re
+from pathlib import Path
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.messages import said
+from swarmdrill.base.settings import variables
+from swarmdrill.host.tools import as_numbers
+
+URL = "https://download.docker.com/linux/debian"
+URL_VARIABLE, KEY_VARIABLE = "SWARMDRILL_DOCKER_REPOSITORY", "SWARMDRILL_DOCKER_REPOSITORY_KEY"
+# Docker Release (CE deb), 9DC8 5822 9FC7 DD38 854A E2D8 8D81 803C 0EBF CD88, as in Debian's extrepo-offline-data.
+KEY = Path(__file__).parents[1] / "nodes" / "docker.asc"
+# A placeholder until the build: a real path would give every installation different image tags.
+SIGNED_BY = "[signed-by=docker.asc]"
+_VERSION = re.compile(r"(?:20\.10|(?:2[3-9]|[3-9][0-9])\.(?:0|[1-9][0-9]?))\.(?:0|[1-9][0-9]?)")
+_URL = re.compile(r"https?://[\w.:\[\]-]+(?:/[\w./~%+-]*)?", re.ASCII)
+
+
+def is_version(name: str) -> bool:
+    """Whether `name` is a full Docker version from 20.10 on. The repository is not contacted."""
+    return bool(_VERSION.fullmatch(name))
+
+
+def suite(version: str) -> str:
+    """Return the Debian suite for a version. Most versions share one, so that upgrades between them are in place."""
+    return "bookworm" if as_numbers(version) >= (23,) else "bullseye"
+
+
+def packages(version: str) -> tuple[str, ...]:
+    """Return apt's patterns for a version, with the containerd series that it was released with."""
+    # For example 5:29.1.3-1~debian.12~bookworm and 5:20.10.17~3-0~debian-bullseye.
+    pattern = f"5:{version}-*" if as_numbers(version) >= (23,) else f"5:{version}~*"
+    containerd = "containerd.io" if as_numbers(version) >= (29,) else "containerd.io=1.*"
+    return f"docker-ce={pattern}", f"docker-ce-cli={pattern}", containerd
+
+
+def url() -> str:
+    """Return the address of the repository, or of the user's mirror. Raises UsageProblem if that is malformed."""
+    found = variables().get(URL_VARIABLE) or URL
+    if not _URL.fullmatch(found):
+        raise UsageProblem(said("{name}: expected an HTTP or HTTPS URL without credentials", name=URL_VARIABLE))
+    return found
+
+
+def key() -> bytes:
+    """Return the public key that the repository must be signed with. Raises UsageProblem if it is unreadable."""
+    file = Path(variables().get(KEY_VARIABLE) or KEY)
+    try:
+        return file.read_bytes()
+    except OSError as error:
+        raise UsageProblem(said("{name}: {why}", name=f"{KEY_VARIABLE}={file}", why=error.strerror or "")) from None
