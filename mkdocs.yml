@@ -76,6 +76,7 @@ nav:
   - Test:
       - certify.md
       - stacks.md
+      - daemon-json.md
       - isolation.md
       - inspect.md
       - verify.md

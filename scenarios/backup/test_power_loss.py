@@ -1,6 +1,5 @@
 """The power fails: right after the backup, and in the middle of the restore."""
 
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.backup.manifest import CopyKind
 from swarmdrill.base.messages import in_turn, said
 from swarmdrill.base.trace import phase
@@ -89,7 +88,9 @@ def test_power_loss_during_the_restore(cluster: Cluster, procedure: DocumentProc
         holds=not running,
         observed=said("dockerd is running with PID {ids:,}", ids=running) if running else said("no dockerd"),
     )
-    files.make_directory(victim, SWARM_DIR, why=said("create an empty directory if the copy never reached the disk"))
+    files.make_directory(
+        victim, victim.swarm_dir(), why=said("create an empty directory if the copy never reached the disk")
+    )
     finding = procedure.inspect(cluster, backup, [victim])[0]
     expect(
         (),

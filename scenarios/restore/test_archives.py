@@ -5,7 +5,6 @@ from dataclasses import dataclass
 import pytest
 
 from swarmdrill.backup.inspector.inspection import Inspection
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.messages import Message, in_turn, quoted, said
 from swarmdrill.base.trace import phase
 from swarmdrill.members import quorum
@@ -109,10 +108,10 @@ def _restored(cluster: Cluster, packed: str, unpacked: str) -> Restored:
     before = state_of(machine.engine)
     with phase("back up and restore, with tar"):
         machine.stop_docker()
-        inspected = looks.looked_into(machine, SWARM_DIR)
+        inspected = looks.looked_into(machine, machine.swarm_dir())
         archives.pack(machine, packed)
         archives.unpack(machine, unpacked)
-        there = looks.looked_into(machine, SWARM_DIR)
+        there = looks.looked_into(machine, machine.swarm_dir())
         machine.start_docker()
     reply = ask_new_cluster(machine)
     if not reply.done:

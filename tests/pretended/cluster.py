@@ -5,12 +5,13 @@ from pathlib import Path
 from typing import Any, cast
 
 from pretended.engine import PretendedEngine
+from swarmdrill.backup.layout import DATA_ROOT
 from swarmdrill.base.waiting import Clock
 from swarmdrill.machines.hypervisor import LabHypervisor
 from swarmdrill.machines.plan import Node
 from swarmdrill.machines.ssh import Completed, Remote
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.machine import FIND_DATA_ROOT, Machine
 from swarmdrill.swarm.shell import Shell
 
 # Time-outs of a thousandth: a wait that fails in a test ends at once.
@@ -29,6 +30,8 @@ class PretendedRemote:
 
     def run(self, command: str, **_: object) -> Completed:
         """As the real one's."""
+        if command == f"echo {FIND_DATA_ROOT}":
+            return Completed(0, DATA_ROOT, "", 0.0)
         self.commands.append(command)
         return self._run(command)
 

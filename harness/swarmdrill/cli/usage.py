@@ -23,7 +23,7 @@ _RUNNING = _ENGINE_HOST | {"timeout_scale"}
 _HOST = _ENGINE_HOST | {"provider"}
 _BOOT = _HOST | {"engine", "subnet", "timeout_scale"}
 _SIZE = frozenset({"managers", "workers", "even_managers"})
-_LAB = _BOOT | _SIZE | {"client", "registry"}
+_LAB = _BOOT | _SIZE | {"client", "registry", "daemon_json"}
 _RECORDED = _REPORTS | {"export", "record_states"}
 _JOB = _LAB | _RECORDED | {"pause", "shard", "profile"}
 _MISSING = said("a requirement is missing or could not be installed")
@@ -41,7 +41,7 @@ GROUPS: Mapping[Message, Mapping[str, Usage]] = {
         "diff": Usage("monday.tar.gz tuesday.tar.gz", failure=said("the backups differ")),
         "verify": Usage(
             "--max-age=26h manager1.tar.gz",
-            _BOOT | _RECORDED,
+            _BOOT | _RECORDED | {"daemon_json"},
             said("a backup is unusable or does not meet your requirements"),
         ),
     },

@@ -22,7 +22,7 @@ from swarmdrill.drill.stacks.resolved import ResolvedStack
 from swarmdrill.drill.stacks.substitutes import LabTraits, adapt
 from swarmdrill.drill.stage import network
 from swarmdrill.drill.watch import serving
-from swarmdrill.machines import registry
+from swarmdrill.machines import daemon_json, registry
 from swarmdrill.machines.build import packages
 from swarmdrill.machines.capabilities import SERVICE_VIPS
 from swarmdrill.machines.isolation import Isolating
@@ -101,6 +101,8 @@ def check_drill(
     if wanted.lab.packages:
         with found.collecting():
             packages.require_archive()
+    with found.collecting():
+        found.substitutions += daemon_json.for_lab(settings).not_covered
     found.substitutions += _placeholders(drill, found.stacks, environment)
     found.warnings += [*_exposure(drill, provider), *_script_warnings(drill)]
     used = {name for stack in found.stacks.values() for name in stack.variables if environment.get(name)}

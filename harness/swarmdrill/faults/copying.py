@@ -3,7 +3,6 @@
 from dataclasses import dataclass
 
 from swarmdrill.backup.backup import Backup
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.messages import said
 from swarmdrill.swarm.machine import Machine
 
@@ -31,9 +30,10 @@ def copy_half(machine: Machine, backup: Backup) -> HalfCopy:
     In a session of its own, or the kernel would let it go on when this shell ends (setpgid(2): orphaned groups).
     Raises CommandFailed where the copy was through before it could be stopped.
     """
+    target = machine.swarm_dir()
     done = machine.run(
-        f"setsid cp -r {backup.directory} {SWARM_DIR} </dev/null >/dev/null 2>&1 & copy=$!; "
-        f"until [ -e {SWARM_DIR} ] || ! kill -0 $copy; do :; done; kill -STOP $copy; "
+        f"setsid cp -r {backup.directory} {target} </dev/null >/dev/null 2>&1 & copy=$!; "
+        f"until [ -e {target} ] || ! kill -0 $copy; do :; done; kill -STOP $copy; "
         "while state=$(ps -o state= -p $copy) && [ $state != T ]; do :; done; "
         "echo $copy; [ $state = T ]",
         why=said("interrupt the copy halfway"),

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from swarmdrill.backup.backup import Backup
-from swarmdrill.backup.layout import DATA_ROOT, LOG, NAME, SWARM_DIR, WAL
+from swarmdrill.backup.layout import LOG, NAME, SWARM_DIR, WAL
 from swarmdrill.backup.wal import frame_at
 from swarmdrill.base import trace
 from swarmdrill.base.messages import Message, said
@@ -31,7 +31,7 @@ Damage = Callable[[DamagedCopy], None]
 
 def _run(command: str, why: Message) -> Damage:
     def damage(case: DamagedCopy) -> None:
-        case.victim.run(command, why=why)
+        case.victim.run(case.victim.with_data_root(command), why=why)
 
     return damage
 
@@ -39,9 +39,8 @@ def _run(command: str, why: Message) -> Damage:
 def _take_log_of_another(case: DamagedCopy) -> None:
     log = f"{case.backup.directory}/{LOG}"
     case.donor.send(log, case.victim)
-    case.victim.run(
-        f"rm -r {SWARM_DIR}/{LOG} && cp -r {log} {SWARM_DIR}/{LOG}", why=said("swap in another manager's log")
-    )
+    own = f"{case.victim.swarm_dir()}/{LOG}"
+    case.victim.run(f"rm -r {own} && cp -r {log} {own}", why=said("swap in another manager's log"))
 
 
 DAMAGES: Mapping[str, Damage] = {
@@ -72,6 +71,8 @@ def flip_byte(machine: Machine, state_directory: str) -> None:
 
 def _segments(machine: Machine, state_directory: str) -> list[str]:
     """The segments of the log there, the oldest first. Raises CommandFailed where there is none."""
+    if state_directory == SWARM_DIR:  # the default stands for the machine's own
+        state_directory = machine.swarm_dir()
     return machine.run(f"ls {state_directory}/{WAL}/*.wal", why=said("list the log's segments")).stdout.split()
 
 
@@ -113,31 +114,31 @@ TASKS_DAMAGED: Mapping[str, str] = {
 
 def damage_tasks(machine: Machine, way: str) -> None:
     """Damage the list of tasks of a node whose engine is stopped, in one of the ways of `TASKS_DAMAGED`."""
-    machine.run(TASKS_DAMAGED[way], why=said("damage the task database: {way}", way=way))
+    machine.run(machine.with_data_root(TASKS_DAMAGED[way]), why=said("damage the task database: {way}", way=way))
 
 
 def lose_tasks(machine: Machine) -> None:
     """Delete the list of tasks of a node whose engine is stopped."""
-    machine.run(f"rm {_TASKS}", why=said("delete the task database"))
+    machine.run(machine.with_data_root(f"rm {_TASKS}"), why=said("delete the task database"))
 
 
 def lose_all_but_state(machine: Machine) -> None:
     """Delete all that an engine has in its data root but its state directory, its images and its volumes."""
     kept = " ".join(f"! -name {name}" for name in (NAME, "image", "overlay2", "volumes"))
     machine.run(
-        f"find {DATA_ROOT} -mindepth 1 -maxdepth 1 {kept} -exec rm -r {{}} +",
+        f"find {machine.data_root()} -mindepth 1 -maxdepth 1 {kept} -exec rm -r {{}} +",
         why=said("delete everything except the swarm state, images and volumes"),
     )
 
 
 def lose_log(machine: Machine) -> None:
     """Delete the log of a manager whose engine is stopped."""
-    machine.run(f"rm -r {SWARM_DIR}/{LOG}", why=said("the log is lost"))
+    machine.run(f"rm -r {machine.swarm_dir()}/{LOG}", why=said("the log is lost"))
 
 
 def lose_certificate(machine: Machine) -> None:
     """Delete the node's certificate on a machine whose engine is stopped; its key stays."""
-    machine.run(f"rm {SWARM_DIR}/certificates/swarm-node.crt", why=said("the certificate is deleted"))
+    machine.run(f"rm {machine.swarm_dir()}/certificates/swarm-node.crt", why=said("the certificate is deleted"))
 
 
 @dataclass(frozen=True)

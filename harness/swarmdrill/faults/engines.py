@@ -4,7 +4,6 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.messages import said
 from swarmdrill.faults.interface import Anywhere
@@ -36,7 +35,7 @@ def lose_for_good(cluster: Cluster, machines: Sequence[Machine]) -> None:
     kill_engines(cluster, machines)
     with trace.phase("their state directories are lost"):
         cluster.on_each(
-            lambda machine: machine.run(f"rm -r {SWARM_DIR}", why=said("simulate a permanent loss")), machines
+            lambda machine: machine.run(f"rm -r {machine.swarm_dir()}", why=said("simulate a permanent loss")), machines
         )
 
 
@@ -52,12 +51,20 @@ def allow_start(machine: Machine) -> None:
 
 @contextmanager
 def configured(machine: Machine, settings: Mapping[str, object]) -> Iterator[None]:
-    """Inside, these settings are the engine's `daemon.json`, which it reads at its next start. Nodes have none else."""
-    machine.run(f"cat > {DAEMON_FILE}", why=said("write the daemon configuration"), stdin=json.dumps(settings))
+    """Inside, these settings are added to the engine's `daemon.json`, which it reads at its next start."""
+    before = machine.shell.quietly(f"[ ! -e {DAEMON_FILE} ] || cat {DAEMON_FILE}")
+    machine.run(
+        f"cat > {DAEMON_FILE}",
+        why=said("write the daemon configuration"),
+        stdin=json.dumps({**json.loads(before or "{}"), **settings}),
+    )
     try:
         yield
     finally:
-        machine.run(f"rm {DAEMON_FILE}", why=said("remove the daemon configuration"))
+        if before:
+            machine.run(f"cat > {DAEMON_FILE}", why=said("write the daemon configuration"), stdin=before)
+        else:
+            machine.run(f"rm {DAEMON_FILE}", why=said("remove the daemon configuration"))
 
 
 class EnginesKilled(Anywhere):

@@ -91,6 +91,7 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     for each in columns.values():
         _require_one(each, "partition", lambda run: run.shard.partition if run.shard else "none")
         _require_one(each, "profile", lambda run: _asked(run.profile))
+        _require_one(each, "daemon.json", lambda run: run.daemon_json or "none")
         _require_one_procedure(each)
         require_once([(part.directory, part.labels) for part in each])
         missing += _missing(each)

@@ -45,6 +45,8 @@ class Plan:
     docker_host: str = ""
     # The Ruby file that says how Vagrant makes a machine; empty in the plans of old versions.
     definition: str = ""
+    # The text of the nodes' daemon.json; empty for Docker's defaults.
+    daemon_json: str = ""
 
 
 STORED: TypeAdapter[Plan] = TypeAdapter(Plan)

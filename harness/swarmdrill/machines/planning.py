@@ -8,10 +8,12 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.host.host import AUTO
-from swarmdrill.machines import registry
+from swarmdrill.machines import daemon_json, registry
 from swarmdrill.machines.build import releases
 from swarmdrill.machines.build.releases import EngineRelease
 from swarmdrill.machines.capabilities import ENGINE_CHANGE
+from swarmdrill.machines.containers import engine_trial
+from swarmdrill.machines.containers.provider import Containers
 from swarmdrill.machines.lab import Lab
 from swarmdrill.machines.plan import CLIENT, FIRST_MANAGER, FIRST_WORKER, Node, Plan
 from swarmdrill.machines.provider import Provider
@@ -28,6 +30,7 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         require_shape(lab, settings)
         return lab.plan()
     release = releases.release(settings.engine)
+    config = daemon_json.for_lab(settings)
     provider = registry.asked_for(settings)
     provider.require()
     provider.require_room(settings.machines)
@@ -52,11 +55,32 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         ),
         docker_host=provider.host.engine,
         definition=_definition(provider.definition),
+        daemon_json=config.text,
     )
     hide_from_git(settings.state_dir)
     _make_key(lab)
     lab.store(plan)
     return plan
+
+
+def check_daemon_json(settings: Settings) -> list[Message]:
+    """Return what --daemon-json leaves untested. Raises UsageProblem if the engine cannot run a swarm with it.
+
+    Only container nodes can be tried before a boot. Other machines report the error when they are configured.
+    """
+    config = daemon_json.for_lab(settings)
+    if config.text and isinstance(provider := registry.asked_for(settings), Containers):
+        release = releases.release(settings.engine)
+        if error := engine_trial.refusal(provider.prepare(release), provider.host, config.text, release.version):
+            raise UsageProblem(
+                said(
+                    "{file}: Docker {version} cannot run a swarm with it: {error}",
+                    file=str(settings.daemon_json),
+                    version=release.name,
+                    error=error,
+                )
+            )
+    return config.not_covered
 
 
 def _client(settings: Settings, provider: Provider, release: EngineRelease) -> tuple[str | None, ...]:
@@ -104,6 +128,13 @@ def require_shape(lab: Lab, settings: Settings) -> None:
                 lab=lab.directory.name,
                 here=here,
                 asked=settings.docker_host,
+            )
+        )
+    if plan.daemon_json != daemon_json.for_lab(settings).text:
+        raise UsageProblem(
+            said(
+                "lab '{lab}' was started with a different --daemon-json: run `swarmdrill down` first",
+                lab=lab.directory.name,
             )
         )
     if lab.other_engines:

@@ -6,7 +6,6 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
 
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, NotYet, once
@@ -147,7 +146,7 @@ def log_key(machine: Machine) -> str:
     with auto-lock it is sealed, each time differently. Raises CommandFailed where there is none.
     """
     return machine.run(
-        f"keys=$(grep '^raft-dek' {SWARM_DIR}/certificates/swarm-node.key) && echo \"$keys\" | sha256sum",
+        f"keys=$(grep '^raft-dek' {machine.swarm_dir()}/certificates/swarm-node.key) && echo \"$keys\" | sha256sum",
         why=said("read the digest of the log's encryption key"),
     ).stdout.split()[0]
 

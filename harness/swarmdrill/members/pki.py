@@ -4,7 +4,6 @@ from datetime import timedelta
 from functools import partial
 
 from swarmdrill.backup.inspector.identity import AUTHORITY, CERTIFICATE, Identity, read_identity
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.waiting import Answer, once
 from swarmdrill.swarm import listing
@@ -19,13 +18,13 @@ RENEWED_SECONDS = 60
 def certificate(machine: Machine) -> Identity:
     """The machine's identity from its certificate, which lies in its state directory and is not secret."""
     why = said("read the node's certificate")
-    return read_identity(machine.run(f"cat {SWARM_DIR}/{CERTIFICATE}", why=why).stdout.encode())
+    return read_identity(machine.run(f"cat {machine.swarm_dir()}/{CERTIFICATE}", why=why).stdout.encode())
 
 
 def root_digest(machine: Machine) -> str:
     """SHA-256 of the root CA that came with the machine's certificate, in hex."""
     why = said("read the digest of the root CA")
-    return machine.run(f"sha256sum < {SWARM_DIR}/{AUTHORITY}", why=why).stdout.split()[0]
+    return machine.run(f"sha256sum < {machine.swarm_dir()}/{AUTHORITY}", why=why).stdout.split()[0]
 
 
 def wait_renewed(cluster: Cluster, machine: Machine, former: Identity) -> Message:

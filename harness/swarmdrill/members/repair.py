@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 from functools import partial
 
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.waiting import Answer, Done, NotYet, once
@@ -72,8 +71,9 @@ def forget_swarm(machine: Machine) -> None:
     """
     with trace.step("{machine} forgets its swarm membership", machine=machine):
         machine.stop_docker()
+        file = f"{machine.swarm_dir()}/docker-state.json"
         machine.run(
-            f"mv {SWARM_DIR}/docker-state.json {SWARM_DIR}/docker-state.json.aside",
+            f"mv {file} {file}.aside",
             why=said("clear the node's swarm membership"),
         )
         machine.start_docker()
@@ -89,7 +89,9 @@ def rejoin(leader: Machine, machines: Sequence[Machine]) -> None:
         old = [node.id for node in membership.members(leader) if node.hostname != leader.name]
         for machine in machines:
             known = machine.run(
-                f"test -e {SWARM_DIR}/docker-state.json", why=said("check whether the node is in a swarm"), check=False
+                f"test -e {machine.swarm_dir()}/docker-state.json",
+                why=said("check whether the node is in a swarm"),
+                check=False,
             )
             if known.exit_status == 0:
                 membership.leave(machine).or_raise()

@@ -78,7 +78,7 @@ def provide(cluster: Cluster, version: str) -> str:
 def change_engine(cluster: Cluster, machines: Sequence[Machine], version: str) -> None:
     """Stop docker on all `machines`, give them that engine version, and wait until their engines answer.
 
-    What is in /var/lib/docker stays, as do names, addresses and the engines' logs; it is what installing another
+    The data root and images stay, as do names, addresses and the engines' logs; it is what installing another
     version of Docker's packages comes to. Raises LabBroken when a machine cannot be had, ConditionNotMet when an
     engine does not start on what the other one left.
     """

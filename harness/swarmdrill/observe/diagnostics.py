@@ -7,12 +7,12 @@ from swarmdrill.base.messages import of_error, said
 from swarmdrill.machines.lab import Lab
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.logs import LogMark
-from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.machine import FIND_DATA_ROOT, Machine
 from swarmdrill.swarm.replies import DockerCallFailed
 
 SECONDS = 20
 # Names, sizes and hashes only: the raft files and keys never leave the machine.
-_LISTING = f"find {SWARM_DIR} {SWARM_DIR}-* -type f -printf '%s\\t%M\\t%TT\\t' -exec sha256sum {{}} \\; 2>&1"
+_LISTING = f"find {FIND_DATA_ROOT}/swarm {SWARM_DIR}-* -type f -printf '%s\\t%M\\t%TT\\t' -exec sha256sum {{}} \\; 2>&1"
 _QUESTIONS = ("info", "node ls", "service ps --no-trunc $(docker service ls --quiet)")
 
 

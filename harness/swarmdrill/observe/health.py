@@ -19,7 +19,7 @@ from swarmdrill.judge.engine_log import (
 )
 from swarmdrill.swarm.cluster import WORKLOAD, Cluster
 from swarmdrill.swarm.engine import SOCKET
-from swarmdrill.swarm.machine import BOTH_LOGS, Machine, Taken
+from swarmdrill.swarm.machine import BOTH_LOGS, FIND_DATA_ROOT, Machine, Taken
 
 # The questions take a fraction of a second, and one or two with ten labs on two processors. A machine that takes longer
 # than this, before scaling, is too slow to be judged: it misses the time-outs of its engine too.
@@ -46,6 +46,9 @@ REVIVED = f"""
 END {{ print revived + 0 }}
 """
 
+_CURL = f"curl -sS --max-time {COMMAND_SECONDS // 2} --unix-socket {SOCKET}"
+# Where a stopped engine has its image names: with a graph driver, and with the containerd image store.
+_IMAGE_LISTS = '"$root"/image/*/repositories.json /var/lib/containerd/io.containerd.metadata.v1.bolt/meta.db'
 # One line for each: the unit's state; what the engine answers; free megabytes; seconds since the epoch; whether the
 # workload's image is there; how often the engine was revived; which other machines it cannot reach.
 _QUESTIONS = f"""
@@ -53,11 +56,16 @@ state=$(systemctl show docker.service --property=LoadState,ActiveState --value |
 echo "$state"
 answer=
 [ "$state" != "loaded active" ] ||
-    answer=$(curl -sS --max-time {COMMAND_SECONDS // 2} --unix-socket {SOCKET} http://docker/_ping 2>&1)
+    answer=$({_CURL} http://docker/_ping 2>&1)
 echo "$answer" | head -n 1
-df --block-size=1M --output=avail 2>/dev/null / /var/lib/docker | tail -n 1
+root={FIND_DATA_ROOT}
+df --block-size=1M --output=avail 2>/dev/null / "$root" | tail -n 1
 date +%s
-grep --quiet --no-messages '"{WORKLOAD}"' /var/lib/docker/image/*/repositories.json && echo image || echo none
+case $([ "$answer" != OK ] || {_CURL} -o /dev/null -w '%{{http_code}}' http://docker/images/{WORKLOAD}/json) in
+    200) echo image ;;
+    404) echo none ;;
+    *) grep --quiet --no-messages -e '"{WORKLOAD}"' -e library/{WORKLOAD} {_IMAGE_LISTS} && echo image || echo none ;;
+esac
 {BOTH_LOGS} | awk '{REVIVED}'
 for address in $others; do
     {{

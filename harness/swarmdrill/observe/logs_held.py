@@ -81,6 +81,8 @@ def held_by(machine: Machine, directory: str = SWARM_DIR) -> HeldLog:
 
     Raises CommandFailed where there is none, LabBroken where it is damaged.
     """
+    if directory == SWARM_DIR:  # the default stands for the machine's own
+        directory = machine.swarm_dir()
     for look in range(_LOOKS):
         try:
             return read_log(_segments(machine, f"{directory}/{WAL}"))

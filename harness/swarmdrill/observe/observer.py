@@ -8,7 +8,7 @@ from functools import cached_property, partial
 from typing import TypeVar
 
 from swarmdrill.backup.inspector import identity
-from swarmdrill.backup.layout import SWARM_DIR, WAL
+from swarmdrill.backup.layout import WAL
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import first_line_of, said
@@ -35,7 +35,7 @@ from swarmdrill.observe.tasks import Container, TaskReader, mounted_contents
 from swarmdrill.observe.traffic import send_traffic
 from swarmdrill.swarm.api.lists import SERVICES, TASKS, Document
 from swarmdrill.swarm.cluster import Cluster
-from swarmdrill.swarm.machine import Machine
+from swarmdrill.swarm.machine import FIND_DATA_ROOT, Machine
 from swarmdrill.swarm.replies import leaderless
 from swarmdrill.swarm.views import NodeView, View, view_of
 from swarmdrill.workload import services
@@ -55,9 +55,10 @@ _OF_HISTORY = (
 _HOST = f"""
 echo "${{EPOCHREALTIME/,/.}}"
 pgrep -x dockerd >/dev/null || [ "$(systemctl is-active docker)" = activating ]; echo $?
-compgen -G '{SWARM_DIR}/{WAL}/*.wal' >/dev/null; echo $?
-echo "$(find {SWARM_DIR} -mindepth 2 -maxdepth 7 -name docker-state.json -printf '%P' -quit 2>/dev/null)"
-cat {SWARM_DIR}/{identity.CERTIFICATE} 2>/dev/null || true
+state={FIND_DATA_ROOT}/swarm
+compgen -G "$state/{WAL}/*.wal" >/dev/null; echo $?
+echo "$(find "$state" -mindepth 2 -maxdepth 7 -name docker-state.json -printf '%P' -quit 2>/dev/null)"
+cat "$state"/{identity.CERTIFICATE} 2>/dev/null || true
 """
 
 
@@ -71,7 +72,7 @@ def users_state(manager: Machine) -> ClusterState:
 
 def node_ids(cluster: Cluster) -> Mapping[str, str]:
     """Return the node id in each machine's certificate, for the machines that have one."""
-    command = f"cat {SWARM_DIR}/{identity.CERTIFICATE} 2>/dev/null || true"
+    command = f"cat {FIND_DATA_ROOT}/swarm/{identity.CERTIFICATE} 2>/dev/null || true"
     found = cluster.on_each(lambda machine: _node_id(machine.shell.quietly(command)), cluster.machines)
     return {name: id_ for name, id_ in found.items() if id_}
 

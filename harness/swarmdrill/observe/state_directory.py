@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from functools import partial
 
-from swarmdrill.backup.layout import LOG, SNAPSHOTS, SWARM_DIR, WAL
+from swarmdrill.backup.layout import LOG, SNAPSHOTS, WAL
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.waiting import Answer, once
 from swarmdrill.observe.starts import last_start
@@ -30,7 +30,7 @@ def is_hot(machine: Machine, directory: str) -> bool:
 def files(machine: Machine) -> tuple[str, ...]:
     """Every file in the machine's state directory, by its path there, in order. Raises CommandFailed without one."""
     listed = machine.run(
-        f"cd {SWARM_DIR} && find . -type f -printf '%P\\n'", why=said("list the remaining state files")
+        f"cd {machine.swarm_dir()} && find . -type f -printf '%P\\n'", why=said("list the remaining state files")
     )
     return tuple(sorted(listed.stdout.splitlines()))
 
@@ -62,11 +62,13 @@ def wait_snapshots(cluster: Cluster, machine: Machine, count: int) -> Message:
 
 def snapshot_megabytes(machine: Machine) -> int:
     """How large the largest snapshot of the machine's log is, in 10^6 bytes. Raises CommandFailed where it has none."""
-    listed = machine.run(f"stat --format=%s {SWARM_DIR}/{SNAPSHOTS}/*.snap", why=said("read the snapshot's size"))
+    listed = machine.run(
+        f"stat --format=%s {machine.swarm_dir()}/{SNAPSHOTS}/*.snap", why=said("read the snapshot's size")
+    )
     return max(map(int, listed.stdout.split())) // 10**6
 
 
 def snapshots_are(machine: Machine, count: int) -> Answer[Message]:
     """The machine has exactly `count` snapshots of the log."""
-    names = machine.run(f"ls {SWARM_DIR}/{SNAPSHOTS}", why=said("list the Raft snapshots")).stdout.split()
+    names = machine.run(f"ls {machine.swarm_dir()}/{SNAPSHOTS}", why=said("list the Raft snapshots")).stdout.split()
     return once(said("{number} snapshots: {names:,}", number=len(names), names=names), holds=len(names) == count)

@@ -22,9 +22,9 @@ UNPACKED: Mapping[str, str] = {
 
 def pack(machine: Machine, way: str) -> None:
     """Put the state directory into an archive on the machine, in one of the ways of `PACKED`. Raises CommandFailed."""
-    machine.run(PACKED[way], why=said("archive the state directory ({way})", way=way))
+    machine.run(machine.with_data_root(PACKED[way]), why=said("archive the state directory ({way})", way=way))
 
 
 def unpack(machine: Machine, way: str) -> None:
     """Delete the state, and unpack the archive in one of the ways of `UNPACKED`. Raises CommandFailed."""
-    machine.run(UNPACKED[way], why=said("unpack the archive ({way})", way=way))
+    machine.run(machine.with_data_root(UNPACKED[way]), why=said("unpack the archive ({way})", way=way))

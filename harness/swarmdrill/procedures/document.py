@@ -160,7 +160,7 @@ class DocumentProcedure:
         nested_as = backup.directory.rsplit("/", 1)[1]
 
         def look(machine: Machine) -> CopyFinding:
-            restored = files.read_manifest(machine, SWARM_DIR)
+            restored = files.read_manifest(machine, machine.swarm_dir())
             intact = restored == backup.manifests[machine.name]
             now = restored if intact else files.read_manifest(machine, backup.directory)
             return manifest.classify(machine.name, restored, backup.manifests, now, nested_as)
@@ -177,4 +177,4 @@ class DocumentProcedure:
         self, number: str, cluster: Cluster, machines: Sequence[Machine], shown: Sequence[Machine] = ()
     ) -> None:
         with numbered(number, shown):
-            cluster.on_each(lambda m: m.run(f"test -d {SWARM_DIR} && ls -l {SWARM_DIR}"), machines)
+            cluster.on_each(lambda m: m.run(m.with_data_root(f"test -d {SWARM_DIR} && ls -l {SWARM_DIR}")), machines)

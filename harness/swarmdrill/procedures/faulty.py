@@ -1,7 +1,6 @@
 """Steps with a mistake in them: what the detectors have to notice. They compose with all others."""
 
 from swarmdrill.backup.backup import Backup
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.messages import said
 from swarmdrill.faults.disks import fill_disk
@@ -29,7 +28,7 @@ class InterruptedCopy(WithVictim):
             self.inner.copy_back(machine, backup)
             return
         machine.run(
-            f"(ulimit -f {HALF_A_SEGMENT}; cp -r {backup.directory} {SWARM_DIR})",
+            f"(ulimit -f {HALF_A_SEGMENT}; cp -r {backup.directory} {machine.swarm_dir()})",
             why=said("an interrupted copy"),
             check=False,
         )
@@ -74,6 +73,6 @@ class SkippedDeletion(StepsAround):
         """Leave step 13 out, and say so where it would have been."""
         trace.observe(
             said("step 13 is left out on purpose"),
-            said("{directory} is not deleted", directory=SWARM_DIR),
+            said("{directory} is not deleted", directory=machine.swarm_dir()),
             machine=machine.name,
         )

@@ -5,7 +5,6 @@ from functools import partial
 
 from swarmdrill.backup import manifest
 from swarmdrill.backup.backup import BACKUP_DIR, Backup
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.messages import said
 from swarmdrill.procedures.document import DocumentProcedure
@@ -101,7 +100,7 @@ class HotBackup:
             return Backup.together([self._copy(machine) for machine in cluster.managers])
 
     def _copy(self, machine: Machine) -> Backup:
-        machine.run(f"cp -r {SWARM_DIR} {self._directory}", why=said("a hot copy"), check=False)
+        machine.run(f"cp -r {machine.swarm_dir()} {self._directory}", why=said("a hot copy"), check=False)
         return backup_in(self._directory, [machine])
 
     def restore(self, cluster: Cluster, backup: Backup, *, only: Sequence[Machine] | None = None) -> Restoration:

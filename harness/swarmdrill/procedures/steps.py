@@ -6,7 +6,6 @@ Steps compose: `Unlocking(Interrupted(DocumentSteps(), victim), key)` is a resto
 from typing import Protocol
 
 from swarmdrill.backup.backup import BACKUP_DIR, Backup
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 
@@ -31,13 +30,13 @@ class DocumentSteps:
     """The commands that the document types."""
 
     def copy_away(self, machine: Machine) -> None:
-        machine.run(f"cp -r {SWARM_DIR} {BACKUP_DIR}")
+        machine.run(f"cp -r {machine.swarm_dir()} {BACKUP_DIR}")
 
     def delete(self, machine: Machine) -> None:
-        machine.run(f"rm -r {SWARM_DIR}")
+        machine.run(f"rm -r {machine.swarm_dir()}")
 
     def copy_back(self, machine: Machine, backup: Backup) -> None:
-        machine.run(f"cp -r {backup.directory} {SWARM_DIR}")
+        machine.run(f"cp -r {backup.directory} {machine.swarm_dir()}")
 
     def start(self, cluster: Cluster) -> None:
         cluster.start_docker()

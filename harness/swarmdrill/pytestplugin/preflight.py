@@ -16,7 +16,7 @@ from swarmdrill.host import resources
 from swarmdrill.machines import registry, removal, subnets
 from swarmdrill.machines.build import releases
 from swarmdrill.machines.lab import default_lab
-from swarmdrill.machines.planning import require_shape
+from swarmdrill.machines.planning import check_daemon_json, require_shape
 
 
 def check_host(settings: Settings, *, labs: int) -> None:
@@ -33,6 +33,8 @@ def check_host(settings: Settings, *, labs: int) -> None:
     provider.require()
     for stranger in removal.reap(provider.host):
         print(localized(stranger.describe()), file=sys.stderr)
+    for line in check_daemon_json(settings):
+        print(localized(said("warning: {reason}", reason=line)), file=sys.stderr)
     if settings.reuse:
         require_shape(default_lab(), settings)
         return

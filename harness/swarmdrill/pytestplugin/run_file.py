@@ -11,10 +11,11 @@ import pytest
 
 import swarmdrill
 from swarmdrill.base import places, redaction
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings
 from swarmdrill.host import facts
-from swarmdrill.machines import registry
+from swarmdrill.machines import daemon_json, registry
 from swarmdrill.machines.lab import default_lab
 from swarmdrill.machines.provider import Provider
 from swarmdrill.pytestplugin.record import place
@@ -47,6 +48,9 @@ class RunFile:
         self._written = time.monotonic()
         self._checkpoint: Path | None = None
         self._has_failure = False
+        self._daemon_json = ""
+        with suppress(UsageProblem):  # the session's preflight check reports it
+            self._daemon_json = daemon_json.for_lab(settings).text
 
     def checkpoint_is_due(self, records: Sequence[ScenarioRecord]) -> bool:
         """Whether these have the first failure, or nothing was stored for five minutes."""
@@ -114,6 +118,7 @@ class RunFile:
             shard=shard_of(self._config),
             command=self._config.getini("swarmdrill_command"),
             profile=self._profile,
+            daemon_json=self._daemon_json,
             selected=selected_by(self._config),
         )
 

@@ -194,5 +194,6 @@ def repeat_command(run: RunRecord, name: str, procedure: str = "") -> str:
     wanted |= {"procedure": procedure or _DEFAULTS["procedure"]}
     options = [f"--engine={run.engine}"]
     options += [f"--{option}={value}" for option, value in wanted.items() if value != _DEFAULTS[option]]
+    options += ["--daemon-json=daemon.json"] if run.daemon_json else []
     drill = ["swarmdrill", "drill"] if places.CHECKOUT is None else [".venv/bin/pytest", "scenarios"]
     return shlex.join([*drill, f"--scenario={name}", *options])

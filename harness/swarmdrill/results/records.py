@@ -120,6 +120,7 @@ class RunRecord:
         tuple[Text, ...], Field(description="the scenarios and trials that it was to drill; empty: not known")
     ] = ()
     pytest_status: Annotated[int | None, Field(description="the exit status of its session; null: not known")] = None
+    daemon_json: Annotated[Text, Field(description="the nodes' daemon.json; empty for Docker's defaults")] = ""
 
     @property
     def began(self) -> float:

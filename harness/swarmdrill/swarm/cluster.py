@@ -7,12 +7,13 @@ from typing import TypeVar
 
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, in_turn, said
-from swarmdrill.base.waiting import Answer, Clock, Condition, Done, NotYet, stays, wait_until
+from swarmdrill.base.waiting import Answer, Clock, Condition, Done, Never, NotYet, stays, wait_until
 from swarmdrill.machines import hosts
 from swarmdrill.machines.hypervisor import LabHypervisor
 from swarmdrill.machines.lab import Lab
 from swarmdrill.machines.ssh import Remote
 from swarmdrill.swarm.api.lists import IMAGES
+from swarmdrill.swarm.configuration import configure_once, start_error
 from swarmdrill.swarm.engine import Engine
 from swarmdrill.swarm.logs import LogMark
 from swarmdrill.swarm.machine import Machine
@@ -31,7 +32,10 @@ READY_SECONDS = 90
 
 
 class Cluster:
-    """The machines of a lab and the swarm on them; `outside` is the one that is no part of it, if there is one."""
+    """The machines of a lab and the swarm on them; `outside` is the one that is no part of it, if there is one.
+
+    `daemon_json` is the configuration that each new machine gets; empty for Docker's defaults.
+    """
 
     def __init__(
         self,
@@ -41,12 +45,14 @@ class Cluster:
         *,
         brings_workload: bool,
         outside: Machine | None = None,
+        daemon_json: str = "",
     ) -> None:
         self.machines = tuple(machines)
         self.hypervisor = hypervisor
         self.brings_workload = brings_workload
         self.outside = outside
         self.clock = clock
+        self.daemon_json = daemon_json
 
     @classmethod
     def of(cls, lab: Lab, clock: Clock) -> "Cluster":
@@ -61,7 +67,14 @@ class Cluster:
         machines = [Machine(*each) for each in zip(plan.nodes, shells, engines, strict=True)]
         members = [machine for machine in machines if machine.node.role != "client"]
         outside = next((machine for machine in machines if machine not in members), None)
-        return cls(members, clock, LabHypervisor(lab), brings_workload=not plan.registry, outside=outside)
+        return cls(
+            members,
+            clock,
+            LabHypervisor(lab),
+            brings_workload=not plan.registry,
+            outside=outside,
+            daemon_json=plan.daemon_json,
+        )
 
     def at(self, addresses: Mapping[str, str]) -> "Cluster":
         """The same machines under other addresses, by machine name; those not named keep theirs.
@@ -77,7 +90,12 @@ class Cluster:
     def of_machines(self, machines: Sequence[Machine]) -> "Cluster":
         """Only these of the machines, as if the swarm had no others."""
         return Cluster(
-            machines, self.clock, self.hypervisor, brings_workload=self.brings_workload, outside=self.outside
+            machines,
+            self.clock,
+            self.hypervisor,
+            brings_workload=self.brings_workload,
+            outside=self.outside,
+            daemon_json=self.daemon_json,
         )
 
     @property
@@ -225,29 +243,33 @@ class Cluster:
         return Done(None) if all(map(ready, views)) else NotYet(in_turn(view.describe() for view in views))
 
     def wait_engines(self, machines: Sequence[Machine]) -> None:
-        """Wait until the engines of `machines` answer and have the workload image.
+        """Wait until the engines of `machines` answer and have the workload image. New ones get `daemon_json`.
 
         Raises ConditionNotMet with the last error and the end of the engine's log after 180 s (scaled).
         """
 
         def wait(machine: Machine) -> None:
-            engine = machine.engine
             self.wait(
                 said("{machine}'s engine answers", machine=machine),
-                partial(self._engine_is_ready, engine),
+                partial(self._engine_is_ready, machine),
                 seconds=ENGINE_SECONDS,
                 last_words=lambda: machine.run("tail -n 20 /var/log/docker.log", check=False).stdout,
             )
+            if self.daemon_json:
+                configure_once(machine, self.daemon_json)
 
         self.on_each(wait, machines)
 
-    def _engine_is_ready(self, engine: Engine) -> Answer[None]:
+    def _engine_is_ready(self, machine: Machine) -> Answer[None]:
         """The engine answers, and has the workload image if the lab brings it."""
+        engine = machine.engine
         try:
             found = engine.listed(
                 IMAGES, {"reference": WORKLOAD}, why=said("check that Docker answers"), timeout=10
             ).rows()
         except EngineError as problem:
+            if self.daemon_json and (error := start_error(machine)):
+                return Never(said("Docker does not start on {machine}: {words}", machine=machine, words=error))
             return NotYet(said("{engine} reports: {short}", engine=engine, short=short(problem.stderr)))
         return (
             Done(None)

@@ -104,6 +104,10 @@ class Machine:
         """Ask for the state directory, as `data_root` does."""
         return f"{self.data_root()}/{NAME}"
 
+    def with_data_root(self, text: str) -> str:
+        """Adapt a command that is written for the default data root to this machine."""
+        return text.replace(DATA_ROOT, self.data_root())
+
     def stop_docker(self) -> None:
         """Stop Docker and wait until it has exited. docker.socket is stopped too, or any client would restart it.
 

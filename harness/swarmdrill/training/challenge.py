@@ -84,8 +84,14 @@ class ChallengeLab(_Part):
     """The engine that all have to run in the end. Its packages are in /root/packages on each."""
 
     def shape(self, settings: Settings) -> Settings:
-        """The settings that boot these machines."""
-        return replace(settings, managers=self.managers, workers=self.workers, engine=self.engine or settings.engine)
+        """The settings that boot these machines. Challenges are written for Docker's default configuration."""
+        return replace(
+            settings,
+            managers=self.managers,
+            workers=self.workers,
+            engine=self.engine or settings.engine,
+            daemon_json=None,
+        )
 
 
 class Challenge(_Part):

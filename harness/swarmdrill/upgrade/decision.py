@@ -9,6 +9,7 @@ import swarmdrill
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.drill.docker_failures import is_transient
 from swarmdrill.drill.recovery import not_checked
+from swarmdrill.machines import daemon_json
 from swarmdrill.members.upgrade import LEADERLESS_SECONDS
 from swarmdrill.upgrade.advice import ADVICE
 from swarmdrill.upgrade.comparison import Regression
@@ -132,6 +133,7 @@ def _not_covered(done: UpgradeRun) -> Iterator[Message]:
         yield said("management commands on managers with different versions")
     if not done.request.daemon_json:
         yield NO_CONFIGURATION
+    yield from daemon_json.adapt(done.request.daemon_json, done.request.versions[0]).not_covered
 
 
 def _no_go_reasons(done: UpgradeRun) -> Iterator[tuple[str, Regression, float]]:

@@ -5,6 +5,7 @@ import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import PurePosixPath
 
 from swarmdrill.base import programs, trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
@@ -25,7 +26,7 @@ from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine, Taken
 from swarmdrill.upgrade.comparison import settle
 
-# Directories that survive a node replacement, in addition to /var/lib/docker.
+# Directories that survive a node replacement, in addition to the data root.
 KEPT = ("/srv", "/opt", "/home", "/var/backups")
 PACKAGES = "/var/cache/swarmdrill"
 INSTALL_SECONDS = 300
@@ -215,18 +216,28 @@ class EngineInstaller:
             self.provide(name)
         except UsageProblem as problem:  # only the upgrade direction was validated, so this is a lab limit
             raise LabBroken(problem.message) from None
-        copies = kept.download(machines, KEPT, self.cluster.lab.directory / "beside", {})
+        paths = sorted({path for each in machines for path in _kept_paths(each)})
+        copies = kept.download(machines, paths, self.cluster.lab.directory / "beside", {})
         self.has |= {each.name: name for each in machines}
         try:
             upgrade.change_engine(self.cluster, machines, name)
         finally:
-            self.cluster.on_each(lambda each: kept.upload(each, copies[each.name], KEPT), machines)
-            # Its images are below /var/lib/docker, and its engine may not run.
+            self.cluster.on_each(lambda each: kept.upload(each, copies[each.name], paths), machines)
+            # It has kept its images and daemon.json, and its engine may not run.
             provisioning.provision(course.order.drill, course.cast, machines, images=False, stacks=course.order.stacks)
-        if self.daemon_json:
-            self.configure(machines)
-            self.cluster.stop_docker(machines)
         if self.prepare_replacement:
             self.cluster.stop_docker(machines)
             self.cluster.on_each(self.prepare_replacement, machines)
         self.start(machines)
+
+
+def _kept_paths(machine: Machine) -> list[str]:
+    """Return `KEPT` without the data root: it stays on the node's disk, and is in use when the files are put back."""
+    root, paths = PurePosixPath(machine.data_root()), list(KEPT)
+    if not machine.shell.quietly(f"! mountpoint -q {root} || echo mounted"):
+        return paths
+    for parent in map(str, reversed(root.parents)):
+        if parent in paths:
+            paths.remove(parent)
+            paths += machine.shell.quietly(f"find {parent} -mindepth 1 -maxdepth 1 -print0").split("\0")[:-1]
+    return [each for each in paths if each != str(root)]

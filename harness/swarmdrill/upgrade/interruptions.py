@@ -1,11 +1,11 @@
 """Interrupt one node's upgrade and test the usual repair."""
 
+import json
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property, partial
 
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, first_line_of, said
@@ -20,7 +20,7 @@ from swarmdrill.upgrade.comparison import Regression, changes, read_state
 from swarmdrill.upgrade.engines import APT, INSTALL_SECONDS, PACKAGES, EngineInstaller
 from swarmdrill.upgrade.outcome import Interruption
 
-_UNKNOWN_KEY = '{"no-such-key": true}'
+_UNKNOWN_KEY = {"no-such-key": True}
 _UNCONFIGURED = "dpkg-query --show --showformat='${db:Status-Status} ${Package}\\n' | sed -n 's/^unpacked //p'"
 
 
@@ -105,7 +105,8 @@ class Interrupter:
             self._change(self.new)
         else:
             self.administrator.install(self.machine, self.new)
-        self.administrator.configure([self.machine], _UNKNOWN_KEY)
+        config = json.loads(self.administrator.daemon_json or "{}") | _UNKNOWN_KEY
+        self.administrator.configure([self.machine], json.dumps(config))
         try:
             self.administrator.restart([self.machine])
         except ConditionNotMet as problem:
@@ -149,7 +150,7 @@ class Interrupter:
         )
         self._labels = node.fields["Spec"].get("Labels", {})
         engines.lose_for_good(self.administrator.cluster, [self.machine])
-        return said("the swarm still lists the dead manager; {directory} is lost", directory=SWARM_DIR)
+        return said("the swarm still lists the dead manager; {directory} is lost", directory=self.machine.swarm_dir())
 
     def _replaced(self) -> None:
         cluster, machine = self.administrator.cluster, self.machine

@@ -106,7 +106,7 @@ class UpgradeRun:
             OF_THE_VERSION,
         )
         has = dict.fromkeys((each.name for each in cluster.machines), first)
-        installer = EngineInstaller(course, has, self.request.daemon_json, remarks=self.docker)
+        installer = EngineInstaller(course, has, cluster.daemon_json, remarks=self.docker)
         try:
             before = self._prepare(installer)
             self._forward(installer, before)
@@ -125,7 +125,7 @@ class UpgradeRun:
             course.pulse.end()
 
     def _prepare(self, installer: EngineInstaller) -> RestorePoint:
-        """Configure the engines, deploy the stacks, run the preflight checks and take a backup."""
+        """Deploy the stacks, run the preflight checks and take a backup."""
         course, cluster = installer.course, installer.cluster
         for name in self.request.versions:
             packages.of(releases.release(name))
@@ -133,10 +133,6 @@ class UpgradeRun:
             if installer.why_not_in_place(cluster.machines, name):
                 installer.provide(name)
         try:
-            if installer.daemon_json:
-                installer.configure(cluster.machines)
-                installer.restart(cluster.machines)
-                cluster.wait_ready()
             if self.copy:
                 self.untried += restore_swarm(self.copy, installer)
             mixed.start_spare(course.client)

@@ -8,7 +8,6 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from swarmdrill.backup.inspector.objects import ObjectKind, StoredObject
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, in_turn, said
@@ -197,8 +196,9 @@ class RestoredBackup:
 def put_backup(machine: Machine, member: BackedUpManager) -> None:
     """Replace the state directory of a stopped engine with the backup's."""
     packed = b64encode(repacked(member.files)).decode()
-    machine.shell.quietly(f"rm -rf {SWARM_DIR} /var/lib/docker/network; mkdir -m 700 {SWARM_DIR}")
-    machine.shell.quietly(f"base64 --decode | {_SPARSE}{SWARM_DIR}", packed, timeout=COPY_SECONDS)
+    root = machine.data_root()
+    machine.shell.quietly(f"rm -rf {root}/swarm {root}/network; mkdir -m 700 {root}/swarm")
+    machine.shell.quietly(f"base64 --decode | {_SPARSE}{root}/swarm", packed, timeout=COPY_SECONDS)
 
 
 def force_new_cluster(machine: Machine, member: BackedUpManager) -> Reply:

@@ -34,6 +34,7 @@ VALUES = {
     "state_dir": ("a", "b", "c"),
     "procedure": ("hot", "from-one", "rolling"),
     "claims": ("README.md", "LICENSE", "Makefile"),
+    "daemon_json": ("a.json", "b.json", "c.json"),
     "profile": ("README.md", "LICENSE", "Makefile"),
     "shard": ("1/2", "2/2", "3/16"),
 }

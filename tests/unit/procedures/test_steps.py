@@ -23,6 +23,9 @@ class Typed:
     name: str
     commands: list[str] = field(default_factory=list)
 
+    def swarm_dir(self) -> str:
+        return "/var/lib/docker/swarm"
+
     def run(self, command: str, **_: Any) -> None:
         self.commands.append(command)
 

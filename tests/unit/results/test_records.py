@@ -48,7 +48,7 @@ RUN = RunRecord(
 )
 # What the first runs that were kept do not say.
 ADDED = {"commit", "hosts", "clean", "client", "versions", "nodes", "docker_host", "load", "shard", "profile"}
-ADDED |= {"selected", "given_up", "job", "command", "pytest_status"}
+ADDED |= {"selected", "given_up", "job", "command", "pytest_status", "daemon_json"}
 ADDED_TO_SCENARIOS = {"lasted", "claims", "procedure", "through", "engine", "source", "times", "host", "revision"}
 SPEAKING = ScenarioRecord(
     name="scenarios/test_restore_some.py::test_some[leader]",

@@ -165,6 +165,14 @@ def test_of_a_backup(planted: dict[str, Any], check: str, result: str) -> None:
     assert results(backed_up(**planted))[check] == result
 
 
+def test_a_downgrade_from_an_engine_newer_than_the_option_table_is_not_checked() -> None:
+    def result(current: str, target: str) -> str:
+        return results(SwarmFacts(**GOOD | {"nodes": [node("a", version=current)]}), target)["known"]
+
+    assert result("30.1.0", "29.1.3") == "unknown"
+    assert result("30.1.0", "30.2.0") == result("29.7.2", "29.1.3") == "passing"
+
+
 def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
     spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"Resources": {"SwapBytes": 0}}}
     facts = SwarmFacts(**GOOD | {"services": [{"Spec": spec}]})
@@ -175,7 +183,8 @@ def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
     ("answers", "daemon_json", "clients", "expected"),
     [
         (True, "", [], {}),
-        (True, '{"debug": true}', ["cli=1.44"], {"daemon-json": "passing", "clients": "passing"}),
+        (True, '{"hosts": []}', [], {"daemon-json": "passing", "host-settings": "unknown"}),
+        (True, '{"mtu": 1400}', ["cli=1.44"], {"daemon-json": "passing", "clients": "passing"}),
         (True, '{"gone": 1}', ["traefik=1.9", "cli=1.44"], {"daemon-json": "error", "clients": "error"}),
         (True, "", ["1.60"], {"clients": "warning"}),
         (False, '{"live-restore": true}', [], {"live-restore": "error", "daemon-json": "unknown"}),
@@ -185,7 +194,7 @@ def test_of_the_engine_to_come(
     answers: bool, daemon_json: str, clients: list[str], expected: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(engine_trial, "parts", lambda *_: engine_trial.EngineParts("1", "1", "1.24", "1.51"))
-    monkeypatch.setattr(engine_trial, "refusal", lambda _, __, text: "no such key" if "gone" in text else "")
+    monkeypatch.setattr(engine_trial, "refusal", lambda _, __, text, ___: "no such key" if "gone" in text else "")
     containers: Any = SimpleNamespace(answers=lambda: answers, prepare=lambda _: "image", host=None)
     found = engine.checks(releases.release("28.5.2"), containers, daemon_json, clients)
     assert {each.id: each.result.value for each in found} == expected

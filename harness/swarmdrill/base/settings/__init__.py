@@ -85,6 +85,7 @@ class Settings:
     profile: Path | None = None
     origin: Mapping[str, str] = field(default_factory=lambda: {o.name: o.flag for o in OPTIONS}, compare=False)
     named: frozenset[str] = field(default=frozenset(), compare=False)
+    daemon_json: Path | None = None
 
     @property
     def machines(self) -> int:
@@ -255,6 +256,8 @@ def _checked(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         shard=shard,
         profile=file("profile"),
         origin=origin,
+        # Not resolved, because an offline check can read a pipe.
+        daemon_json=None if values["daemon_json"] == places.NO_FILE else places.meant(values["daemon_json"]),
     )
 
 

@@ -11,7 +11,7 @@ from swarmdrill.base.documents.text_file import load_toml, read_text
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 
-_NAME_FILES = ("swarmdrill_claims", "swarmdrill_profile")
+_NAME_FILES = ("swarmdrill_claims", "swarmdrill_profile", "swarmdrill_daemon_json")
 # In pytest's order, each with the tables that it may have them in (docs.pytest.org/en/stable/reference/customize.html).
 _FILES = {
     "pytest.toml": ("pytest",),

@@ -14,7 +14,7 @@ from swarmdrill.cli.procedures.shape import require_whole
 from swarmdrill.drill.job import Job
 from swarmdrill.drill.request.image_archives import require_loadable
 from swarmdrill.judge.recording import write_recordings
-from swarmdrill.machines import registry, subnets
+from swarmdrill.machines import daemon_json, registry, subnets
 from swarmdrill.verify.plan import RestorePlan, overlaps_lab_networks, unsettled
 from swarmdrill.verify.report import BackupVerdict, Verification
 from swarmdrill.verify.restore import RestoredBackup, VerifyJob
@@ -32,6 +32,7 @@ def restore(
         shape = lab_settings(settings, chosen, offline.engine)
     except LabBroken as problem:
         return _unknown(offline, said("the lab broke: {problem}", problem=first_line_of(problem))), ExitStatus.LAB_BROKE
+    offline = dataclasses.replace(offline, notes=(*offline.notes, *daemon_json.for_lab(shape).not_covered))
     opening = {each.address: unlock.opening(keys, each.files) for each in chosen.members}
     asked = VerifyJob(chosen, images, opening, unsettled(chosen, unlock.keys_in(keys)))
     job = Job[VerifyJob, RestoredBackup](asked)

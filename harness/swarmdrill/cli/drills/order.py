@@ -14,7 +14,7 @@ from swarmdrill.results.planned import read_profile
 
 # What is about this host, or about files on it.
 _OF_THIS_HOST = ("reports_dir", "state_dir", "docker_host", "profile")
-_REFUSED = ("claims", "reuse", "pause")
+_REFUSED = ("claims", "reuse", "pause", "daemon_json")
 
 
 @dataclass(frozen=True)

@@ -1,6 +1,7 @@
 """`swarmdrill up`: boot a lab and leave it running."""
 
 import argparse
+import sys
 
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
@@ -10,6 +11,7 @@ from swarmdrill.cli.progress import announce, reap
 from swarmdrill.host import resources
 from swarmdrill.machines import registry
 from swarmdrill.machines.lab import default_lab
+from swarmdrill.machines.planning import check_daemon_json
 from swarmdrill.swarm import boot
 
 
@@ -20,6 +22,8 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     lab, clock = default_lab(), Clock(settings.timeout_scale)
     registry.for_lab(lab, settings).require()
     reap(settings)
+    for line in check_daemon_json(settings):
+        print(localized(said("warning: {reason}", reason=line)), file=sys.stderr)
     with lab.lock():
         boot.boot(lab, settings, clock).close()
         lab.keep()

@@ -28,6 +28,7 @@ from swarmdrill.drill.stage.logins import require_passwords
 from swarmdrill.fleet import batch, job_seconds
 from swarmdrill.judge.reasons import DrillVerdict
 from swarmdrill.judge.recording import write_recordings
+from swarmdrill.machines import daemon_json
 from swarmdrill.machines.build import releases
 from swarmdrill.report import summary
 
@@ -160,7 +161,7 @@ def _certify(drill: ReadDrill, arguments: argparse.Namespace) -> ExitStatus:
     checked, procedure = _check(drill, arguments, settings)
     stacks, chosen = checked.stacks, _chosen(arguments, drill)
     pull_images(drill, stacks, settings)
-    inputs = InputDigests(drill, stacks, procedure)
+    inputs = InputDigests(drill, stacks, procedure, settings.daemon_json)
     key = files.signing_key(arguments.key, settings.state_dir)
     previous = files.digest_of_last(settings.reports_dir)
     job = Job[CertifyRequest, DrillOutcome](CertifyRequest(drill, stacks, chosen, arguments.publish_as_host))
@@ -226,6 +227,7 @@ def _impossible_disasters(
 def _lab(settings: Settings, wanted: LabWanted, *, as_host: bool) -> dict[str, str]:
     names = ("provider", "engine", "managers", "workers")
     optional = {
+        "daemon.json": daemon_json.for_lab(settings).text,
         "network": wanted.network,
         "allow": " ".join(wanted.allow),
         "ports": "rewritten to mode: host (--publish-as-host)" if as_host else "",

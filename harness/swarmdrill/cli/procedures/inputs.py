@@ -2,13 +2,14 @@
 
 import sys
 from collections.abc import Mapping
+from hashlib import sha256
 from pathlib import Path
 
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import Settings, variables
-from swarmdrill.certify.certificate.document import drilled_files, private_files
+from swarmdrill.certify.certificate.document import DrilledFile, drilled_files, private_files
 from swarmdrill.cli.procedures import words
 from swarmdrill.drill.request.coded import coded_in, files_of, needs_of
 from swarmdrill.drill.request.compose_file import ComposeFile
@@ -23,10 +24,18 @@ from swarmdrill.procedures import loading
 class InputDigests:
     """The digests of a drill's files when it starts. `signed` omits secrets and environment files."""
 
-    def __init__(self, drill: ReadDrill, stacks: Mapping[str, ComposeFile], procedure: Mapping[str, Path]) -> None:
-        self._sources = drill, stacks, procedure
+    def __init__(
+        self,
+        drill: ReadDrill,
+        stacks: Mapping[str, ComposeFile],
+        procedure: Mapping[str, Path],
+        daemon_json: Path | None = None,
+    ) -> None:
+        self._sources = drill, stacks, procedure, daemon_json
         self.signed = tuple(drilled_files(drill, stacks, procedure))
         self._all = {*self.signed, *private_files(drill, stacks)}
+        if daemon_json and daemon_json.is_file():  # it may have passwords
+            self._all.add(DrilledFile(daemon_json.name, sha256(daemon_json.read_bytes()).hexdigest()))
 
     def require_unchanged(self) -> None:
         """Raise LabBroken if a file has changed, because a signature would cover content that was not tested."""
@@ -41,7 +50,7 @@ def check_inputs(drill: ReadDrill, stacks: Mapping[str, ComposeFile], settings: 
     require_passwords(drill, variables())
     procedure = procedure_files(drill, settings)
     pull_images(drill, stacks, settings)
-    return InputDigests(drill, stacks, procedure)
+    return InputDigests(drill, stacks, procedure, settings.daemon_json)
 
 
 def procedure_files(drill: ReadDrill, settings: Settings) -> Mapping[str, Path]:

@@ -23,6 +23,7 @@ def settings_of(drill: ReadDrill, arguments: argparse.Namespace, **wanted: objec
         "workers": lab.workers,
         "engine": lab.engine,
         "provider": lab.provider,
+        "daemon_json": lab.daemon_json and drill.path(lab.daemon_json).absolute(),
         "client": ",".join(client.packages) or "yes",
         **wanted,
     }

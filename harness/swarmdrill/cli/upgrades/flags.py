@@ -50,7 +50,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help=said("port of --stack to probe with HTTP (default: every TCP port)"),
     )
     add_file("--drill", help=said("your drill.yaml: its stack, probes, backup and restore"))
-    add_file("--daemon-json", help=said("daemon.json to use on the nodes"))
     add(
         "--publish-as-host",
         action="store_true",

@@ -10,12 +10,12 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from swarmdrill.base import places
-from swarmdrill.base.documents.text_file import parse_json, read_text
 from swarmdrill.base.errors import ExitStatus, UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings, variables
 from swarmdrill.cli.backups import reading, unlock
+from swarmdrill.machines import daemon_json
 from swarmdrill.machines.build import releases
 from swarmdrill.upgrade.preflight.checks import Check, CheckResult, checks, other_versions
 from swarmdrill.upgrade.preflight.configuration import check_without_engine
@@ -35,6 +35,8 @@ _REHEARSAL_OPTIONS = ("via", "http_port", "drill", "order", "trials", "moves", "
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print the checks. Exit 1 on an error, or else 3 if something that was asked for could not be checked."""
     validate_inputs(arguments)
+    if arguments.after:
+        arguments.daemon_json = settings.daemon_json
     if arguments.depth != Depth.QUICK or any(map(vars(arguments).get, _REHEARSAL_OPTIONS)) or arguments.max_failed == 0:
         raise UsageProblem(said("rehearsal options require --from=VERSION; without it only the preflight checks run"))
     found = run_checks(arguments, settings, [] if arguments.after is None else [_target(arguments, settings)])
@@ -111,12 +113,12 @@ def _read_sources(arguments: argparse.Namespace) -> Iterator[SwarmFacts]:
         yield read_stack(Path(stack), variables())
 
 
-def _check_with_engine(target: str, daemon_json: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
+def _check_with_engine(target: str, config: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
     from swarmdrill.machines import registry
     from swarmdrill.machines.containers.provider import Containers
     from swarmdrill.upgrade.preflight import engine
 
-    return engine.checks(releases.release(target), Containers(registry.asked_for(settings).host), daemon_json, clients)
+    return engine.checks(releases.release(target), Containers(registry.asked_for(settings).host), config, clients)
 
 
 def validate_inputs(arguments: argparse.Namespace) -> None:
@@ -129,10 +131,4 @@ def validate_inputs(arguments: argparse.Namespace) -> None:
 
 def read_daemon_json(arguments: argparse.Namespace) -> str:
     """Return the text of --daemon-json; empty without it. Raises UsageProblem unless it is a JSON object."""
-    if arguments.daemon_json is None:
-        return ""
-    file = Path(arguments.daemon_json)
-    text = read_text(file)
-    if not isinstance(parse_json(text, file), dict):
-        raise UsageProblem(said("{file}: expected a JSON object", file=arguments.daemon_json))
-    return text
+    return daemon_json.read(Path(arguments.daemon_json)) if arguments.daemon_json else ""

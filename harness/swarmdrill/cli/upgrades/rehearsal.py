@@ -19,7 +19,7 @@ from swarmdrill.cli.upgrades.trials import STATUSES
 from swarmdrill.drill.job import Job
 from swarmdrill.fleet import batch
 from swarmdrill.judge.recording import Recording, write_recordings
-from swarmdrill.machines import registry
+from swarmdrill.machines import daemon_json, registry
 from swarmdrill.machines.build import releases
 from swarmdrill.upgrade.decision import RunMetadata, decide, outcome
 from swarmdrill.upgrade.job import UpgradeJob
@@ -46,6 +46,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     own = settings_of(drill, arguments, engine=names[0])
     shape = dataclasses.replace(own, engine=names[0], reuse=False, keep="never", repeat=1)
     shape = from_backup.lab_settings(copy, shape) if copy else shape
+    arguments.daemon_json = shape.daemon_json  # the drill file or the environment may name it
     roster = Roster(shape.managers, shape.workers, len(names) - 1)
     done = UpgradeRun(options.request(arguments, names, roster), roster, copy=copy)
     stacks = stacks_of(drill, shape, as_host=arguments.publish_as_host)
@@ -71,6 +72,9 @@ def _drill(arguments: argparse.Namespace, asked: UpgradeJob, shape: Settings, ke
     status = launcher.run_job(job, SCENARIO, shape, arguments)
     # If no lab booted, the preflight checks are all that is known.
     done = job.results[0] if job.results else asked.done
+    if status is ExitStatus.BAD_REQUEST and not done.refused:
+        rejected = (each for each in done.checks if each.id == "daemon-json" and each.result is CheckResult.ERROR)
+        done.refused = next((said("before the upgrade: {why}", why=each.found) for each in rejected), UNSAID)
     # A failed check is a NO-GO by itself, and may explain why the upgrade could not start.
     if done.refused and not any(check.result is CheckResult.ERROR for check in done.checks):
         raise UsageProblem(done.refused)
@@ -96,4 +100,6 @@ def _drill(arguments: argparse.Namespace, asked: UpgradeJob, shape: Settings, ke
 def _lab(shape: Settings) -> Mapping[str, str]:
     lab = {name: str(getattr(shape, name)) for name in ("provider", "managers", "workers")}
     is_emulated = registry.asked_for(shape).pace() > 1
+    if config := daemon_json.for_lab(shape).text:
+        lab["daemon.json"] = config
     return lab | ({"processors": "emulated, so times are rough estimates"} if is_emulated else {})

@@ -75,6 +75,8 @@ class LabWanted(_Part):
     workers: int | None = None
     engine: Text | None = None
     provider: str | None = None
+    daemon_json: Text | None = None
+    """The path of your daemon.json, which every node gets before the swarm is formed."""
     autolock: bool = False
     """Whether managers are locked: after a restart each asks for the unlock key."""
     address_pool: IPv4Network | None = Field(default=None, strict=False)

@@ -11,8 +11,10 @@ from swarmdrill.base.messages import said
 from swarmdrill.host.host import Host
 from swarmdrill.machines.build import releases
 from swarmdrill.machines.containers import abilities
+from swarmdrill.machines.daemon_json import DATA_ROOT_KEYS, adapt
 
 TRIAL_SECONDS = 120
+_VOLUME = "/var/lib/docker"
 # It needs neither networks nor layers to say what it is.
 _ASK = """dockerd --bridge=none --iptables=false --storage-driver=vfs --data-root=/tmp/data > /tmp/log 2>&1 &
 until docker version --format '{{json .Server}}' > /tmp/told 2> /dev/null; do
@@ -21,9 +23,21 @@ until docker version --format '{{json .Server}}' > /tmp/told 2> /dev/null; do
 done
 cat /tmp/told"""
 # Every engine reads its configuration before it sees that it is not root; `--validate` is there from 23 on only.
-_CONFIGURE = 'printf %s "$1" > /tmp/daemon.json; dockerd --config-file=/tmp/daemon.json 2>&1'
+_CONFIGURE = 'printf %s "$DAEMON_JSON" > /tmp/daemon.json; dockerd --config-file=/tmp/daemon.json 2>&1'
 _WAS_READ = "needs to be started with root"
 _NOBODY = "65534"
+# Storage drivers, log options and swarm mode are checked only by an engine that really starts.
+_FORMED, _REFUSED = "formed", "refused: "
+_FORM = f"""mount -o remount,rw /sys 2> /dev/null
+printf %s "$1" > /tmp/daemon.json
+dockerd --config-file=/tmp/daemon.json > /tmp/log 2>&1 &
+refused() {{ echo "{_REFUSED}$(grep . "$1" | tail -n 1)"; exit; }}
+until [ -S /run/docker.sock ] && docker version > /dev/null 2>&1; do
+    kill -0 $! 2> /dev/null || {{ wait $!; [ $? -lt 128 ] || exit 1; refused /tmp/log; }}
+    sleep 0.1
+done
+docker swarm init --advertise-addr=127.0.0.1 > /dev/null 2> /tmp/init || refused /tmp/init
+echo {_FORMED}"""
 
 
 @dataclass(frozen=True)
@@ -46,20 +60,42 @@ def parts(image: str, host: Host) -> EngineParts:
         file.write_text(told, encoding="utf-8")
     server = json.loads(file.read_bytes())
     versions: Mapping[str, str] = {each["Name"]: each["Version"] for each in server["Components"]}
-    return EngineParts(
-        versions.get("containerd", "?"), versions.get("runc", "?"), server["MinAPIVersion"], server["ApiVersion"]
-    )
+    newest = server.get("ApiVersion") or server["APIVersion"]  # as client 29.0.0 spells it
+    return EngineParts(versions.get("containerd", "?"), versions.get("runc", "?"), server["MinAPIVersion"], newest)
 
 
-def refusal(image: str, host: Host, daemon_json: str) -> str:
-    """The words with which the engine of a node image refuses that configuration; empty where it takes it.
+def refusal(image: str, host: Host, daemon_json: str, version: str = "") -> str:
+    """Start the image's engine with a configuration and initialise a swarm. Return its error, or an empty string.
 
-    Raises LabBroken where it says nothing either way.
+    Host-specific keys, which depend on the engine's `version`, are only parsed. Raises LabBroken if the engine fails
+    without the configuration too, or gives no answer.
     """
-    command = host.docker_command(
-        *_in_a_container(f"--user={_NOBODY}", image, "sh", "-c", _CONFIGURE, "sh", daemon_json)
-    )
-    ended = host.run(command, timeout=TRIAL_SECONDS)
+    if error := _parse_error(image, host, daemon_json):
+        return error
+    config = adapt(daemon_json, version).applied
+    on_volume = {key: _VOLUME if key in DATA_ROOT_KEYS else value for key, value in config.items()}
+    error = _swarm_error(image, host, json.dumps(on_volume))
+    if error and (own := _swarm_error(image, host, "{}")):
+        raise LabBroken(said("{image} cannot run a swarm on this host: {error}", image=image, error=own))
+    return error
+
+
+def _swarm_error(image: str, host: Host, daemon_json: str) -> str:
+    options = (*abilities.rights(image, host), "--cgroupns=private", f"--volume={_VOLUME}")
+    # The container ends by itself even if the client is killed.
+    script = ("timeout", str(TRIAL_SECONDS), "sh", "-c", _FORM, "sh", daemon_json)
+    ended = host.run(host.docker_command(*_in_a_container(*options, image, *script)), timeout=TRIAL_SECONDS)
+    answer = ended.stdout.strip()
+    if answer != _FORMED and not answer.startswith(_REFUSED):
+        raise LabBroken(said("the configuration check in {image} produced no output", image=image), ended.stderr)
+    return answer.partition(_REFUSED)[2]
+
+
+def _parse_error(image: str, host: Host, daemon_json: str) -> str:
+    # The whole file may have passwords, which must not show in a process list.
+    options = (f"--user={_NOBODY}", "--env=DAEMON_JSON")
+    command = host.docker_command(*_in_a_container(*options, image, "sh", "-c", _CONFIGURE))
+    ended = host.run(command, timeout=TRIAL_SECONDS, more={"DAEMON_JSON": daemon_json})
     if _WAS_READ in ended.stdout:
         return ""
     if not ended.stdout.strip():

@@ -13,7 +13,7 @@ from threading import Event as Flag, Lock, Thread
 import allure
 import pytest
 
-from swarmdrill.backup.layout import NAME, SWARM_DIR
+from swarmdrill.backup.layout import NAME
 from swarmdrill.backup.log_entries import HeldLog
 from swarmdrill.base import trace
 from swarmdrill.base.events import CommandFinished, EngineMoment, Event, Looked, LooksBegan, SeenLog
@@ -31,8 +31,8 @@ EVERY_SECONDS = 2.0
 # Of these an engine's log says nothing, or not when. A script that hides its `cp` or `tar` gets no mark.
 _DONE = {
     "killed": re.compile(f"echo '{ENDED}'"),
-    "backup": re.compile(rf"\bcp -\w+ {SWARM_DIR} /|\btar (-C \S+ )?-?c\w*f .*\b{NAME}\b"),
-    "restore": re.compile(rf"\bcp -\w+ \S+ {SWARM_DIR}(?![\w/-])|\btar (-C \S+ )?-?x\w*f "),
+    "backup": re.compile(rf"\bcp -\w+ \S+/{NAME} /|\btar (-C \S+ )?-?c\w*f .*\b{NAME}\b"),
+    "restore": re.compile(rf"\bcp -\w+ \S+ \S+/{NAME}(?![\w/-])|\btar (-C \S+ )?-?x\w*f "),
 }
 _TURNS = {"up": FIRST_WORDS, "down": LAST_WORDS, "resigned": RESIGNS}
 _TIME = re.compile(r'time="([^"]+)"')

@@ -80,6 +80,7 @@ def again(record: ScenarioRecord, run: RunRecord) -> list[str]:
         *(f"--provider={run.provider}", f"--engine={run.engine}"),
         *(f"--managers={run.managers}", f"--workers={run.workers}"),
         *([f"--procedure={record.procedure}"] if record.procedure else []),
+        *(["--daemon-json=daemon.json"] if run.daemon_json else []),
     ]
 
 

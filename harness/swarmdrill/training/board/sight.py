@@ -19,7 +19,7 @@ from swarmdrill.base.messages import said
 from swarmdrill.machines.ssh import CommandTimeout, MachineUnreachable
 from swarmdrill.observe.logs_held import held_by
 from swarmdrill.raft.elections import ElectionEvent, ElectionKind, events
-from swarmdrill.swarm.machine import BOTH_LOGS, Machine
+from swarmdrill.swarm.machine import BOTH_LOGS, FIND_DATA_ROOT, Machine
 from swarmdrill.training.board.holdings import objects_of
 
 LOOK_SECONDS = 10
@@ -39,7 +39,7 @@ echo $(pgrep -c containerd-shim; for task in $(pgrep --parent "$(pgrep -d, conta
             echo good || echo bad
     }} &
 done; wait)
-echo $(for each in {DATA_ROOT}/*/{WAL}; do
+echo $(for each in $(printf '%%s\\n' {DATA_ROOT}/*/{WAL} {FIND_DATA_ROOT}/*/{WAL} | sort --unique); do
     [ ! -d "$each" ] || echo "$each=$(stat --format='%%i %%.Y' "$each"/*.wal 2> /dev/null | md5sum | head --bytes=12)"
 done)
 read=%d
@@ -197,12 +197,13 @@ class Watched:
 
     def _log_at(self, path: str, written: str) -> tuple[str, HeldLog | None]:
         """What the log there holds, by the name of its directory. Raises LabBroken where nobody answers."""
-        directory = PurePosixPath(path).parents[1].name
+        place = PurePosixPath(path).parents[1]
+        directory = place.name
         known, held = self._logs.get(directory, ("", None))
         if held is None or known != written:
             try:
-                held = held_by(self.machine, f"{DATA_ROOT}/{directory}")
-                self._objects[directory] = objects_of(held, self.machine, f"{DATA_ROOT}/{directory}")
+                held = held_by(self.machine, str(place))
+                self._objects[directory] = objects_of(held, self.machine, str(place))
             except (MachineUnreachable, CommandTimeout):
                 raise
             except LabBroken:  # it is damaged, half copied, or somebody has removed it meanwhile

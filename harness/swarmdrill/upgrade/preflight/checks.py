@@ -30,6 +30,8 @@ _SINCE = {
     "27": ("ContainerSpec.OomScoreAdj", "TmpfsOptions.Options"),
     "29": ("Resources.SwapBytes", "Resources.MemorySwappiness"),
 }
+# The last major version whose options are in that table.
+_NEWEST_LISTED = 29
 _CLUSTER_VOLUMES = "23"
 # These reject existing networks whose subnet has host bits (moby#47331; fixed by moby#47482).
 _STRICT_SUBNETS = ("25.0.0", "25.0.1", "25.0.2", "25.0.3")
@@ -148,6 +150,10 @@ def _supported(facts: SwarmFacts, wanted: str) -> Check:
             found,
             said("choose a version that supports these features; an older engine discards them (moby#38014)"),
         )
+    current = max(map(engine_version, facts.nodes), key=as_numbers, default="")
+    if as_numbers(current) >= (_NEWEST_LISTED + 1,) and as_numbers(wanted) < as_numbers(current):
+        found = said("not checked: the service options of Docker {version} are not known", version=current)
+        return Check("known", CheckResult.UNKNOWN, found)
     if later and not _has_task_templates(facts):
         return Check("known", CheckResult.UNKNOWN, _NO_TEMPLATES)
     return Check(

@@ -8,6 +8,7 @@ from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines.build.releases import EngineRelease
 from swarmdrill.machines.containers import engine_trial
 from swarmdrill.machines.containers.provider import Containers
+from swarmdrill.machines.daemon_json import adapt
 from swarmdrill.upgrade.preflight.checks import Check, CheckResult
 from swarmdrill.upgrade.preflight.configuration import (
     check_live_restore,
@@ -29,12 +30,16 @@ def checks(release: EngineRelease, containers: Containers, daemon_json: str, cli
         return
     if config is not None:
         yield from check_live_restore(config, source)
-        if error := engine_trial.refusal(containers.prepare(release), containers.host, daemon_json):
-            found = said("the engine does not start: {error}", error=error)
+        if error := engine_trial.refusal(containers.prepare(release), containers.host, daemon_json, release.version):
+            found = said("the engine cannot run a swarm with it: {error}", error=error)
             advice = said("Fix daemon.json first. Keep the same data directory and storage driver.")
             yield Check("daemon-json", CheckResult.ERROR, found, advice, source)
         else:
-            yield Check("daemon-json", CheckResult.PASSING, said("the engine recognizes every key"), of=source)
+            yield Check(
+                "daemon-json", CheckResult.PASSING, said("the engine starts with it and initialises a swarm"), of=source
+            )
+        for line in adapt(daemon_json, release.version).not_covered:
+            yield Check("host-settings", CheckResult.UNKNOWN, line, of=source)
     if clients:
         parts = engine_trial.parts(containers.prepare(release), containers.host)
         oldest = effective_min_api(parts.oldest_api, release.version, config or {})

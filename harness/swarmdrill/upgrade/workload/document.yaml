@@ -4,10 +4,10 @@ name: the upgrade
 stack: compose.yaml
 backup:
   - run: systemctl stop docker.socket docker
-  - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
+  - run: rm -rf /srv/backup && cp -a "$(data-root)/swarm" /srv/backup
   - run: systemctl start docker
 keep: [/srv/backup]
 restore:
   - run: systemctl stop docker.socket docker
-  - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm
+  - run: rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
   - run: systemctl start docker

@@ -19,14 +19,14 @@ backup:
   - run: ssh manager1 docker swarm unlock-key --quiet > /srv/unlock-key
     on: client
   - run: systemctl stop docker.socket docker
-  - run: rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup
+  - run: rm -rf /srv/backup && cp -a "$(data-root)/swarm" /srv/backup
   - run: systemctl start docker
   - run: bash unlock
     on: client
 keep: [/srv/backup, /srv/unlock-key]
 restore:
   - run: systemctl stop docker.socket docker
-  - run: rm -rf /var/lib/docker/swarm && cp -a /srv/backup /var/lib/docker/swarm
+  - run: rm -rf "$(data-root)/swarm" && cp -a /srv/backup "$(data-root)/swarm"
   - run: systemctl start docker
   - run: bash unlock
     on: client

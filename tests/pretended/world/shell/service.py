@@ -51,6 +51,12 @@ def data_root(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> s
     return DATA_ROOT
 
 
+@line(r"\[ ! -e (/etc/docker/daemon\.json) \] \|\| cat \1")
+def configuration(_: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
+    """A pretended lab is booted without one."""
+    return ""
+
+
 @line(r"wipe-engine")
 def wipe(world: "World", daemon: Daemon, match: re.Match[str], stdin: str) -> str:
     daemon.wipe(world.now)

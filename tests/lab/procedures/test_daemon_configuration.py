@@ -1,0 +1,115 @@
+"""Real labs with a user's daemon.json: the containerd image store, another data root and host-specific keys."""
+
+import json
+from base64 import b64decode
+from pathlib import Path
+from subprocess import CompletedProcess
+
+import pytest
+import yaml
+
+from product.checkout import PROVIDER, ROOT
+from product.running import Product
+
+pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
+DATA_ROOT, PASSWORD = "/srv/data/docker", "hunter2-of-the-proxy"
+MOVED = {"data-root": DATA_ROOT, "hosts": ["unix:///run/other.sock"], "exec-opts": ["native.cgroupdriver=cgroupfs"]}
+CONFIG = MOVED | {
+    "features": {"containerd-snapshotter": True},
+    "proxies": {"http-proxy": f"http://me:{PASSWORD}@127.0.0.1:9"},
+}
+DROPPED = "not covered: hosts, proxies"
+HAS_CONFIG = f"docker info | grep io.containerd.snapshotter && docker info | grep 'Root Dir: {DATA_ROOT}$'"
+
+
+def run(product: Product, *words: str, config: object = CONFIG, status: int = 0) -> CompletedProcess[str]:
+    (file := product.tmp_path / "daemon.json").write_text(json.dumps(config), encoding="utf-8")
+    reports = product.tmp_path / "reports"
+    done = product.swarmdrill(*words, f"--daemon-json={file}", f"--reports-dir={reports}", seconds=1500)
+    assert done.returncode == status, done.stdout + done.stderr
+    assert [each for each in reports.rglob("*") if each.is_file() and PASSWORD.encode() in each.read_bytes()] == []
+    return done
+
+
+def drill(product: Product, root: str = DATA_ROOT, **changed: object) -> Path:
+    """Write the document's procedure for one manager with that data root."""
+    examples = ROOT / "examples/procedures"
+    text = (examples / "document/drill.yaml").read_text(encoding="utf-8").replace("/var/lib/docker", root)
+    changed |= {"stack": str(examples / "stack/compose.yaml"), "lab": {"managers": 1, "network": "isolated"}}
+    (file := product.tmp_path / "drill.yaml").write_text(yaml.safe_dump(yaml.safe_load(text) | changed), "utf-8")
+    return file
+
+
+def test_scenarios_pass_before_and_after_a_reset(product: Product) -> None:
+    done = run(product, "drill", "--engine=28.5.2", "--scenario=full-flow", "--scenario=restore-one[leader]", "-n0")
+    assert "2 passed" in done.stdout
+    assert DROPPED in done.stderr
+    (stored,) = product.tmp_path.glob("reports/results/*.json")
+    assert DATA_ROOT in json.loads(stored.read_bytes())["run"]["daemon_json"]
+
+
+def test_certify_configures_a_replacement_machine(product: Product) -> None:
+    file = drill(product, disasters=["all-managers-lost"], provision=[{"run": HAS_CONFIG, "on": "managers"}])
+    run(product, "certify", str(file), "--engine=28.5.2")
+    found = json.loads((product.tmp_path / "reports/certificate.json").read_bytes())
+    assert DROPPED in " ".join(found["substitutions"])
+    assert DATA_ROOT in found["lab"]["daemon.json"]
+
+
+def test_a_procedure_for_the_default_data_root_fails(product: Product) -> None:
+    done = run(product, "certify", str(drill(product, "/var/lib/docker", disasters=["stack-removed"])), status=1)
+    assert "No such file" in done.stdout
+
+
+def test_verify_restores_into_the_data_root(product: Product, whole_checkout: None) -> None:
+    script = f"""set -e; {{
+        {HAS_CONFIG} || exit
+        docker service create --name=web --no-resolve-image nginx
+        systemctl stop docker.socket docker
+    }} >&2; tar -czC {DATA_ROOT} swarm | base64"""
+    try:
+        run(product, "up", "--engine=28.5.2", "--managers=1")
+        packed = product.swarmdrill("ssh", "manager1", "--", script)
+        other = run(product, "up", "--engine=28.5.2", "--managers=1", config={}, status=2)
+    finally:
+        product.swarmdrill("down")
+    assert packed.returncode == 0, packed.stderr
+    assert "different --daemon-json" in other.stderr
+    (backup := product.tmp_path / "backup.tar.gz").write_bytes(b64decode(packed.stdout))
+    found = json.loads(run(product, "verify", str(backup), "--json").stdout)
+    assert [each["runs"] for each in found["objects"] if each["name"] == "web"] == [True]
+    assert DROPPED in " ".join(found["notes"])
+
+
+def test_an_upgrade_that_replaces_the_node_keeps_state_images_and_files(product: Product) -> None:
+    # Without apt the node has to be replaced. No boot would bring the second tag back.
+    prepare = [{"run": "rm /usr/bin/apt-get; touch /srv/data/mine; docker tag nginx mine", "on": "managers"}]
+    content = yaml.safe_load(drill(product).read_bytes())
+    restore = [{"run": f"{HAS_CONFIG} && ls /srv/data/mine && docker image inspect mine"}, *content["restore"]]
+    file = drill(product, prepare=prepare, restore=restore)
+    run(product, "upgrade", "--from=26.1.5", "--to=28.5.2", f"--drill={file}")
+    found = json.loads((product.tmp_path / "reports/upgrade.json").read_bytes())
+    assert found["steps"][0]["exchanged"]
+    assert [way["works"] for way in found["way_back"]] == [True, True]
+    assert DROPPED in " ".join(found["not_covered"])
+
+
+@pytest.mark.parametrize(
+    ("config", "status", "words"),
+    [
+        (CONFIG, 0, "initialises a swarm"),
+        ({"log-driver": "journald", "exec-opts": ["native.cgroupdriver=systemd"]}, 0, "initialises a swarm"),
+        ({"storage-driver": "devicemapper"}, 1, "error initializing graphdriver"),
+        ({"log-opts": {"max-sise": "10m"}}, 1, "unknown log opt"),
+        ({"live-restore": True}, 1, "incompatible with swarm mode"),
+        ({"cluster-store": "x", "hosts": 5}, 1, "unable to configure"),
+    ],
+)
+def test_the_engine_judges_the_file(product: Product, config: object, status: int, words: str) -> None:
+    assert words in run(product, "upgrade", "--to=28.5.2", config=config, status=status).stdout
+
+
+def test_a_rejected_file_boots_no_lab(product: Product) -> None:
+    config, file = {"live-restore": True}, drill(product, disasters=["stack-removed"])
+    assert "cannot run a swarm with it" in run(product, "certify", str(file), config=config, status=2).stderr
+    assert "NO-GO" in run(product, "upgrade", "--from=26.1.5", "--to=28.5.2", config=config, status=1).stdout

@@ -1,0 +1,93 @@
+"""Which keys of a user's daemon.json reach a lab, and how the engine's answer is attributed."""
+
+import argparse
+import json
+from pathlib import Path
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from swarmdrill.base.errors import LabBroken, UsageProblem
+from swarmdrill.base.settings import Settings
+from swarmdrill.cli.procedures.shape import settings_of
+from swarmdrill.drill.request.drill_file import read_drill
+from swarmdrill.machines import daemon_json
+from swarmdrill.machines.containers import abilities, engine_trial
+
+
+def for_lab(tmp_path: Path, text: str) -> daemon_json.DaemonConfig:
+    (tmp_path / "daemon.json").write_text(text, encoding="utf-8")
+    return daemon_json.for_lab(Settings.read({"daemon_json": tmp_path / "daemon.json"}, lambda _: None))
+
+
+@pytest.mark.parametrize(
+    ("portable", "specific"),
+    [
+        ({"data-root": "/usr/local/docker/", "mtu": 1400}, {"hosts": ["fd://"], "tlsverify": True}),
+        ({"no-such-key": 1, "live-restore": True}, {"dns": ["192.0.2.1"]}),
+        ({"log-driver": "local", "log-opts": {"max-size": "1m"}}, {"log-level": "error"}),
+        ({"metrics-addr": "0.0.0.0:9323"}, {"log-driver": "splunk", "log-opts": {"splunk-token": "secret"}}),
+        ({"storage-driver": "overlay2"}, {"metrics-addr": "192.0.2.1:9323", "storage-opts": ["overlay2.size=9G"]}),
+        ({"log-driver": ["wrong type"]}, {"storage-driver": "zfs", "storage-opts": ["zfs.fsname=tank"]}),
+    ],
+)
+def test_host_specific_keys_are_dropped_and_named(
+    tmp_path: Path, portable: dict[str, object], specific: dict[str, object]
+) -> None:
+    found = for_lab(tmp_path, json.dumps(portable | specific))
+    assert json.loads(found.text) == portable
+    assert [each.partition(": ")[2] for each in found.not_covered] == [", ".join(sorted(specific))]
+
+
+def test_a_removed_driver_is_left_for_the_engine_to_reject() -> None:
+    text = '{"storage-driver": "devicemapper"}'
+    assert [daemon_json.adapt(text, version).text for version in ("20.10.24", "25.0.0")] == ["", text]
+
+
+@pytest.mark.parametrize("text", ["", "\ufeff{}\r\n"])
+def test_an_empty_configuration_changes_nothing(tmp_path: Path, text: str) -> None:
+    assert for_lab(tmp_path, text) == daemon_json.DaemonConfig()
+
+
+@pytest.mark.parametrize("root", ["/", "docker", "/var/lib/", "/etc/docker", "/a b", "/$(id)", "/srv/../etc", 5])
+def test_an_unusable_data_root_is_refused(tmp_path: Path, root: object) -> None:
+    with pytest.raises(UsageProblem, match="as data-root"):
+        for_lab(tmp_path, json.dumps({"data-root": root}))
+
+
+def test_a_bad_file_is_refused(tmp_path: Path) -> None:
+    for text, error in (("[]", "JSON object"), ("{,}", "invalid JSON"), (json.dumps({"a": "a" * 70_000}), "64 KiB")):
+        with pytest.raises(UsageProblem, match=error):
+            for_lab(tmp_path, text)
+
+
+def test_a_drill_names_the_file_beside_it_unless_the_option_overrides_it(tmp_path: Path) -> None:
+    text = "{version: 1, name: a, stack: a, procedure: document, keep: [/a], lab: {daemon_json: d.json}}"
+    (tmp_path / "drill.yaml").write_text(text, encoding="utf-8")
+    drill = read_drill(tmp_path / "drill.yaml", check_files=False)
+    found = [settings_of(drill, argparse.Namespace(daemon_json=each)).daemon_json for each in (None, "/a", "none")]
+    assert found == [tmp_path / "d.json", Path("/a"), None]
+
+
+def test_only_a_failure_that_the_file_causes_is_a_refusal(monkeypatch: pytest.MonkeyPatch) -> None:
+    def refusal(*outputs: str) -> str:
+        ended = (SimpleNamespace(stdout=each, stderr="") for each in ("needs to be started with root", *outputs))
+        host: Any = SimpleNamespace(docker_command=lambda *words: words, run=lambda *_, **__: next(ended))
+        return engine_trial.refusal("image", host, '{"mtu": 1}')
+
+    monkeypatch.setattr(abilities, "rights", lambda *_: ())
+    assert refusal("formed") == ""
+    assert refusal("refused: bad mtu", "formed") == "bad mtu"
+    for outputs in (("refused: no iptables", "refused: no iptables"), ("",), ("refused: ",)):
+        with pytest.raises(LabBroken):
+            refusal(*outputs)
+
+
+@pytest.mark.parametrize("key", ["ApiVersion", "APIVersion"])
+def test_both_spellings_of_the_api_version(key: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path))
+    monkeypatch.setattr(abilities, "rights", lambda *_: ())
+    server = json.dumps({"Components": [], "MinAPIVersion": "1.44", key: "1.52"})
+    host: Any = SimpleNamespace(docker=lambda *_, **__: server)
+    assert engine_trial.parts("image", host).newest_api == "1.52"
