@@ -1,15 +1,14 @@
 """The signed certificate: an in-toto statement with digests of its files, in a DSSE envelope, signed with Ed25519.
 
-Formats: in-toto attestation framework, spec/v1/statement.md; DSSE, protocol.md and envelope.md. An envelope is taken
-only where it is byte for byte as `sealed` writes it: JSON with sorted keys, no blanks, and a line break at its end.
+Formats: in-toto attestation framework, spec/v1/statement.md; DSSE, protocol.md and envelope.md. Other tools may
+reformat an envelope, use URL-safe base64 and add signatures.
 """
 
 import binascii
 import hashlib
 import json
-from base64 import b64decode, b64encode
-from collections.abc import Mapping
-from contextlib import suppress
+from base64 import b64encode, urlsafe_b64decode, urlsafe_b64encode
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -107,7 +106,7 @@ def encoded(payload: bytes) -> bytes:
 
 
 def canonical(document: object) -> bytes:
-    """JSON in the one form that is taken."""
+    """Return JSON with sorted keys and no whitespace."""
     return json.dumps(document, sort_keys=True, separators=(",", ":"), ensure_ascii=False).encode()
 
 
@@ -134,36 +133,53 @@ def opened(envelope: bytes, key: Ed25519PublicKey) -> Statement:
         NotAuthentic: it is not as it was signed, or somebody else signed it.
     """
     try:
-        document = json.loads(envelope)
-        if canonical(document) + b"\n" != envelope:
-            raise NotAuthentic(said("the envelope is not in its original canonical form"))
-        (signature,) = document["signatures"]
-        payload = b64decode(document["payload"], validate=True)
-        # One text for each payload: base64 has spare bits that say nothing.
-        same = b64encode(payload).decode() == document["payload"]
-        sign = b64decode(signature["sig"], validate=True)
-        if not same or b64encode(sign).decode() != signature["sig"] or document.keys() != _ENVELOPE:
-            raise NotAuthentic(said("the envelope is not in its original canonical form"))
-        if document["payloadType"] != PAYLOAD_TYPE or signature.keys() != _SIGNATURE:
+        document = json.loads(envelope, object_pairs_hook=_without_duplicates)
+        if document["payloadType"] != PAYLOAD_TYPE:
             raise NotAuthentic(said("the envelope does not contain an in-toto statement"))
-        if signature["keyid"] != key_id(key):
-            # The id is not signed: whoever changes it must not get a bad certificate out of sight.
-            with suppress(InvalidSignature):
-                key.verify(sign, encoded(payload))
-                raise NotAuthentic(said("the envelope is not in its original canonical form"))
-            raise AnotherKey(said("it was signed with another key: {id}", id=str(signature["keyid"])[:16]))
-        key.verify(sign, encoded(payload))
+        payload = _decoded(document["payload"])
+        _require_signature(document["signatures"], encoded(payload), key)
         statement = json.loads(payload)
         is_known = statement["_type"] == STATEMENT and statement["predicateType"] in (FORMAT, OF_AN_UPGRADE)
         if canonical(statement) != payload or not is_known:
             raise NotAuthentic(said("the signed content is not a certificate"))
         digests = {each["name"]: each["digest"]["sha256"] for each in statement["subject"]}
-        return Statement(digests, statement["predicate"], signature["keyid"])
-    except InvalidSignature:
-        raise NotAuthentic(said("the signature does not match the envelope's contents")) from None
+        return Statement(digests, statement["predicate"], key_id(key))
     except (KeyError, TypeError, ValueError, AttributeError, binascii.Error, RecursionError) as problem:
         raise NotAuthentic(said("not a signed certificate: {problem}", problem=problem)) from None
 
 
-_ENVELOPE = {"payload", "payloadType", "signatures"}
-_SIGNATURE = {"keyid", "sig"}
+def _require_signature(signatures: Sequence[Mapping[str, str]], message: bytes, key: Ed25519PublicKey) -> None:
+    """Raise NotAuthentic unless one of the signatures is by `key` and is labelled with its ID."""
+    ids = [each.get("keyid") for each in signatures]
+    valid = [each.get("keyid") for each in signatures if _verifies(key, _decoded(each["sig"]), message)]
+    if key_id(key) in valid:
+        return
+    # The ID is not signed: changing it must not hide a bad certificate among those of other keys.
+    if valid:
+        raise NotAuthentic(said("the envelope is not in its original canonical form"))
+    if key_id(key) in ids or not any(ids):
+        raise NotAuthentic(said("the signature does not match the envelope's contents"))
+    raise AnotherKey(said("it was signed with another key: {id}", id=str(next(filter(None, ids)))[:16]))
+
+
+def _verifies(key: Ed25519PublicKey, signature: bytes, message: bytes) -> bool:
+    try:
+        key.verify(signature, message)
+    except InvalidSignature:
+        return False
+    return True
+
+
+def _decoded(text: str) -> bytes:
+    """Decode standard or URL-safe base64, padded or not. Raises ValueError for stray characters or bits."""
+    content = urlsafe_b64decode(text + "==")
+    if text.rstrip("=").encode() not in (each(content).rstrip(b"=") for each in (b64encode, urlsafe_b64encode)):
+        raise ValueError("invalid base64")
+    return content
+
+
+def _without_duplicates(pairs: Sequence[tuple[str, Any]]) -> dict[str, Any]:
+    """Reject duplicate keys: another reader could pick the payload that was not verified."""
+    if len({name.casefold() for name, _ in pairs}) < len(pairs):
+        raise ValueError("duplicate key")
+    return dict(pairs)

@@ -8,13 +8,14 @@ from pathlib import Path
 
 import pytest
 from securesystemslib.dsse import Envelope
-from securesystemslib.signer import SSlibKey
+from securesystemslib.signer import CryptoSigner, SSlibKey
 
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.drill import signature
 
 CERTIFICATE = json.dumps({"format": signature.FORMAT, "name": "é", "verdict": "restores"}, indent=2).encode() + b"\n"
 CHANGES = 10_000
+URL_SAFE = bytes.maketrans(b"+/", b"-_")
 
 
 @pytest.fixture(scope="module")
@@ -42,11 +43,13 @@ def test_it_says_what_was_signed(key: Path, envelope: bytes) -> None:
 
 
 def test_every_changed_byte_is_found(key: Path, envelope: bytes) -> None:
-    """Also one that leaves the same JSON, or the same payload in another spelling of base64."""
+    """Also in the spare bits of base64. Only the final newline and the base64 alphabet are free."""
     opens, draw = public(key), random.Random(1)
     for _ in range(CHANGES):
         changed = bytearray(envelope)
-        changed[draw.randrange(len(envelope))] ^= draw.randrange(1, 256)
+        changed[draw.randrange(len(envelope) - 1)] ^= draw.randrange(1, 256)
+        if changed.translate(URL_SAFE) == envelope.translate(URL_SAFE):
+            continue
         with pytest.raises(signature.NotAuthentic):
             signature.opened(bytes(changed), opens)
 
@@ -54,20 +57,41 @@ def test_every_changed_byte_is_found(key: Path, envelope: bytes) -> None:
 @pytest.mark.parametrize(
     "change",
     [
-        lambda text: text[:-1],
-        lambda text: text + b"\n",
-        lambda text: text.replace(b":", b": ", 1),
-        lambda text: b" " + text,
+        lambda text: b'{"payload":"e30=",' + text[1:],
+        lambda text: text.replace(b'"signatures":', b'"signatures":[],"old":'),
+        lambda text: text.replace(b'"payload":"', b'"payload":"!'),
         lambda text: text[: len(text) // 2],
         lambda _: b"[]\n",
         lambda _: b'{"payload":"","payloadType":"","signatures":[]}\n',
         lambda _: b"[" * 100_000,
     ],
 )
-def test_another_spelling_is_none(key: Path, envelope: bytes, change: object) -> None:
+def test_a_malformed_envelope_is_refused(key: Path, envelope: bytes, change: object) -> None:
     assert callable(change)
     with pytest.raises(signature.NotAuthentic):
         signature.opened(change(envelope), public(key))
+
+
+def test_an_envelope_may_be_reformatted_with_url_safe_base64(key: Path) -> None:
+    envelope = signature.sealed({"name": "???~~~"}, {}, signature.read_private_key(key))
+    document = json.loads(envelope)
+    for holder, name in ((document, "payload"), (document["signatures"][0], "sig")):
+        holder[name] = holder[name].encode().translate(URL_SAFE).decode().rstrip("=")
+    assert {"-", "_"} <= set(document["payload"])
+    assert signature.opened(json.dumps(document, indent=2).encode(), public(key)).certificate == {"name": "???~~~"}
+
+
+def test_each_signature_of_a_co_signed_envelope_stands_alone(key: Path, envelope: bytes, tmp_path: Path) -> None:
+    signature.make_key(auditor := tmp_path / "auditor")
+    found, theirs = Envelope.from_dict(json.loads(envelope)), public(auditor)
+    signer = CryptoSigner(signature.read_private_key(auditor), SSlibKey.from_crypto(theirs, signature.key_id(theirs)))
+    found.sign(signer)
+    for each in (public(key), theirs):
+        assert signature.opened(json.dumps(found.to_dict()).encode(), each).key_id == signature.key_id(each)
+    found.payload = found.payload.replace(b"restores", b"unknown")
+    found.sign(signer)
+    with pytest.raises(signature.NotAuthentic, match="does not match"):
+        signature.opened(json.dumps(found.to_dict()).encode(), public(key))
 
 
 def test_another_key_did_not_sign_it(tmp_path: Path, envelope: bytes) -> None:
