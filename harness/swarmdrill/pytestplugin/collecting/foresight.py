@@ -8,12 +8,12 @@ import ast
 import os
 import sys
 from collections.abc import Iterable, Iterator, Sequence, Set
+from fnmatch import fnmatch
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 import pytest
-from _pytest.pathlib import fnmatch_ex
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
@@ -161,10 +161,17 @@ def _files(config: pytest.Config) -> Iterator[Path]:
             yield path
             continue
         for directory, inner, names in os.walk(path):
-            inner[:] = [name for name in inner if not any(fnmatch_ex(each, Path(directory, name)) for each in pruned)]
+            inner[:] = [name for name in inner if not any(_matches(each, Path(directory, name)) for each in pruned)]
             for name in names:
-                if any(fnmatch_ex(each, Path(directory, name)) for each in patterns):
+                if any(_matches(each, Path(directory, name)) for each in patterns):
                     yield Path(directory, name)
+
+
+def _matches(pattern: str, path: Path) -> bool:
+    """Match as pytest does: a pattern with a slash applies to the end of the path, any other to the name."""
+    if "/" not in pattern:
+        return fnmatch(path.name, pattern)
+    return fnmatch(path.as_posix(), pattern if pattern.startswith("/") else f"*/{pattern}")
 
 
 def _named_are_in(files: Sequence[Path], config: pytest.Config) -> bool:

@@ -1,0 +1,18 @@
+"""The plugin loads in every pytest run of an environment, so pytest's private names must not be able to break it."""
+
+import subprocess
+import sys
+
+RENAMED = """
+import pytest, _pytest.junitxml, _pytest.pathlib
+del _pytest.junitxml.xml_key, _pytest.pathlib.fnmatch_ex
+raise SystemExit(pytest.main(["-pno:junitxml"]))
+"""
+
+
+def test_unrelated_tests_run_after_a_rename(tmp_path):
+    (tmp_path / "test_other.py").write_text(
+        "import sys\ndef test_it(): assert 'swarmdrill.pytestplugin.hooks' in sys.modules"
+    )
+    done = subprocess.run([sys.executable, "-c", RENAMED], cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
