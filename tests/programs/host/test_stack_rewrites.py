@@ -21,7 +21,7 @@ services:
     command: echo $$HOME "a b" ${WORD}
     env_file: web.env
     environment: {A: "08", B: "12345e7", C: "yes", D: "22:22", E: "=", F: "2020-01-01", G: "🐳", H: "a\\nb\\x7f\\N"}
-    ports: ["80", "81-82:81-82/udp", "127.0.0.1:90:90"]
+    ports: ["80", "81-82:81-82/udp", "127.0.0.1:90:90", "8000-8002:80", "53:53/UDP"]
     volumes: ["./site:/site:ro", "data:/data:nocopy", /cache, "~/x:/x:rslave"]
     secrets: [{source: token, mode: 0440}, key]
     networks: [edge]
@@ -80,6 +80,16 @@ def test_nothing_else_changes(stack, reader, option, changed, monkeypatch):
     assert not found.errors
     (rewritten := stack.with_name("lab.yml")).write_text(render(adapt("app", found, lab).model), encoding="utf-8")
     assert differences(docker_reads(stack), docker_reads(rewritten)) == {*changed.split()}
+
+
+@pytest.mark.parametrize("reader", ["docker", "fallback"])
+def test_a_ports_mode_and_protocol_are_read_as_docker_does(stack, reader, monkeypatch):
+    if reader == "fallback":
+        monkeypatch.setattr(resolved, "_ask_docker", lambda *_: None)
+    ports = '["53:53/UDP", {target: 1, published: 1, mode: "$MODE", protocol: "$PROTOCOL"}]'
+    stack.write_text(f"services:\n  web: {{image: nginx, ports: {ports}}}\n")
+    found = resolved.resolve([read_yaml(stack)], {"MODE": "host", "PROTOCOL": "udp"}).ports()
+    assert [(each.mesh, each.udp) for each in found] == [(True, True), (False, True)]
 
 
 def test_overrides_are_merged_and_errors_name_their_line(stack):

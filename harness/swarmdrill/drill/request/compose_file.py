@@ -75,7 +75,7 @@ class ComposeFile:
             return PublishedPort(service, int(first), int(last or first), mesh, udp)
         if not (match := _SHORT_PORT.fullmatch(self.filled(port))):
             return None
-        return PublishedPort(service, int(match[1]), int(match[2] or match[1]), mesh=True, udp=match[4] == "udp")
+        return PublishedPort(service, int(match[1]), int(match[2] or match[1]), mesh=True, udp=(match[4] or "").lower() == "udp")
 
     def filled(self, value: object) -> str:
         """Interpolate variables into a value."""
@@ -138,7 +138,7 @@ def long_ports(port: object) -> list[dict[str, Any]]:
 
     mapping, _, protocol = str(port).partition("/")
     *_, published, target = f":{mapping}".split(":")
-    targets = [{"target": each, "protocol": protocol or "tcp"} for each in numbers(target)]
+    targets = [{"target": each, "protocol": protocol.lower() or "tcp"} for each in numbers(target)]
     if not published:
         return targets
     return [{"published": number, **each} for number, each in zip(numbers(published), cycle(targets))]
