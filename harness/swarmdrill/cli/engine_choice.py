@@ -1,6 +1,7 @@
 """The engine that a command asks for, where that is more than a name: files, or another base for its machines."""
 
 import argparse
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -9,8 +10,9 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.programs import ClientFailed
 from swarmdrill.base.settings import Settings
+from swarmdrill.host import api_versions, client
 from swarmdrill.machines import registry
-from swarmdrill.machines.build import adopted, releases
+from swarmdrill.machines.build import adopted, packages, releases
 
 PULL_SECONDS = 600
 
@@ -31,6 +33,17 @@ def named(word: str, base: str | None, settings: Settings) -> str:
     path = places.meant(word)
     is_path = word not in releases.known() and ("/" in word or (word and path.exists()))
     return _adopted(path if is_path else releases.resolve(word), base or "", settings)
+
+
+def require_upgradable(names: Sequence[str]) -> None:
+    """Raise UsageProblem, before any boot, if the client does not fit an engine or Docker's repository lacks it."""
+    engines = [releases.release(name) for name in names]
+    for each in engines:
+        api_versions.require_compatible(client.path(), each.version)
+    for each in engines:
+        if each.is_from_docker:
+            packages.of(each)
+            releases.remember(each)
 
 
 def _adopted(engine: str | Path, base: str, settings: Settings) -> str:

@@ -16,7 +16,7 @@ from swarmdrill.host import tools
 from swarmdrill.host.tools import ToolFinding, Version
 
 PROGRAM = "docker"
-# The engines' own lower bound; a client of that age speaks to all of them.
+# `api_versions` checks whether a client fits a particular engine.
 MINIMUM: Version = (20, 10)
 
 

@@ -7,6 +7,7 @@ from swarmdrill.base.directories import hide_from_git
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import Settings
+from swarmdrill.host import api_versions
 from swarmdrill.host.host import AUTO
 from swarmdrill.machines import daemon_json, registry
 from swarmdrill.machines.build import releases
@@ -34,7 +35,7 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
     provider = registry.asked_for(settings)
     provider.require()
     provider.require_room(settings.machines)
-    made_from = provider.prepare(release)
+    made_from = prepare_engine(provider, release)
     client = _client(settings, provider, release)
     lab.directory.mkdir(parents=True, exist_ok=True)
     network, subnet = provider.claim_network(lab.id, lab.directory, settings.subnet)
@@ -71,7 +72,9 @@ def check_daemon_json(settings: Settings) -> list[Message]:
     config = daemon_json.for_lab(settings)
     if config.text and isinstance(provider := registry.asked_for(settings), Containers):
         release = releases.release(settings.engine)
-        if error := engine_trial.refusal(provider.prepare(release), provider.host, config.text, release.version):
+        if error := engine_trial.refusal(
+            prepare_engine(provider, release), provider.host, config.text, release.version
+        ):
             raise UsageProblem(
                 said(
                     "{file}: Docker {version} cannot run a swarm with it: {error}",
@@ -81,6 +84,17 @@ def check_daemon_json(settings: Settings) -> list[Message]:
                 )
             )
     return config.not_covered
+
+
+def prepare_engine(provider: Provider, release: EngineRelease) -> str:
+    """Build the release's image or box if it is missing, and return its name.
+
+    Raises UsageProblem if the host's client cannot talk to that engine, or no source has it.
+    """
+    api_versions.require_compatible(provider.host.client, release.version)
+    made_from = provider.prepare(release)
+    releases.remember(release)
+    return made_from
 
 
 def _client(settings: Settings, provider: Provider, release: EngineRelease) -> tuple[str | None, ...]:

@@ -8,8 +8,10 @@ from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.base.waiting import reached
+from swarmdrill.host.tools import as_numbers
 from swarmdrill.machines import registry, vagrant
 from swarmdrill.machines.build import releases
+from swarmdrill.machines.planning import prepare_engine
 from swarmdrill.observe.leadership import LeaderWatch
 from swarmdrill.swarm.api.lists import NODES
 from swarmdrill.swarm.boot import require_version
@@ -35,12 +37,14 @@ class EngineChange:
 
 
 def to_newest(run: str) -> EngineChange:
-    """From the run's engine to the newest in the catalogue; to that from the one before it where it is the run's.
+    """From the run's engine to the newest in the catalogue. If the run's is the newest, to it from the one before.
 
     Raises UsageProblem when the run's engine is in no catalogue.
     """
     known = list(releases.releases())
     releases.release(run)
+    if as_numbers(run) > as_numbers(known[-1]):
+        return EngineChange(known[-1], run)
     return EngineChange(run if run != known[-1] else known[-2], known[-1])
 
 
@@ -58,7 +62,7 @@ def from_oldest(run: str, version: int = 0) -> EngineChange:
     oldest, *others = releases.releases()
     releases.release(run)
     later = [each for each in others if int(each.partition(".")[0]) >= version]
-    return EngineChange(oldest, run if run in later else later[0])
+    return EngineChange(oldest, run if run in later or as_numbers(run) > as_numbers(others[-1]) else later[0])
 
 
 def provide(cluster: Cluster, version: str) -> str:
@@ -68,7 +72,7 @@ def provide(cluster: Cluster, version: str) -> str:
     """
     provider = registry.of_lab(cluster.lab)
     try:
-        return provider.prepare(releases.release(version))
+        return prepare_engine(provider, releases.release(version))
     except UsageProblem as problem:
         raise LabBroken(
             said("cannot create a node with Docker {version}: {problem}", version=version, problem=problem)

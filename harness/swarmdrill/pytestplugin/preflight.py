@@ -16,7 +16,7 @@ from swarmdrill.host import resources
 from swarmdrill.machines import registry, removal, subnets
 from swarmdrill.machines.build import releases
 from swarmdrill.machines.lab import default_lab
-from swarmdrill.machines.planning import check_daemon_json, require_shape
+from swarmdrill.machines.planning import check_daemon_json, prepare_engine, require_shape
 
 
 def check_host(settings: Settings, *, labs: int) -> None:
@@ -41,7 +41,7 @@ def check_host(settings: Settings, *, labs: int) -> None:
     provider.require_room(labs * settings.machines)
     if settings.subnet != "auto":
         subnets.checked(settings.subnet, provider.host, settings.origin["subnet"])
-    provider.prepare(release)
+    prepare_engine(provider, release)
 
 
 def prepare_engines(settings: Settings, versions: Iterable[str]) -> None:

@@ -32,6 +32,7 @@ class TestPaths:
             ("20.10.5", Change("20.10.5", "28.5.2"), Change("20.10.5", "20.10.24")),
             ("26.1.5", Change("26.1.5", "28.5.2"), Change("20.10.5", "26.1.5")),
             ("28.5.2", Change("26.1.5", "28.5.2"), Change("20.10.5", "28.5.2")),
+            ("29.1.3", Change("28.5.2", "29.1.3"), Change("20.10.5", "29.1.3")),
         ],
     )
     def test_there_is_one_from_or_to_every_engine(self, run: str, newest: Change, oldest: Change) -> None:

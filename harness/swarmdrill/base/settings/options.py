@@ -75,7 +75,14 @@ OPTIONS: tuple[Option, ...] = (
             " engine, then DOCKER_HOST, then the current context"
         ),
     ),
-    Option("engine", "26.1.5", said("Docker Engine version for the nodes; `swarmdrill engines` lists the versions")),
+    Option(
+        "engine",
+        "26.1.5",
+        said(
+            "Docker Engine version for the nodes: one that `swarmdrill engines` lists, "
+            "or any full version from Docker's apt repository"
+        ),
+    ),
     Option("daemon_json", places.NO_FILE, said("daemon.json to use on the nodes")),
     Option("managers", "3", said("number of managers: 1, 3, 5 or 7")),
     Option("workers", "0", said("number of workers, 0 to 8")),

@@ -11,7 +11,7 @@ from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import UNSAID, said
 from swarmdrill.base.settings import Settings
 from swarmdrill.certify.certificate import files
-from swarmdrill.cli import batches, launcher
+from swarmdrill.cli import batches, engine_choice, launcher
 from swarmdrill.cli.procedures.inputs import check_inputs
 from swarmdrill.cli.procedures.shape import settings_of, stacks_of
 from swarmdrill.cli.upgrades import from_backup, matrix, options, preflight, trials
@@ -58,6 +58,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     print(*map(localized, plan.lines(done.request, roster, pages, copy)), sep="\n", flush=True)
     if arguments.plan:
         return ExitStatus.GOOD
+    engine_choice.require_upgradable(names)
     done.checks = [
         *preflight.run_checks(arguments, shape, names[1:], names[0], [copy.facts] if copy else []),
         *([] if arguments.backup or copy else [no_backup()]),

@@ -75,7 +75,9 @@ class ComposeFile:
             return PublishedPort(service, int(first), int(last or first), mesh, udp)
         if not (match := _SHORT_PORT.fullmatch(self.filled(port))):
             return None
-        return PublishedPort(service, int(match[1]), int(match[2] or match[1]), mesh=True, udp=(match[4] or "").lower() == "udp")
+        return PublishedPort(
+            service, int(match[1]), int(match[2] or match[1]), mesh=True, udp=(match[4] or "").lower() == "udp"
+        )
 
     def filled(self, value: object) -> str:
         """Interpolate variables into a value."""

@@ -17,7 +17,7 @@ from swarmdrill.machines.build import docker_repository
 CATALOGUE = Path(__file__).parents[1] / "nodes" / "engines.toml"
 # In the directory that is worked in.
 OWN = "engines.toml"
-# An empty file for each version from Docker's repository that was built here.
+# An empty file for each version from Docker's repository that was used here.
 _USED = "from-docker"
 _FIELDS = frozenset({"suite", "packages", "expired_release_ok", "repository", "files", "base", "origin", "archive"})
 
@@ -92,18 +92,18 @@ def adopted() -> Path:
 
 
 def known() -> dict[str, EngineRelease]:
-    """Return the engines that are defined or were built here, by name. The user's own override the catalogue."""
+    """Return the engines that are defined or were used here, by name. The user's own override the catalogue."""
     given = {name: each for file in sorted(adopted().glob(f"*+*/{OWN}")) for name, each in _read(file).items()}
     found = {**releases(), **own(), **given}
     used = filter(docker_repository.is_version, sorted(file.name for file in adopted().glob(f"{_USED}/*")))
     return found | {name: _from_docker(name) for name in used if name not in found}
 
 
-def remember(built: EngineRelease) -> None:
+def remember(used: EngineRelease) -> None:
     """Add a version from Docker's repository to the `known` engines."""
-    if built.is_from_docker:
+    if used.is_from_docker:
         (adopted() / _USED).mkdir(parents=True, exist_ok=True)
-        (adopted() / _USED / built.name).touch()
+        (adopted() / _USED / used.name).touch()
 
 
 def resolve(name: str) -> str:

@@ -1,0 +1,101 @@
+"""A version outside the catalogue, from a signed repository on loopback that is laid out like Docker's.
+
+This tests the packaging, not Docker 29: the programs are Debian's 20.10.24 with another version string.
+"""
+
+import json
+import shutil
+from pathlib import Path
+
+import pytest
+
+from product.apt_repository import run, serve
+from product.checkout import PROVIDER
+from product.running import Product
+from swarmdrill.machines.build import docker_repository, packages, releases, rootfs
+from swarmdrill.machines.containers import image
+
+pytestmark = [
+    pytest.mark.nightly,
+    pytest.mark.skipif(PROVIDER != "docker", reason="it would build two boxes"),
+]
+REAL, VERSION, SUFFIX, SECONDS = "20.10.24", "29.1.3", "-1~debian.12~bookworm", 1800
+# Each package's version, programs and units.
+CONTENTS = {
+    "docker-ce": (f"5:{VERSION}", ("dockerd", "docker-proxy", "docker-init"), ("docker.socket", "docker.service")),
+    "docker-ce-cli": (f"5:{VERSION}", ("docker",), ()),
+    "containerd.io": ("2.2.1", ("containerd", "containerd-shim-runc-v2", "ctr", "runc"), ("containerd.service",)),
+}
+# What debhelper's scripts do for a unit.
+POSTINST = """#!/bin/sh -e
+groupadd --system --force docker
+deb-systemd-helper unmask {units}
+deb-systemd-helper enable {units}
+[ -d /run/systemd/system ] || exit 0
+systemctl daemon-reload
+deb-systemd-invoke start {units} || true
+"""
+
+
+def write(file: Path, content: bytes, mode: int = 0o755) -> None:
+    file.parent.mkdir(parents=True, exist_ok=True)
+    file.write_bytes(content)
+    file.chmod(mode)
+
+
+@pytest.fixture(scope="module")
+def mirror(tmp_path_factory):
+    """The variables that select the repository."""
+    here = tmp_path_factory.mktemp("packages")
+    for each in packages.of(releases.release(REAL)):
+        run("dpkg-deb", "--extract", each, here / "debian")
+    with serve() as repository, pytest.MonkeyPatch.context() as patch:
+        for name, (version, programs, units) in CONTENTS.items():
+            for program in programs:
+                content = next(here.glob(f"debian/usr/*bin/{program}")).read_bytes()
+                renamed = content.replace(f"{REAL}+dfsg1".encode(), f"{VERSION}+renamed".encode())
+                write(here / name / "usr/bin" / program, renamed)
+            for unit in units:
+                content = (rootfs.NODES / "programs/usr/lib/systemd/system" / unit).read_bytes()
+                write(here / name / "lib/systemd/system" / unit, content.replace(b"/usr/sbin/", b"/usr/bin/"), 0o644)
+            if units:
+                write(here / name / "DEBIAN/postinst", POSTINST.format(units=" ".join(units)).encode())
+            repository.add("bookworm", name, version + SUFFIX, here / name)
+        # Newer and empty: a node that gets these has no Docker.
+        for name in ("docker-ce", "docker-ce-cli"):
+            repository.add("bookworm", name, f"5:29.2.0{SUFFIX}")
+        repository.publish("bookworm", "stable")
+        # As on Ubuntu, apt knows no Debian mirror. The proxy keeps a bug from reaching Docker's real host.
+        (here / "apt.conf").write_text(
+            'Dir::Etc::SourceList "/dev/null"; Dir::Etc::SourceParts "-"; Dir::Cache "";\n'
+            f'Acquire::https::Proxy::download.docker.com "{repository.url}";\n'
+        )
+        variables = {
+            docker_repository.URL_VARIABLE: repository.url,
+            docker_repository.KEY_VARIABLE: str(repository.key),
+            "APT_CONFIG": str(here / "apt.conf"),
+        }
+        for name, value in variables.items():
+            patch.setenv(name, value)
+        yield variables
+        release = releases.release(VERSION)
+        run("docker", "image", "rm", "--force", image.tag(release))
+        shutil.rmtree(packages.of(release)[0].parent)
+        (releases.adopted() / "from-docker" / VERSION).unlink(missing_ok=True)
+
+
+def test_the_full_flow_needs_only_the_version(product: Product, mirror: dict[str, str]) -> None:
+    words = ("--scenario=full-flow", "--managers=1", f"--engine={VERSION}", f"--reports-dir={product.tmp_path}/reports")
+    done = product.swarmdrill("drill", *words, seconds=SECONDS, **mirror)
+    assert done.returncode == 0, done.stdout + done.stderr
+    (file,) = product.tmp_path.glob("reports/results/*.json")
+    assert json.loads(file.read_bytes())["run"]["nodes"][VERSION].startswith("sha256:")
+
+
+def test_debians_packages_are_upgraded_in_place_and_rolled_back(product: Product, mirror: dict[str, str]) -> None:
+    words = (f"--from={REAL}", f"--to={VERSION}", "--managers=1", f"--reports-dir={product.tmp_path}/reports")
+    done = product.swarmdrill("upgrade", *words, seconds=SECONDS, **mirror)
+    assert done.returncode == 0, done.stdout + done.stderr
+    found = json.loads((product.tmp_path / "reports" / "upgrade.json").read_bytes())
+    assert {step["exchanged"] for step in found["steps"]} == {""}
+    assert [(way["way"], way["works"]) for way in found["way_back"]] == [("engines", True), ("backup", True)]

@@ -1,0 +1,34 @@
+"""Which clients are refused for which engines."""
+
+import pytest
+
+from swarmdrill.base.errors import UsageProblem
+from swarmdrill.host import client
+from swarmdrill.host.api_versions import require_compatible
+
+
+@pytest.fixture(autouse=True)
+def _clients_are_named_by_their_version(monkeypatch):
+    monkeypatch.delenv("DOCKER_API_VERSION", raising=False)
+    monkeypatch.setattr(client, "asked", lambda program: client.Client(program, program))
+
+
+@pytest.mark.parametrize(
+    ("version", "engine", "ranges"),
+    [("20.10.24", "29.1.3", "<=1.41.*>=1.44"), ("29.0.0", "20.10.5", ">=1.44.*<=1.41"), ("29.2.1", "24.0.9", "<=1.43")],
+)
+def test_disjoint_ranges_are_refused_unless_the_api_is_pinned(version, engine, ranges, monkeypatch):
+    with pytest.raises(UsageProblem, match=ranges):
+        require_compatible(version, engine)
+    monkeypatch.setenv("DOCKER_API_VERSION", "1.44")
+    require_compatible(version, engine)
+
+
+def test_only_29_0_to_29_2_exclude_anything():
+    versions, refused = ("", "19.03.15", "24.0.9", "25.0.0", "28.5.2", "29.2.1", "29.3.0", "30.0.0"), set()
+    for pair in ((one, other) for one in versions for other in versions):
+        try:
+            require_compatible(*pair)
+        except UsageProblem:
+            refused.add(pair)
+    assert refused == {("24.0.9", "29.2.1"), ("29.2.1", "24.0.9")}
