@@ -89,6 +89,10 @@ fresh: setup  ## run setup, quickstart and clean on a bare Debian machine
 fresh-proof: setup  ## plant faults, and see whether `make fresh` notices each
 	@$(TOX) -e fresh -- --proof
 
+.PHONY: stock-host
+stock-host: setup  ## run setup, certify and the GitHub action on Debian's own kernel, in QEMU
+	@.venv/bin/python -m stock_host $(ARGS)
+
 .PHONY: nightly
 nightly: setup  ## run the tests that are too slow for .ci/run; the record is kept in docs/nightly
 	@.venv/bin/python -m nightly $(ARGS)
@@ -105,7 +109,8 @@ pages: setup  ## regenerate the pages that are based on docs/results
 .PHONY: clean
 clean:  ## remove labs, node images and the work directory; .venv and reports/ stay
 	@if [ -x .venv/bin/swarmdrill ]; then \
-	  .venv/bin/python -m fresh --remove; removed=$$?; .venv/bin/swarmdrill clean && exit $$removed; \
+	  removed=0; for tool in stock_host fresh; do .venv/bin/python -m $$tool --remove || removed=$$?; done; \
+	  .venv/bin/swarmdrill clean && exit $$removed; \
 	else \
 	  for state in .swarmdrill "$$SWARMDRILL_STATE_DIR" "$$(sed -n 's/^swarmdrill_state_dir *= *//p' tox.ini 2>/dev/null)"; do \
 	    if [ -n "$$state" ] && [ -e "$$state" ]; then \

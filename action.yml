@@ -58,6 +58,7 @@ runs:
         if [[ -z $PACKAGE ]]; then
           export PACKAGE=$private/swarmdrill.tar
           tar --create --file="$PACKAGE" --directory="$GITHUB_ACTION_PATH" .
+          cp "$GITHUB_ACTION_PATH/requirements.lock" "$private"
         fi
         read -ra options <<< "${OPTIONS//$'\n'/ }"
         status=0

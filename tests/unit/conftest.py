@@ -19,7 +19,7 @@ from pretended.isolation import unheard
 from pretended.isolation.fence import Fence
 from pretended.world import turns
 from swarmdrill.base import directories
-from swarmdrill.host import client, libvirt, tools
+from swarmdrill.host import client, kernel, libvirt, support, tools
 from swarmdrill.machines.containers import provider
 
 CHECKOUT = Path(pretended.__file__).resolve().parents[2]
@@ -63,6 +63,9 @@ def a_bare_host(environment_is_left: None, monkeypatch: pytest.MonkeyPatch, tmp_
     monkeypatch.setattr(tools, "ADMIN_DIRECTORIES", ())
     monkeypatch.setattr(directories, "MOUNTS", Path(os.devnull))
     monkeypatch.setattr(libvirt, "TUN", Path(os.devnull))
+    monkeypatch.setattr(support, "ARCHITECTURE", "x86_64")
+    monkeypatch.setattr(kernel, "PROC", tmp_path / "kernel-proc")
+    monkeypatch.setattr(kernel, "INSTALLED", tmp_path / "kernel-modules")
     monkeypatch.setattr(provider, "IPVS", tmp_path / "no-ipvs")
     monkeypatch.setattr(provider, "LOOP", tmp_path / "no-loop-devices")
 

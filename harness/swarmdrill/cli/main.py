@@ -168,6 +168,10 @@ def _run(words: list[str]) -> int:
                 there=there,
             )
         )
+    if verb and not verb.looks and os.name == "nt":  # these commands cannot even be imported there
+        from swarmdrill.host import support  # noqa: PLC0415
+
+        support.require("docker")
     module = import_module(f"swarmdrill.cli.{verb.module}") if verb else None
     command: list[str] = []
     if verb and verb.runs and "--" in words:

@@ -26,6 +26,7 @@ from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.probes import Probed
 
 RUNNING_SECONDS = 120
+_MAX_PROBE_SLOWDOWN = 5.0
 
 
 @dataclass(frozen=True)
@@ -90,6 +91,9 @@ class Course:
         pulse = Pulse(
             cluster, client, probes.runnable(drill.probes, order.stacks), full_names, cluster.lab.directory / "mark"
         )
+        if not drill.targets.model_dump(exclude_none=True):
+            # At the full rate, probing alone can saturate a slow host. Only targets need that resolution.
+            pulse.rarer = min(max(cluster.clock.scale, 1.0), _MAX_PROBE_SLOWDOWN)
         steps = StepRunner(drill.variables)
         return cls(order, client, Cast.now(cluster, client), steps, procedure_of(drill, order.coded, steps), pulse)
 

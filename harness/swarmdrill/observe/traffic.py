@@ -59,10 +59,17 @@ def _overlay_paths(
         for service in balanced:
             name = service["Spec"]["Name"]
             ports = {port for each in attached if each.service == name for port in each.ports}
+            # An image need not declare the port that its service publishes.
+            if any(each.service == name for each in attached):
+                ports |= {each["TargetPort"] for each in _tcp_ports(service)}
             for vip in (each for each in service["Endpoint"].get("VirtualIPs") or () if each["NetworkID"] == id_):
                 for port in sorted(ports):
                     path = NetworkPath(network, "vip", here, f"{name}:{port}", name, works=False)
                     yield path, source.pid, vip["Addr"].partition("/")[0], port
+
+
+def _tcp_ports(service: Document) -> list[Document]:
+    return [each for each in service["Endpoint"].get("Ports") or () if each["Protocol"] == "tcp"]
 
 
 def _ingress_paths(
@@ -70,8 +77,8 @@ def _ingress_paths(
 ) -> Iterator[_Planned]:
     running = {each.service for each in containers}
     for service in (each for each in balanced if each["Spec"]["Name"] in running):
-        for port in service["Endpoint"].get("Ports") or ():
-            if port.get("PublishMode") == "ingress" and port["Protocol"] == "tcp":
+        for port in _tcp_ports(service):
+            if port.get("PublishMode") == "ingress":
                 name = f"{service['Spec']['Name']}:{port['TargetPort']}"
                 for target in cluster.machines:
                     path = NetworkPath("ingress", "ingress", here, target.name, name, works=False)

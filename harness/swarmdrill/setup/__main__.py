@@ -39,9 +39,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
     from swarmdrill.base.languages import localized
     from swarmdrill.base.messages import of_error
     from swarmdrill.base.settings import Settings, ini_file
+    from swarmdrill.host import support
 
     try:
         settings = Settings.read({}, ini_file())
+        support.require(settings.provider)
         claim_state(settings.state_dir)
     except UsageProblem as problem:
         print("make setup:", localized(of_error(problem)), file=sys.stderr)

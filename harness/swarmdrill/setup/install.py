@@ -24,6 +24,9 @@ def set_up(table: Sequence[Requirement], *, drill: str = "") -> None:
     for each in table:
         if findings[each.name].ok:
             continue
+        if not each.optional and (why := each.unavailable()):
+            problem = findings[each.name].problem
+            raise UserMustAct(said("This host is not supported: {problem}, and {why}.", problem=problem, why=why))
         reason = _cannot_be_had(each, left_out) if each.optional else UNSAID
         if reason:
             left_out[each.name] = reason
@@ -50,7 +53,7 @@ def _cannot_be_had(each: Requirement, left_out: Mapping[str, Message]) -> Messag
     if each.needs in left_out:
         return said("{name} is missing", name=each.needs)
     if not each.packages:
-        return UNSAID
+        return each.unavailable()
     if tools.find("apt-get") is None:
         return said("this system has no apt")
     if apt.privilege() is None:
@@ -159,7 +162,7 @@ def _make(each: Requirement, left_out: dict[str, Message]) -> None:
         return
     try:
         each.make()
-    except StepFailed as problem:
+    except (StepFailed, UserMustAct) as problem:
         if not each.optional:
             raise
         left_out[each.name] = of_error(problem)

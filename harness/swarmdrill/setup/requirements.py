@@ -7,11 +7,12 @@ import platform
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from functools import partial
 
 from swarmdrill.base import places
-from swarmdrill.base.messages import said
-from swarmdrill.host import acceleration, client, engine, inotify, libvirt, qemu, tools, virtualbox
+from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.host import acceleration, client, engine, inotify, kernel, libvirt, qemu, support, tools, virtualbox
 from swarmdrill.host.host import AUTO, Host, this_host
 from swarmdrill.host.tools import ToolFinding, Version
 from swarmdrill.setup import (
@@ -19,6 +20,7 @@ from swarmdrill.setup import (
     engine as setup_engine,
     environment,
     generator,
+    kernel as setup_kernel,
     libvirt as setup_libvirt,
     virtualbox as setup_virtualbox,
 )
@@ -41,6 +43,7 @@ class Requirement:
     instead. `optional` ones are left out, with a reason, when they cannot be had. `needs` names another
     requirement without which this one is of no use. `minimum` is for the first package's version, `because`
     says why: where the archive's is older, an optional requirement is left out, and another comes from backports.
+    `unavailable` says why it cannot be made on this host.
     """
 
     name: str
@@ -52,6 +55,7 @@ class Requirement:
     needs: str = ""
     minimum: Version = ()
     because: str = ""
+    unavailable: Callable[[], Message] = lambda: UNSAID
 
 
 def _python() -> ToolFinding:
@@ -183,6 +187,11 @@ _CHECKOUT = (
 )
 
 
+def _module(name: str, why: Message, *, optional: bool = False) -> Requirement:
+    look, load = partial(kernel.examine, name), partial(setup_kernel.load, name)
+    return Requirement(name, why, look, make=load, optional=optional, unavailable=kernel.why_no_modules)
+
+
 def _docker(docker_host: str) -> tuple[Requirement, ...]:
     """`docker_host` is as `this_host` takes it: which client there is, set-up itself may only just have chosen."""
 
@@ -195,6 +204,8 @@ def _docker(docker_host: str) -> tuple[Requirement, ...]:
     return (
         Requirement("dockerd", said("provides this host's Docker Engine"), dockerd, ("docker.io",)),
         Requirement("iptables", said("connects container nodes"), iptables, ("iptables",)),
+        _module(kernel.BR_NETFILTER, said("lets tasks join overlay networks")),
+        _module(kernel.IP_VS, said("provides service VIPs and ingress ports"), optional=True),
         Requirement(
             "inotify instances",
             said("lets systemd run in many container nodes"),
@@ -276,9 +287,14 @@ def table(provider: str, docker_host: str = AUTO) -> tuple[Requirement, ...]:
     """Everything that drills with `provider` need on this machine, in the order in which it is made.
 
     What a provider needs that another package adds, only that package knows. `docker_host` is as `this_host` takes it.
+    Raises UsageProblem on an unsupported host.
     """
+    support.require(provider)
     own = PROVIDERS.get(provider)
-    return (*_ALWAYS, *(_CHECKOUT if places.CHECKOUT else ()), *(own(docker_host) if own else ()))
+    # mmdebstrap needs apt. Without it, container nodes are built with --base.
+    on_base = provider == "docker" and tools.find("apt-get") is None
+    always = (replace(each, optional=True) if on_base and each.examine is _mmdebstrap else each for each in _ALWAYS)
+    return (*always, *(_CHECKOUT if places.CHECKOUT else ()), *(own(docker_host) if own else ()))
 
 
 def examine(table: Sequence[Requirement]) -> Mapping[str, ToolFinding]:

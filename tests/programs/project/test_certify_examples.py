@@ -58,6 +58,7 @@ def runner(tmp_path: Path) -> Path:
         (tmp_path / name).mkdir()
     write_drill(tmp_path / "a repository")
     shutil.copytree(ROOT / "examples" / "ci", tmp_path / "action" / "examples" / "ci")
+    shutil.copy(ROOT / "requirements.lock", tmp_path / "action")
     programs = {"docker": DOCKER, "pip": PIP} | dict.fromkeys(("apt-get", "python3", "chown"), "")
     for name, body in programs.items():
         script(tmp_path / "bin" / name, body)

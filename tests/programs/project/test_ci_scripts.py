@@ -83,6 +83,14 @@ def test_prepare_debian_gets_what_set_up_needs_and_gives_files_back(checkout: Pa
     assert call(checkout, "prepare-debian", "true")[1][5:] == []
 
 
+def test_a_lock_file_next_to_the_script_pins_the_dependencies(checkout: Path) -> None:
+    lock = "# made by uv\na==1 \\\n    --hash=sha256:00 \\\n    --hash=sha256:11\nb==2 ; os_name != 'nt' \\\n"
+    (checkout / "ci/swarmdrill/requirements.lock").write_text(lock)
+    (checkout.parent / "bin/pip").write_text('#!/bin/sh\ncat "$PIP_CONSTRAINT"\n')
+    _, said = call(checkout, "prepare-debian", "true")
+    assert [line.strip() for line in said[3:]] == ["a==1", "b==2 ; os_name != 'nt'", "swarmdrill setup"]
+
+
 @pytest.mark.parametrize("nested", [True, False])
 def test_control_groups_are_handed_down_in_a_container_only(checkout: Path, nested: bool) -> None:
     """A host's root group, which has no cgroup.type, must stay as it is."""

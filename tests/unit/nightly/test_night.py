@@ -161,8 +161,8 @@ class TestProfile:
     """The steps of this project."""
 
     def test_it_can_be_read(self) -> None:
-        containers = ["catalogue", "fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "hosts", "lab"]
-        containers += ["browser", "procedures", "upgrades", "challenges", "unit"]
+        containers = ["catalogue", "fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "stock-host"]
+        containers += ["hosts", "lab", "browser", "procedures", "upgrades", "challenges", "unit"]
         assert list(profile.steps()) == [
             *containers,
             "vm-answers",

@@ -35,7 +35,7 @@ DIRECTORIES = {
     "bench": r"[0-9a-f]{7}",
     "bin": r"docker",
     "booting": r"\d+\.lock",
-    "boxes": r"metadata\.json|\d+\.\d+\.\d+\.\d+",
+    "boxes": r"metadata\.json|stock-host|\d+\.\d+\.\d+\.\d+",
     "building": r"",
     "bundle": r"parts",
     "class": r"(roster|limits)\.json|roster\.new|host-key|trainee\d\d\.jsonl",

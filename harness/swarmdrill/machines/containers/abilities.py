@@ -8,7 +8,9 @@ from typing import Any
 
 from swarmdrill.base import places
 from swarmdrill.base.directories import write_atomically
+from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.programs import CALL_SECONDS
+from swarmdrill.host import kernel
 from swarmdrill.host.host import Host
 
 # The probes are nobody's lab.
@@ -52,6 +54,24 @@ def ask(image: str, host: Host) -> Abilities:
     _file(host).parent.mkdir(parents=True, exist_ok=True)
     write_atomically(_file(host), json.dumps({"boot": _boot(), "engine": engine, **asdict(found)}))
     return found
+
+
+def load_modules(image: str, host: Host) -> None:
+    """Load missing kernel modules from a container, so that a lab needs neither sudo nor setup after a reboot.
+
+    Raises UsageProblem without br_netfilter, and ClientFailed.
+    """
+
+    def load(module: str) -> bool:
+        # swarmdrill.setup.kernel explains why this lookup loads the module.
+        script = f"""python3 -ISc 'import socket; socket.if_nametoindex("{module}")'; ls {kernel.proc_file(module)}"""
+        run = ("run", "--rm", "--network=none", "--cap-add=SYS_MODULE", *LABELS)
+        return bool(host.docker(*run, image, "sh", "-c", f"{script} || true"))
+
+    if not kernel.is_loaded(kernel.BR_NETFILTER) and not load(kernel.BR_NETFILTER):
+        raise UsageProblem(kernel.cannot_load(kernel.BR_NETFILTER))
+    if not kernel.is_loaded(kernel.IP_VS) and kernel.is_installed(kernel.IP_VS):
+        load(kernel.IP_VS)
 
 
 def rights(image: str, host: Host) -> tuple[str, ...]:

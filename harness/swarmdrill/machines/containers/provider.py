@@ -12,7 +12,7 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.base.programs import CALL_SECONDS
 from swarmdrill.base.settings import how_to
-from swarmdrill.host import inotify, resources
+from swarmdrill.host import inotify, kernel, resources, support
 from swarmdrill.host.address import shown
 from swarmdrill.host.engine import ask
 from swarmdrill.host.host import Host
@@ -35,7 +35,7 @@ from swarmdrill.machines.provider import Hypervisor, Label
 
 LABEL = "swarmdrill.lab"
 DIRECTORY_LABEL = "swarmdrill.directory"
-IPVS = Path("/proc/net/ip_vs")
+IPVS = kernel.proc_file(kernel.IP_VS)
 LOOP = Path("/dev/loop-control")
 # Per machine: two copies of a raft directory (2 x 128 MB preallocated), the unpacked workload image, logs.
 BYTES_PER_MACHINE = 600_000_000
@@ -75,16 +75,21 @@ class Containers:
         """What containers share with their host they do not have for themselves."""
         if need == OWN_DISK:
             return self._own_disk()
-        ipvs = IPVS.exists()
+        if need == SERVICE_VIPS:
+            return self._ipvs()
         return {
-            SERVICE_VIPS: (
-                ipvs,
-                said("kernel has IPVS") if ipvs else said("the kernel has no IPVS ({ipvs} is missing)", ipvs=IPVS),
-            ),
             SNAPSHOTS: (False, said("Vagrant's docker provider does not support snapshots")),
             OWN_CLOCK: (False, said("containers share the host's kernel and clock")),
             ENGINE_CHANGE: (True, said("the container is recreated from another image and keeps its volume")),
         }.get(need, (False, UNKNOWN))
+
+    def _ipvs(self) -> tuple[bool, str]:
+        """An installed module counts until the first lab since the boot has tried to load it."""
+        if IPVS.exists():
+            return True, said("kernel has IPVS")
+        if kernel.is_installed(kernel.IP_VS) and not abilities.remembered(self.host):
+            return True, said("the first lab will load the kernel module ip_vs")
+        return False, said("the kernel has no IPVS ({ipvs} is missing)", ipvs=IPVS)
 
     def _own_disk(self) -> tuple[bool, str]:
         """Known once a container was tried; before that, a device says as much as it can."""
@@ -122,6 +127,7 @@ class Containers:
 
     def require(self) -> None:
         """Raise UsageProblem unless the engine answers."""
+        support.require(self.name)
         if shutil.which(self.host.client) is None:
             raise UsageProblem(said("the docker client is missing: run `{setup}`", setup=how_to("setup")))
         if error := ask(self.host).error:
@@ -155,6 +161,7 @@ class Containers:
         """The tag of the node image, built where it is missing; finds out what its containers may do here."""
         hosts.remember(self.host)
         name = image.ensure(release, self.host)
+        abilities.load_modules(name, self.host)
         abilities.ask(name, self.host)
         return name
 

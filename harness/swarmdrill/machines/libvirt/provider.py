@@ -13,7 +13,7 @@ from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.programs import ClientFailed
 from swarmdrill.base.settings import how_to
-from swarmdrill.host import libvirt, qemu, resources, tools
+from swarmdrill.host import libvirt, qemu, resources, support, tools
 from swarmdrill.host.acceleration import of_this_host
 from swarmdrill.host.host import Host
 from swarmdrill.machines import subnets
@@ -96,6 +96,7 @@ class Libvirt:
 
     def require(self) -> None:
         """Raise UsageProblem unless virtual machines can be had."""
+        support.require(self.name)
         libvirt.require()
         self._require_qemu()
 

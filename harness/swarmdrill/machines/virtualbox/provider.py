@@ -14,7 +14,7 @@ from swarmdrill.base import places, trace
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import Message, in_turn, said
 from swarmdrill.base.programs import ClientFailed
-from swarmdrill.host import resources, virtualbox as setup
+from swarmdrill.host import resources, support, virtualbox as setup
 from swarmdrill.host.host import Host
 from swarmdrill.machines import subnets
 from swarmdrill.machines.build import box
@@ -88,6 +88,7 @@ class VirtualBox:
 
     def require(self) -> None:
         """Raise UsageProblem unless VirtualBox can run machines."""
+        support.require(self.name)
         found = setup.examine()
         if not found.ok:
             raise UsageProblem(said("VirtualBox is unusable: {problem}", problem=found.problem))

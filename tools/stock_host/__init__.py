@@ -1,0 +1,1 @@
+"""`make stock-host`: run swarmdrill in a QEMU guest with a stock Debian kernel."""

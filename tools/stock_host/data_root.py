@@ -1,0 +1,37 @@
+"""Puts images straight into a stopped engine's overlay2 store: an emulated `docker load` takes many minutes."""
+
+import hashlib
+import json
+import re
+from pathlib import Path
+
+from swarmdrill.machines.build import sandbox
+
+
+def add_image(root: Path, reference: str, tree: Path, config: str) -> None:
+    """Add `tree` as a single-layer image to the system in `root`, with `config` as its JSON run configuration.
+
+    The image can be run but not saved, because the layer's id is not the digest of an archive.
+    """
+    data = root / "var/lib/docker"
+    layer = hashlib.sha256(reference.encode()).hexdigest()
+    link = layer[:26].upper()
+    layers = {"type": "layers", "diff_ids": [f"sha256:{layer}"]}
+    described = json.dumps({"architecture": "amd64", "os": "linux", "config": json.loads(config), "rootfs": layers})
+    image = hashlib.sha256(described.encode()).hexdigest()
+    index = data / "image/overlay2/repositories.json"
+    names = json.loads(index.read_bytes()) if index.exists() else {"Repositories": {}}
+    names["Repositories"][re.split("[:@]", reference)[0]] = {reference: f"sha256:{image}"}
+    for path, content in {
+        index: json.dumps(names),
+        index.parent / f"imagedb/content/sha256/{image}": described,
+        index.parent / f"layerdb/sha256/{layer}/diff": f"sha256:{layer}",
+        index.parent / f"layerdb/sha256/{layer}/cache-id": layer,
+        index.parent / f"layerdb/sha256/{layer}/size": "0",
+        data / f"overlay2/{layer}/link": link,
+    }.items():
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(content, encoding="utf-8")
+    sandbox.run(["cp", "--archive", "--link", str(tree), str(data / f"overlay2/{layer}/diff")])
+    (data / "overlay2/l").mkdir(exist_ok=True)
+    (data / "overlay2/l" / link).symlink_to(f"../{layer}/diff")

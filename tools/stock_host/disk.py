@@ -1,0 +1,118 @@
+"""Builds the guest's disk. Everything slow is installed here, because the guest may be emulated and has no network."""
+
+import hashlib
+import re
+import shutil
+import sys
+import tomllib
+from pathlib import Path
+
+from fresh.machine import REPOSITORY
+from stock_host.data_root import add_image
+from swarmdrill.base import trace
+from swarmdrill.host.host import this_host
+from swarmdrill.machines.build import box, releases, rootfs, sandbox
+from swarmdrill.machines.containers import image
+
+# Debian 13's.
+ENGINE, PYTHON = "26.1.5", "3.13"
+# Where prepare-debian creates it, so that the action finds the dependencies installed.
+VENV = "/opt/swarmdrill"
+SOURCE = "/srv/swarmdrill"
+_RECIPE = rootfs.Recipe(
+    (
+        *box.PACKAGES,
+        *("apparmor", "dbus", "openssh-server", "procps", "sudo", "systemd-sysv"),
+        *("ca-certificates", "git", "python3-venv"),
+        *("docker-cli", "docker.io", "iproute2", "iptables", "mmdebstrap", "uidmap", "vagrant"),
+    ),
+    overlays=("machine",),
+    hooks=("machine-build",),
+)
+_CONFIGURE = f"""
+useradd --create-home --shell /bin/bash --groups docker user
+echo 'user ALL=(ALL:ALL) NOPASSWD: ALL' > /etc/sudoers.d/user
+# Debian's Docker loads br_netfilter when it starts, so leave that to setup.
+systemctl --quiet disable docker.service docker.socket
+systemctl --quiet mask timers.target getty.target systemd-networkd-wait-online.service
+echo stock > /etc/hostname
+echo '127.0.0.1 localhost' > /etc/hosts
+echo 'nameserver 127.0.0.1' > /etc/resolv.conf
+: > /etc/machine-id
+rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*
+printf '[global]\\nno-index = true\\nfind-links = /srv/wheels\\n' > /etc/pip.conf
+python3 -m venv {VENV}
+{VENV}/bin/pip install --quiet "$@"
+"""
+# The action's container has none of these.
+_HOST_ONLY = ("usr/lib/modules", "usr/sbin/modprobe", "usr/sbin/apparmor_parser")
+
+
+def build(directory: Path) -> None:
+    """Write `disk`, `vmlinuz` and `initrd` for the working tree's tracked files. Raises LabBroken."""
+    node = image.ensure(releases.release(ENGINE), this_host())
+    base = _base(directory)
+    with sandbox.turn() as scratch, trace.phase("build the guest's disk"):
+        root, container, node_root = scratch / "root", scratch / "container", scratch / "node"
+        _export(node, node_root)
+        for each in (root, container):
+            sandbox.run(["cp", "--archive", "--link", str(base), str(each)])
+            add_image(each, node, node_root, this_host().docker("inspect", "--format={{json .Config}}", node))
+        sandbox.run(["rm", "-r", *(str(container / each) for each in _HOST_ONLY)])
+        add_image(root, _action_image(), container, "{}")
+        copy = 'mkdir "$2" && cd "$1" && git ls-files -z | xargs -0 cp --parents --target-directory="$2"'
+        sandbox.run(["sh", "-c", copy, "sh", str(REPOSITORY), f"{root}{SOURCE}"])
+        _chroot(root, f"cp -r {SOURCE} /tmp/source; {VENV}/bin/pip install --quiet /tmp/source; rm -r /tmp/source")
+        (directory / "disk").unlink(missing_ok=True)
+        options = ("-q", "-t", "ext4", "-O", "^has_journal", "-d", str(root))
+        sandbox.run(["mke2fs", *options, str(directory / "disk"), "24G"])
+    for name in ("vmlinuz", "initrd"):
+        shutil.copy(base / "boot" / name, directory)
+
+
+def _base(directory: Path) -> Path:
+    """Return Debian with all of swarmdrill's dependencies. It is cached until its inputs change."""
+    lock = (REPOSITORY / "requirements.lock").read_text(encoding="utf-8")
+    project = tomllib.loads((REPOSITORY / "pyproject.toml").read_text(encoding="utf-8"))
+    dependencies = project["project"]["dependencies"]
+    files = [*rootfs.NODES.glob("machine-*"), *rootfs.NODES.glob("machine/**/*")]
+    inputs = (_RECIPE.packages, _CONFIGURE, lock, dependencies, [f.read_bytes() for f in sorted(files) if f.is_file()])
+    base = directory / f"base-{hashlib.sha256(repr(inputs).encode()).hexdigest()[:12]}"
+    if base.exists():
+        return base
+    for outdated in directory.glob("base-*"):
+        shutil.rmtree(outdated)
+    with sandbox.turn() as scratch, trace.phase("build Debian 13 for the guest"):
+        root, constraints = scratch / "root", scratch / "constraints.txt"
+        constraints.write_text("\n".join(re.findall(r"^(\w.*) \\$", lock, re.MULTILINE)), encoding="utf-8")
+        download = (sys.executable, "-m", "pip", "download", f"--python-version={PYTHON}", "--only-binary=:all:")
+        wanted = (*dependencies, *project["build-system"]["requires"])
+        sandbox.run([*download, f"--constraint={constraints}", f"--dest={root}/srv/wheels", *wanted])
+        rootfs.bootstrap(releases.release(ENGINE), _RECIPE, scratch / "root.tar")
+        sandbox.run(["tar", "--numeric-owner", "-C", str(root), "-xf", str(scratch / "root.tar")])
+        _chroot(root, _CONFIGURE, *dependencies)
+        root.rename(base)
+    return base
+
+
+def _chroot(root: Path, script: str, *arguments: str) -> None:
+    clean = ("/usr/bin/env", "-i", "PATH=/usr/sbin:/usr/bin")
+    sandbox.run(["chroot", str(root), *clean, "sh", "-euc", script, "sh", *arguments])
+
+
+def _export(name: str, target: Path) -> None:
+    host, archive = this_host(), target.with_suffix(".tar")
+    container = host.docker("create", name)
+    try:
+        sandbox.run(host.docker_command("export", f"--output={archive}", container))
+    finally:
+        host.docker("rm", container)
+    target.mkdir()
+    sandbox.run(["tar", "--numeric-owner", "-C", str(target), "-xf", str(archive)])
+
+
+def _action_image() -> str:
+    """Return the reference under which Docker looks up the image of in-debian."""
+    script = (REPOSITORY / "examples/ci/in-debian").read_text(encoding="utf-8")
+    (digest,) = re.findall(r"sha256:\w+", script)
+    return f"debian@{digest}"

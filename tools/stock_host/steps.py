@@ -1,0 +1,114 @@
+"""What a user does in the guest, and what must come of it."""
+
+import json
+import re
+import shlex
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+import yaml
+
+from stock_host.disk import SOURCE
+from stock_host.guest import Guest
+from swarmdrill.base.errors import ExitStatus, LabBroken
+from swarmdrill.base.messages import said
+from swarmdrill.judge.recording import FILE, read_recordings
+
+MODULES = ("br_netfilter", "ip_vs")
+# The state of a host with Docker 27.3 or later after a reboot.
+_UNLOAD = "sudo modprobe --remove --wait=60000 xt_ipvs ip_vs_rr ip_vs br_netfilter"
+_NOT_LOADED = "test ! -e /sys/module/br_netfilter; test ! -e /sys/module/ip_vs"
+
+
+class Unexpected(Exception):
+    """swarmdrill did not do what the step expects."""
+
+
+@dataclass(frozen=True)
+class Session:
+    """One step's use of the guest. Its log and reports go to `reports`."""
+
+    guest: Guest
+    reports: Path
+
+    @property
+    def log(self) -> Path:
+        return self.reports / "commands.log"
+
+    def prepare(self, script: str) -> str:
+        """Run a script whose failure is not swarmdrill's. Raises LabBroken."""
+        status, output = self.guest.run(script, self.log)
+        if status:
+            raise LabBroken(said("The guest is not in the state that this step needs"))
+        return output
+
+    def run(self, script: str, expected: int = 0) -> str:
+        """Return a script's output. Raises Unexpected for another exit status."""
+        status, output = self.guest.run(script, self.log)
+        _expect(status == expected, f"exit status {status}, expected {expected}")
+        return output
+
+    def certify(self, script: str) -> None:
+        """Run a script in a new copy of the drill, with the modules unloaded, and check its certificate."""
+        name = self.reports.name
+        self.prepare(f"{_UNLOAD}; {_NOT_LOADED}; rm -rf {name}; cp -r {SOURCE}/tools/stock_host/drill {name}")
+        try:
+            self.run(f"cd {name}\n{script}")
+        finally:
+            self.guest.fetch(f"{name}/reports", self.reports)
+        check_reports(self.reports)
+
+
+def check_reports(reports: Path) -> None:
+    """Raise Unexpected unless the swarm was restored and its load balancers were seen to work, before and after."""
+    verdict = json.loads((reports / "certificate.json").read_bytes())["verdict"]
+    _expect(verdict == "restores", f"the verdict is {verdict}")
+    (recording,) = read_recordings((reports / FILE).read_bytes())
+    last = recording.checkpoints[-1]
+    for when, seen in (("before", last.baseline.seen), ("after", last.observation)):
+        for kind, service in (("vip", "app_api"), ("ingress", "app_web:80")):
+            results = {each.works for each in seen.paths or () if (each.kind, each.service) == (kind, service)}
+            _expect(results == {True}, f"{kind} traffic to {service} was not confirmed {when} the restore")
+
+
+def doctor(session: Session) -> None:
+    """doctor names the missing kernel modules and loads none"""
+    session.prepare("uname -r; test -e /sys/fs/cgroup/cgroup.controllers; systemctl is-active apparmor; " + _NOT_LOADED)
+    output = session.run("swarmdrill doctor", ExitStatus.FAILED)
+    for name in MODULES:
+        _expect(f"the kernel module {name} is not loaded" in output, f"doctor does not name {name}")
+    session.run(_NOT_LOADED)
+
+
+def setup(session: Session) -> None:
+    """setup loads the modules and starts Docker, and doctor agrees"""
+    output = session.run("swarmdrill setup; swarmdrill doctor")
+    for name in (*MODULES, "service VIPs and ingress"):
+        _expect(re.search(f"✓ +{name}", output), f"doctor does not confirm {name}")
+
+
+def certify(session: Session) -> None:
+    """certify restores a stack with an ingress port and a service VIP"""
+    session.certify("swarmdrill certify --reports-dir=reports drill.yaml")
+
+
+def action(session: Session) -> None:
+    """the GitHub action's scripts certify that stack on one node"""
+    described = yaml.safe_load(session.prepare(f"cat {SOURCE}/action.yml"))
+    (step,) = (each for each in described["runs"]["steps"] if "run" in each)
+    inputs = {name: each["default"] for name, each in described["inputs"].items()} | {"options": "--workers=0"}
+    variables = {name: inputs[value.strip("${ }").removeprefix("inputs.")] for name, value in step["env"].items()}
+    variables |= {"GITHUB_ACTION_PATH": SOURCE, "RUNNER_TEMP": "/var/tmp"}
+    variables |= {"GITHUB_OUTPUT": "/home/user/output", "GITHUB_STEP_SUMMARY": "/home/user/summary"}
+    session.prepare(": > output; : > summary")
+    session.certify(f"export {shlex.join(map('='.join, variables.items()))}\n{step['run']}")
+    session.run("grep -x verdict=restores output; test -s summary; test -O action/reports/certificate.json")
+
+
+def _expect(holds: object, otherwise: str) -> None:
+    if not holds:
+        raise Unexpected(otherwise)
+
+
+STEPS: Mapping[str, Callable[[Session], None]] = {each.__name__: each for each in (doctor, setup, certify, action)}
