@@ -14,7 +14,17 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, quoted, said
 from swarmdrill.base.settings import how_to
 
-CALL_SECONDS = 60
+
+def _timeout_scale() -> float:
+    try:
+        return min(max(1.0, float(os.environ.get("SWARMDRILL_TIMEOUT_SCALE", "1"))), 100.0)
+    except ValueError:  # the settings report it
+        return 1.0
+
+
+# Stretches the timeouts of this host's own programs, which also run where no settings have been read.
+HOST_SCALE = _timeout_scale()
+CALL_SECONDS = round(60 * HOST_SCALE)
 # A program that goes on while its caller does something else.
 Process = subprocess.Popen[bytes]
 # What a library raises that runs a program by itself, such as python-vagrant.

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from swarmdrill.base import programs
 from swarmdrill.base.programs import Runner
 
-_ANSWER_SECONDS = 20
+_ANSWER_SECONDS = round(20 * programs.HOST_SCALE)
 # As the docker client and libvirt's client put it; libvirt asks polkit where its socket is open to all.
 _FORBIDDEN = ("permission denied", "polkit", "authentication failed", "access denied")
 

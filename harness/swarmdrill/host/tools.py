@@ -17,7 +17,7 @@ Version = tuple[int, ...]
 ADMIN_DIRECTORIES = ("/usr/local/sbin", "/usr/sbin", "/sbin")
 # The keys of Debian's archive (package debian-archive-keyring), by which mmdebstrap knows Debian's packages.
 DEBIAN_KEYRING = Path("/usr/share/keyrings/debian-archive-keyring.gpg")
-_ANSWER_SECONDS = 20
+_ANSWER_SECONDS = round(20 * programs.HOST_SCALE)
 
 
 @dataclass(frozen=True)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
+from swarmdrill.base.programs import HOST_SCALE
 
 if TYPE_CHECKING:
     import asyncio
@@ -19,9 +20,9 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-CONNECT_SECONDS = 20
+CONNECT_SECONDS = round(20 * HOST_SCALE)
 # Two missed answers end the connection, so that a dead machine is noticed while a long command runs.
-KEEPALIVE_SECONDS = 5
+KEEPALIVE_SECONDS = round(5 * HOST_SCALE)
 KEEPALIVE_MISSES = 2
 # After its time-out a command has this long to end on SIGTERM; then it gets SIGKILL.
 GRACE_SECONDS = 5

@@ -5,7 +5,7 @@ import time
 from contextlib import suppress
 from pathlib import Path
 
-from swarmdrill.base import places
+from swarmdrill.base import places, programs
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import how_to
 from swarmdrill.host import address, inotify, tools
@@ -19,7 +19,6 @@ STATE = "engine"
 CONTAINERD_PID_FILE = Path("/run/docker/containerd/containerd.pid")
 PROC = Path("/proc")
 _STOP_SECONDS = 90
-_LIMIT_SECONDS = 10
 _POLL_SECONDS = 0.2
 
 
@@ -160,7 +159,7 @@ def allow_many_machines() -> None:
         raise steps.StepFailed(said("root is needed: {command}", command=by_hand))
     with steps.step("allow {number} inotify instances until the next reboot", number=inotify.ENOUGH):
         if prefix:
-            steps.run([*prefix, "sh", "-c", line], timeout=_LIMIT_SECONDS)
+            steps.run([*prefix, "sh", "-c", line], timeout=programs.CALL_SECONDS)
             return
         try:
             inotify.LIMIT.write_text(f"{inotify.ENOUGH}\n", encoding="ascii")

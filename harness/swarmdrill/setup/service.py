@@ -5,10 +5,11 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from swarmdrill.base.messages import Message, said
+from swarmdrill.base.programs import HOST_SCALE
 from swarmdrill.setup import apt, steps
 
 SYSTEMD = Path("/run/systemd/system")
-START_SECONDS = 90
+START_SECONDS = round(90 * HOST_SCALE)
 
 
 def start(name: Message, units: Sequence[str], launch: Callable[[], None]) -> None:
