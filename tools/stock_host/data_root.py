@@ -17,7 +17,8 @@ def add_image(root: Path, reference: str, tree: Path, config: str) -> None:
     layer = hashlib.sha256(reference.encode()).hexdigest()
     link = layer[:26].upper()
     layers = {"type": "layers", "diff_ids": [f"sha256:{layer}"]}
-    described = json.dumps({"architecture": "amd64", "os": "linux", "config": json.loads(config), "rootfs": layers})
+    origin = {"architecture": "amd64", "os": "linux", "created": "1970-01-01T00:00:00Z"}
+    described = json.dumps({**origin, "config": json.loads(config), "rootfs": layers})
     image = hashlib.sha256(described.encode()).hexdigest()
     index = data / "image/overlay2/repositories.json"
     names = json.loads(index.read_bytes()) if index.exists() else {"Repositories": {}}

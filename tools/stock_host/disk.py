@@ -1,6 +1,7 @@
 """Builds the guest's disk. Everything slow is installed here, because the guest may be emulated and has no network."""
 
 import hashlib
+import json
 import re
 import shutil
 import sys
@@ -19,6 +20,8 @@ ENGINE, PYTHON = "26.1.5", "3.13"
 # Where prepare-debian creates it, so that the action finds the dependencies installed.
 VENV = "/opt/swarmdrill"
 SOURCE = "/srv/swarmdrill"
+# Logs appear as they are written, and pytest does not recompile its plugins under emulation.
+ENVIRONMENT = ("LANG=C.UTF-8", "PYTHONUNBUFFERED=1", "PYTEST_ADDOPTS=--assert=plain")
 _RECIPE = rootfs.Recipe(
     (
         *box.PACKAGES,
@@ -59,7 +62,7 @@ def build(directory: Path) -> None:
             sandbox.run(["cp", "--archive", "--link", str(base), str(each)])
             add_image(each, node, node_root, this_host().docker("inspect", "--format={{json .Config}}", node))
         sandbox.run(["rm", "-r", *(str(container / each) for each in _HOST_ONLY)])
-        add_image(root, _action_image(), container, "{}")
+        add_image(root, _action_image(), container, json.dumps({"Env": ENVIRONMENT}))
         copy = 'mkdir "$2" && cd "$1" && git ls-files -z | xargs -0 cp --parents --target-directory="$2"'
         sandbox.run(["sh", "-c", copy, "sh", str(REPOSITORY), f"{root}{SOURCE}"])
         _chroot(root, f"cp -r {SOURCE} /tmp/source; {VENV}/bin/pip install --quiet /tmp/source; rm -r /tmp/source")

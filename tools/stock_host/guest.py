@@ -6,7 +6,7 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from stock_host.disk import VENV
+from stock_host.disk import ENVIRONMENT, VENV
 from swarmdrill.base import programs
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import said
@@ -15,7 +15,7 @@ from swarmdrill.setup.daemon import Daemon
 
 _BOOT_SECONDS = 900
 _COMMAND_SECONDS = 3600
-_EMULATED_SCALE = 6
+_EMULATED_SCALE = 10
 _SSH_FAILED = 255
 # The last three only make emulation faster.
 _KERNEL_OPTIONS = "console=ttyS0 net.ifnames=0 no_timer_check mitigations=off tsc=reliable init_on_alloc=0"
@@ -68,7 +68,7 @@ class Guest:
     def run(self, script: str, log: Path) -> tuple[int, str]:
         """Run a script as the user with sudo. Return its status and output, which also goes to `log` as it comes."""
         scale = _EMULATED_SCALE if _is_emulated() else 1
-        variables = f"PATH={VENV}/bin:/usr/bin LANG=C.UTF-8 PYTHONUNBUFFERED=1 SWARMDRILL_TIMEOUT_SCALE={scale}"
+        variables = f"PATH={VENV}/bin:/usr/bin {shlex.join(ENVIRONMENT)} SWARMDRILL_TIMEOUT_SCALE={scale}"
         command = f"cd ~user && runuser -u user -- env {variables} bash -eo pipefail -c {shlex.quote(script)}"
         with log.open("ab", buffering=0) as file:
             file.write(f"$ {script}\n".encode())

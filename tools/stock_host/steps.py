@@ -16,8 +16,8 @@ from swarmdrill.base.messages import said
 from swarmdrill.judge.recording import FILE, read_recordings
 
 MODULES = ("br_netfilter", "ip_vs")
-# The state of a host with Docker 27.3 or later after a reboot.
-_UNLOAD = "sudo modprobe --remove --wait=60000 xt_ipvs ip_vs_rr ip_vs br_netfilter"
+# The state of a host with Docker 27.3 or later after a reboot. `modprobe --remove` would take docker0 with it.
+_UNLOAD = "for name in xt_ipvs ip_vs_rr ip_vs br_netfilter; do test ! -e /sys/module/$name || sudo rmmod $name; done"
 _NOT_LOADED = "test ! -e /sys/module/br_netfilter; test ! -e /sys/module/ip_vs"
 
 
@@ -44,8 +44,10 @@ class Session:
         return output
 
     def run(self, script: str, expected: int = 0) -> str:
-        """Return a script's output. Raises Unexpected for another exit status."""
+        """Return a script's output. Raises Unexpected for another exit status, or LabBroken."""
         status, output = self.guest.run(script, self.log)
+        if status == ExitStatus.LAB_BROKE:
+            raise LabBroken(said("The lab in the guest broke"))
         _expect(status == expected, f"exit status {status}, expected {expected}")
         return output
 

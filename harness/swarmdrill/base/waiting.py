@@ -8,6 +8,7 @@ from typing import Generic, TypeVar
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet
 from swarmdrill.base.messages import Message, as_message, said
+from swarmdrill.base.programs import HOST_SCALE
 
 T = TypeVar("T")
 
@@ -156,4 +157,4 @@ def _poll(what: Message, condition: Condition[T], timeout: float, last_words: Ca
         pause = min(interval, timeout - elapsed)
         trace.waiting(what, answer.why, elapsed, pause)
         time.sleep(pause)
-        interval = min(interval * 1.5, LONGEST_INTERVAL)
+        interval = min(interval * 1.5, LONGEST_INTERVAL * HOST_SCALE)
