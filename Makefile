@@ -19,7 +19,7 @@ BASE =
 
 # Every setting of `swarmdrill --help`, without its --; N is the number of clusters that are drilled side by side, or auto.
 SETTINGS := PROVIDER PROCEDURE DOCKER_HOST ENGINE MANAGERS WORKERS CLIENT EVEN_MANAGERS KEEP EXPORT PAUSE REUSE REPEAT EXAMPLES \
-  TIMEOUT_SCALE SUBNET REGISTRY REPORTS_DIR STATE_DIR RECORD_STATES CLAIMS SHARD PROFILE N
+  DAEMON_JSON TIMEOUT_SCALE SUBNET REGISTRY REPORTS_DIR STATE_DIR RECORD_STATES CLAIMS SHARD PROFILE N
 # Only what stands on the command line: a variable of that name in the environment is somebody else's.
 GIVEN := $(foreach name,$(filter-out .% MAKE%,$(.VARIABLES)),$(if $(filter command,$(origin $(name))),$(name)))
 UNKNOWN := $(filter-out $(SETTINGS) SWARMDRILL_% ARGS BASE PYTHON,$(GIVEN))
