@@ -77,6 +77,7 @@ nav:
       - certify.md
       - stacks.md
       - daemon-json.md
+      - data.md
       - isolation.md
       - inspect.md
       - verify.md

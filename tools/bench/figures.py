@@ -85,6 +85,10 @@ FIGURES = (
     Figure("check of 30", "`init` and `certify --check`, 30 services", against="check of 3", times=2),
     Figure("drill of 3", "`certify --stand-in`, one disaster, 3 services"),
     Figure("drill of 30", "the same drill with 30 services", against="drill of 3", times=2),
+    Figure("shop", "the drill of the shop example"),
+    Figure("shop, data", "reading volumes and running queries in that drill", against="shop", times=0.05),
+    Figure("data, 100 MB", "peak memory with 100 MB in 1,000 files", unit="MB"),
+    Figure("data, 1000 MB", "peak memory with 1 GB in 10,000 files", unit="MB", against="data, 100 MB", times=1.1),
     Figure("quickstart", "`swarmdrill drill --quick`", against="longer scenario", times=1.25),
     Figure("longer scenario", "the longer of its two scenarios, run alone"),
 )

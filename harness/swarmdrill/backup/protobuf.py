@@ -90,7 +90,8 @@ _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
     "ReplicatedService": {"replicas": (1, "uint64")},
     "Nothing": {},
     "TaskSpec": {"container": (1, "ContainerSpec")},
-    "ContainerSpec": {"image": (1, "string")},
+    "ContainerSpec": {"image": (1, "string"), "mounts": (8, "[Mount]")},
+    "Mount": {"type": (1, "uint64"), "source": (2, "string"), "readonly": (4, "bool")},
     "Task": {
         "id": (1, "string"),
         "meta": (2, "Meta"),

@@ -12,6 +12,7 @@ from swarmdrill.certify.evidence import Evidence
 from swarmdrill.drill import measuring
 from swarmdrill.drill.backup import back_up, check_backups
 from swarmdrill.drill.course import Course, Order
+from swarmdrill.drill.data.inventory import only_in_state
 from swarmdrill.drill.docker_failures import engine_logs
 from swarmdrill.drill.health import drill_health
 from swarmdrill.drill.origin import deploy_stacks
@@ -22,6 +23,7 @@ from swarmdrill.drill.restore import record_restore_point, restore
 from swarmdrill.drill.stage.cast import leader_of
 from swarmdrill.drill.stage.disasters import Scene, cause_disaster
 from swarmdrill.judge.attribution import LabHealth, MachineHealth, attribute
+from swarmdrill.judge.coverage import coverage, unlisted_losses
 from swarmdrill.judge.reasons import Cause, DrillVerdict, Reason, Severity, verdict
 from swarmdrill.judge.recording import Recording
 from swarmdrill.swarm.cluster import Cluster
@@ -57,7 +59,7 @@ def _disaster_and_restore(course: Course, disaster: Disaster) -> Costs:
     course.cast.cluster.wait(what, partial(course.pulse.marked_since, since), seconds=MARKED_SECONDS)
     before, struck = record_restore_point(course), time.time()
     course.struck = True
-    course.cast = cause_disaster(disaster, Scene(course.cast, tuple(course.order.stacks), before.state))
+    course.cast = cause_disaster(disaster, Scene(course.cast, tuple(course.order.stacks), before.state, course.data))
     course.pulse.cluster = course.cast.cluster
     course.pulse.watch_tasks()
     judge = restore(course, before, state_goes_on=disaster in _STATE_GOES_ON)
@@ -120,6 +122,7 @@ def _is_clearly_missed(course: Course, measured: Costs) -> bool:
 
 def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float) -> DrillOutcome:
     way_back, cluster = course.way_back, course.cast.cluster
+    course.found += unlisted_losses(course.checkpoints)
     health = drill_health(cluster, course.found, course.steps.runs, course.watched)
     if not _is_reached([course.client], course.client.name):
         why = said("{machines:,} cannot be reached", machines=[course.client])
@@ -154,4 +157,6 @@ def _outcome(course: Course, disaster: Disaster, measured: Costs, seconds: float
         services=course.checkpoints[-1].services() if course.checkpoints else (),
         nodes=course.checkpoints[-1].nodes() if course.checkpoints else (),
         recording=Recording(tuple(course.checkpoints), health).dump(),
+        coverage=tuple(coverage(course.checkpoints)),
+        only_in_state=tuple(only_in_state(course.baseline.state, course.order.stacks)),
     )

@@ -15,6 +15,7 @@ from swarmdrill.drill.recovery import observer_of, recover
 from swarmdrill.drill.stage.cast import Cast, wait_for_leader
 from swarmdrill.judge.attribution import attribute
 from swarmdrill.judge.checks import WORKLOAD_CHECKS, check_engines, check_leader
+from swarmdrill.judge.data import DATA_CAUSES
 from swarmdrill.judge.objects import changed_by_backup
 from swarmdrill.judge.observation import Baseline, Observation
 from swarmdrill.judge.reasons import Cause, Reason
@@ -33,6 +34,8 @@ def back_up(course: Course, number: int, *, restored: bool) -> bool:
     """
     cluster = course.cast.cluster
     course.cast = Cast.now(cluster, course.client, course.cast.any_follower)
+    is_healthy = not any(each.assess().failures for each in course.checkpoints[-1:])
+    course.data.before_backup(course.cast, number, is_healthy=is_healthy)
     paths, to = course.drill.keep if restored else (), cluster.lab.directory / "kept" / str(number)
     earlier = cluster.on_each(partial(kept.list_files, paths=paths), course.cast.everybody) if paths else {}
     before, began = users_state(wait_for_leader(cluster)).without(course.aside), time.time()
@@ -44,6 +47,7 @@ def back_up(course: Course, number: int, *, restored: bool) -> bool:
     course.backups.append(TakenBackup(before, began, ended, copies))
     with trace.phase("wait until the swarm is healthy after backup {number}", number=number):
         seen = _check_recovery(course, number, began)
+    course.data.after_backup()
     if seen.leader:
         after = seen.state or users_state(wait_for_leader(cluster)).without(course.aside)
         course.found += changed_by_backup(before, after, number)
@@ -54,7 +58,7 @@ def _check_recovery(course: Course, number: int, began: float) -> Observation:
     # Damage from the first backup is not waited for a second time.
     is_damaged = any(each.cause is Cause.CHANGED_THE_SWARM for each in course.found)
     checks = (check_leader, check_engines) if is_damaged else WORKLOAD_CHECKS
-    baseline = Baseline(course.baseline, course.same_ids, stable_seconds=_STABLE_SECONDS)
+    baseline = Baseline(course.baseline, course.same_ids, stable_seconds=_STABLE_SECONDS, data=course.data.baseline)
     checkpoint = recover(course, said("backup {number}", number=number), observer_of(course, began), baseline, checks)
     if failures := checkpoint.assess().failures:
         course.found += backup_reasons(checkpoint, number)
@@ -74,7 +78,7 @@ def backup_reasons(checkpoint: Checkpoint, number: int) -> Iterator[Reason]:
         )
     for each in checkpoint.assess().failures:
         text = said("after backup {number}: {why}", number=number, why=each.text)
-        if each.cause is Cause.NO_LEADER:
+        if each.cause is Cause.NO_LEADER or each.cause in DATA_CAUSES:
             yield replace(each, text=text)
         elif seen.leader and not stopped:
             yield replace(each, cause=Cause.CHANGED_THE_SWARM, text=text)
@@ -91,6 +95,7 @@ def check_backups(course: Course) -> None:
     second = course.backups[-1]
     if course.drill.keep:
         course.found += flaws.check_copies(second.copies, state_expected=course.same_ids)
+        course.found += flaws.check_keep_paths(course.drill.keep, second.copies, course.cast.everybody)
         looked = on_each(lambda each: kept.inspect_copy(second.copies[each.name]), course.cast.everybody)
         course.found += flaws.check_contents(looked)
         for reason in flaws.check_hot_copies(looked, course.watched, second.began, second.ended):

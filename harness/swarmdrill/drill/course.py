@@ -2,10 +2,13 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import cached_property
 
 from swarmdrill.base.messages import Message, said
 from swarmdrill.drill.backups.flaws import Watched
 from swarmdrill.drill.backups.kept import TakenBackup
+from swarmdrill.drill.data.declared import Declared
+from swarmdrill.drill.data.tracker import DataTracker
 from swarmdrill.drill.recovery_times import RecoveryTimes
 from swarmdrill.drill.request.coded import CodedBackup
 from swarmdrill.drill.request.compose_file import ComposeFile
@@ -96,6 +99,11 @@ class Course:
             pulse.rarer = min(max(cluster.clock.scale, 1.0), _MAX_PROBE_SLOWDOWN)
         steps = StepRunner(drill.variables)
         return cls(order, client, Cast.now(cluster, client), steps, procedure_of(drill, order.coded, steps), pulse)
+
+    @cached_property
+    def data(self) -> DataTracker:
+        """Follows the volumes, bind mounts and queries."""
+        return DataTracker(Declared(self.order.drill, self.order.stacks), self.cast.cluster.lab.directory / "manifests")
 
     @property
     def drill(self) -> Drill:

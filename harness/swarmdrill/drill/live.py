@@ -41,6 +41,7 @@ class LiveSwarm:
     networks: Mapping[str, bool]
     secrets: tuple[str, ...]
     configs: tuple[str, ...]
+    volumes: tuple[str, ...] = ()
 
 
 def ask_context(docker: str, context: str, resource: str) -> Any:
@@ -74,6 +75,7 @@ def read_live(docker: str, context: str) -> LiveSwarm:
         _networks(services, ask("/networks")),
         _brought(containers, "Secret", ask("/secrets")),
         _brought(containers, "Config", ask("/configs")),
+        tuple(sorted({*_volumes(services)})),
     )
 
 
@@ -90,6 +92,17 @@ def _members(nodes: Sequence[Mapping[str, Any]], role: str) -> Iterator[LiveNode
     for node in nodes:
         if node["Spec"]["Role"] == role:
             yield LiveNode(_name(node), _labels(node))
+
+
+def _volumes(services: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+    """Yield the plain local volumes of the services that have long-running tasks."""
+    for spec in (each["Spec"] for each in services):
+        for mount in (spec["TaskTemplate"].get("ContainerSpec") or {}).get("Mounts") or ():
+            driver = (mount.get("VolumeOptions") or {}).get("DriverConfig") or {}
+            is_plain = (driver.get("Name") or "local") == "local" and not driver.get("Options")
+            has_tasks = "Global" in spec["Mode"] or spec["Mode"].get("Replicated", {}).get("Replicas")
+            if mount["Type"] == "volume" and mount.get("Source") and is_plain and has_tasks:
+                yield mount["Source"]
 
 
 def _ports(services: Sequence[Mapping[str, Any]]) -> Iterator[int]:

@@ -54,6 +54,7 @@ def deploy_stacks(course: Course) -> None:
             wait_deployed(
                 observer, partial(is_permanent, nodes_differ=drill.has_setup_steps), drill.judge.stable_for or 0
             )
+            course.data.seed(cast)
             listed = partial(services.what_runs, cast.cluster, cast.cluster.managers[0])
             running = cast.cluster.wait(said("every node lists its containers"), listed, seconds=RUNNING_SECONDS)
             course.expected = serving.expected_good(
@@ -71,6 +72,7 @@ def deploy_stacks(course: Course) -> None:
                 said("the stack does not serve requests even before the backup: {why}", why=first_line_of(problem))
             ) from None
         course.baseline = record_baseline(observer)
+        course.data.start(cast.cluster, course.baseline)
 
 
 def _create_probe_service(course: Course) -> None:

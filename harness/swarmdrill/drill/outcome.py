@@ -10,7 +10,7 @@ from swarmdrill.base.events import Looked, LooksBegan
 from swarmdrill.base.stored import ShownText
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.judge.reasons import DrillVerdict, Reason, Severity
-from swarmdrill.judge.results import BeforeAfter, NotChecked
+from swarmdrill.judge.results import BeforeAfter, CoverageRow, NotChecked
 
 # The property of a report that carries one from the process that drilled.
 PROPERTY = "swarmdrill_drill"
@@ -144,6 +144,8 @@ class DrillOutcome:
     services: Sequence[BeforeAfter] = ()
     nodes: Sequence[BeforeAfter] = ()
     recording: str = ""
+    coverage: Sequence[CoverageRow] = ()
+    only_in_state: Sequence[ShownText] = ()
 
 
 STORED_OUTCOME: TypeAdapter[DrillOutcome] = TypeAdapter(DrillOutcome)

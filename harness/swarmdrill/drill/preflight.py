@@ -6,12 +6,14 @@ import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from operator import attrgetter
 from pathlib import Path
 
 from swarmdrill.base import places
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.settings import Settings
+from swarmdrill.drill.data.declared import Declared
 from swarmdrill.drill.request.drill_file import ReadDrill
 from swarmdrill.drill.request.fields import MACHINE_NAME, On
 from swarmdrill.drill.request.image_archives import require_loadable
@@ -28,7 +30,7 @@ from swarmdrill.machines.capabilities import SERVICE_VIPS
 from swarmdrill.machines.isolation import Isolating
 from swarmdrill.machines.provider import Provider
 
-PHASES = ("provision", "prepare", "backup", "restore")
+PHASES = ("provision", "prepare", "backup", "restore", "data.seed", "data.change")
 
 
 @dataclass
@@ -93,6 +95,7 @@ def check_drill(
     found.problems += checks.port_conflicts(found.stacks)
     found.problems += checks.unmet_needs(drill, found.stacks)
     if len(found.stacks) == len(wanted.all_stacks):
+        found.problems += Declared(drill, found.stacks).problems()
         found.problems += serving.unreachable(drill, found.stacks, mesh="" if has_vips or as_host else why)
     if unsupported := network.why_unsupported(wanted.lab, provider):
         found.problems.append(drill.file.problem(("lab", "network"), unsupported).message)
@@ -115,10 +118,10 @@ def steps_without_nodes(drill: ReadDrill, settings: Settings) -> Iterator[Messag
     """Yield a problem for each step that names a node which the lab does not have."""
     nodes = placement.lab_nodes(settings.managers, settings.workers, {})
     for phase in PHASES:
-        for number, step in enumerate(getattr(drill.drill, phase)):
+        for number, step in enumerate(attrgetter(phase)(drill.drill)):
             name = "worker1" if step.on == On.WORKERS else step.on
             if MACHINE_NAME.fullmatch(name) and name not in nodes:
-                yield drill.file.problem((phase, number, "on"), _no_node(step.on)).message
+                yield drill.file.problem((*phase.split("."), number, "on"), _no_node(step.on)).message
 
 
 def _no_node(name: str) -> Message:
@@ -158,7 +161,7 @@ def _exposure(drill: ReadDrill, provider: Provider) -> Iterator[Message]:
 
 
 def _script_warnings(drill: ReadDrill) -> Iterator[Message]:
-    commands = "\n".join(step.run for phase in PHASES for step in getattr(drill.drill, phase))
+    commands = "\n".join(step.run for phase in PHASES for step in attrgetter(phase)(drill.drill))
     carried = map(drill.path, drill.drill.carry)
     for file in (file for path in carried for file in (sorted(path.rglob("*")) if path.is_dir() else [path])):
         if not file.is_file() or not os.access(file, os.R_OK):

@@ -40,6 +40,7 @@ def observer_of(course: Course, since: float) -> Observer:
         recreate=not course.same_ids,
         ignored=course.aside,
         probes=lambda: serving.probe_results(course.pulse.fresh(), course.expected),
+        data=lambda: course.data.read(course.cast.cluster),
     )
 
 

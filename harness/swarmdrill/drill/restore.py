@@ -82,7 +82,7 @@ def restore(course: Course, before: RestorePoint, *, state_goes_on: bool) -> Res
     """
     with trace.phase("copy the backup back to the nodes"):
         _upload_backup(course)
-    cluster = course.cast.cluster
+    cluster, data = course.cast.cluster, course.data.before_restore(course.cast)
     started = StartsSince.now(cluster)
     # A class may check that the managers hold what its backup has and no more, as the document's does.
     quiet = course.pulse.without_marks() if course.order.coded else nullcontext()
@@ -93,7 +93,7 @@ def restore(course: Course, before: RestorePoint, *, state_goes_on: bool) -> Res
     if state_goes_on:
         names = [each.name for each in cluster.managers]
         course.found += flaws.check_restart_order(flaws.watched(cluster), names, course.way_back.began)
-    baseline = baseline_of(before, course.baseline, course.cast, same_ids=course.same_ids)
+    baseline = replace(baseline_of(before, course.baseline, course.cast, same_ids=course.same_ids), data=data)
     observer = observer_of(course, times.began)
     if state_goes_on:
         observer.unrestored = partial(started.unrestored, before.newest)

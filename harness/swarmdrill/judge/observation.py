@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import Literal
 
 from swarmdrill.base.stored import Text
+from swarmdrill.judge.data_model import DataBaseline, DataState
 from swarmdrill.judge.state import ClusterState
 
 # The prefix of the objects that swarmdrill creates for its own checks.
@@ -146,6 +147,7 @@ class Observation:
     unrestored: Mapping[str, bool] = field(default_factory=dict)
     has_ipvs: bool = False
     unread: Mapping[str, Text] = field(default_factory=dict)
+    data: DataState | None = None
 
     @property
     def eligible(self) -> list[str]:
@@ -167,6 +169,7 @@ class Baseline:
     same_ids: bool = True
     former: Mapping[str, str] = field(default_factory=dict)
     stable_seconds: float = STABLE_SECONDS
+    data: DataBaseline = field(default_factory=DataBaseline)
 
     def old_name(self, machine: str) -> str:
         """Return the name that a machine had in the baseline."""

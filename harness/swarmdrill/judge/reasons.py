@@ -156,6 +156,66 @@ class Cause(StrEnum):
         "A measured time exceeds its target.",
         said("Shorten the slowest steps, for example by compressing after Docker has restarted, or relax the target."),
     )
+    VOLUME_LOST = (
+        "volume-lost",
+        Severity.WARNING,
+        "A volume or bind mount that `data` does not list lost its data.",
+        said("Back it up and list it under data, so that a loss fails the drill, or add it to data.exclude."),
+    )
+    KEEP_PATH_EMPTY = (
+        "keep-path-empty",
+        Severity.WARNING,
+        "A `keep` path has no files on any machine.",
+        said("Check the path's spelling, and that the backup writes there."),
+    )
+    DATA_EMPTY = (
+        "data-empty",
+        Severity.LOSS,
+        "A volume or bind mount has none of its data.",
+        said("Back up the volume on the node that holds it, and restore it before its service starts."),
+    )
+    DATA_MISSING = (
+        "data-missing",
+        Severity.LOSS,
+        "Some files are missing.",
+        said("Check the backup's exclusions, and that it includes hidden files. List temporary files in data.ignore."),
+    )
+    DATA_TRUNCATED = (
+        "data-truncated",
+        Severity.LOSS,
+        "Files are shorter than they were.",
+        said("Check for a full disk or an interrupted copy, and use set -o pipefail in pipelines."),
+    )
+    DATA_CHANGED = (
+        "data-changed",
+        Severity.LOSS,
+        "Files have different content.",
+        said("Stop the writers during the restore. List files that the application replaces in data.ignore."),
+    )
+    DATA_STALE = (
+        "data-stale",
+        Severity.LOSS,
+        "The data comes from an earlier backup.",
+        said("Check that each backup writes a new archive or dump, and that the restore picks the newest."),
+    )
+    DATA_WRONG_OWNER = (
+        "data-wrong-owner",
+        Severity.LOSS,
+        "Files have a different owner, group or mode.",
+        said("Copy as root and preserve numeric owners and modes, as cp -a and tar --numeric-owner -p do."),
+    )
+    DATA_WRONG_NODE = (
+        "data-wrong-node",
+        Severity.LOSS,
+        "A task runs on a different node than its data.",
+        said("Pin the service to one node with a placement constraint, and restore its data on that node."),
+    )
+    QUERY_MISMATCH = (
+        "query-mismatch",
+        Severity.LOSS,
+        "A query fails, or its output differs from the baseline.",
+        said("Make the dump and its import stop on errors. The query must be sorted and independent of the time."),
+    )
     NESTED_COPY = (
         "nested-copy",
         Severity.FATAL,

@@ -14,6 +14,7 @@ from swarmdrill.base.messages import said
 from swarmdrill.base.stored import writable
 from swarmdrill.judge.attribution import LabHealth
 from swarmdrill.judge.checks import ALL_CHECKS, Assessment, assess
+from swarmdrill.judge.data import DATA_CAUSES
 from swarmdrill.judge.observation import OWN, Baseline, Observation, Service
 from swarmdrill.judge.results import BeforeAfter
 from swarmdrill.judge.services import compare_service, stable_tasks
@@ -75,7 +76,7 @@ class Checkpoint:
 
     def nodes(self) -> list[BeforeAfter]:
         """Return the status of each node, before and after."""
-        failed, rows = {each.machine for each in self.assess().failures}, []
+        failed, rows = {each.machine for each in self.assess().failures if each.cause not in DATA_CAUSES}, []
         for name, host in self.observation.hosts.items():
             before, after = _status(self.baseline.seen, self.baseline.old_name(name)), _status(self.observation, name)
             ok = False if name in failed or host.is_out else True if before == after else None

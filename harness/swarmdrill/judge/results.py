@@ -1,5 +1,8 @@
 """Parts of a result that the reports of all commands share."""
 
+from enum import StrEnum
+from typing import Literal
+
 from pydantic import ConfigDict
 from pydantic.dataclasses import dataclass
 
@@ -30,3 +33,34 @@ class BeforeAfter:
     before: ShownText
     after: ShownText
     ok: bool | None
+
+
+class Coverage(StrEnum):
+    """What a drill showed about a volume, bind mount or image."""
+
+    RESTORED = "restored"
+    LOST = "lost"
+    NOT_EXERCISED = "not-exercised"
+    NOT_CHECKED = "not-checked"
+    EXCLUDED = "excluded"
+
+    def describe(self) -> Message:
+        """Return its name in reports."""
+        return {
+            Coverage.RESTORED: said("restored"),
+            Coverage.LOST: said("lost"),
+            Coverage.NOT_EXERCISED: said("not exercised"),
+            Coverage.NOT_CHECKED: said("not checked"),
+            Coverage.EXCLUDED: said("excluded"),
+        }[self]
+
+
+@dataclass(frozen=True, config=_CLOSED)
+class CoverageRow:
+    """A volume, bind mount or image. `nodes` are those that held the data at the last backup."""
+
+    kind: Literal["volume", "bind", "image"]
+    name: ShownText
+    status: Coverage
+    detail: ShownText = ""
+    nodes: tuple[str, ...] = ()

@@ -1,5 +1,6 @@
 """One persistent ssh connection per machine: run a command, tunnel the Docker socket."""
 
+import os
 import shlex
 import threading
 import time
@@ -91,6 +92,10 @@ class Remote:
         """
         return _wait(self._run(command, timeout, stdin))
 
+    def stream(self, command: str, *, timeout: float, stdin: str | Path = "", stdout: Path | None = None) -> Completed:
+        """Like `run`, with input from or output to a file of any size. The result has no output."""
+        return _wait(self._run(command, timeout, stdin, stdout or Path(os.devnull)))
+
     def forward_socket(self, local: Path, remote: str) -> None:
         """Let `local` (a Unix socket path, at most 107 bytes) lead to the socket `remote` on the machine.
 
@@ -135,7 +140,7 @@ class Remote:
                     ) from problem
             return self._connection
 
-    async def _run(self, command: str, timeout: float, stdin: str) -> Completed:
+    async def _run(self, command: str, timeout: float, stdin: str | Path, stdout: Path | None = None) -> Completed:
         import asyncssh  # noqa: PLC0415  (as in `_connected`)
 
         connection = await self._connected()
@@ -143,6 +148,9 @@ class Remote:
         try:
             # The command must get an end of file even without input: asyncssh sends none after an empty `input`.
             given: dict[str, Any] = {"input": stdin} if stdin else {"stdin": asyncssh.DEVNULL}
+            if stdout:
+                source = {"stdin": stdin} if isinstance(stdin, Path) else {"input": stdin.encode()}
+                given = {**(source if stdin else given), "stdout": stdout, "encoding": None}
             done = await connection.run(
                 _bounded(command, timeout), **given, timeout=timeout + 2 * GRACE_SECONDS, errors="replace"
             )
@@ -169,6 +177,8 @@ class Remote:
             raise CommandTimeout(
                 said("{name}: timed out after {timeout:.0f} s: {command}", name=self, timeout=timeout, command=command)
             )
+        if stdout:
+            return Completed(status, "", "", duration)
         return Completed(status, str(done.stdout), str(done.stderr), duration)
 
     async def _forward(self, local: Path, remote: str) -> None:

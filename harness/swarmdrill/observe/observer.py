@@ -12,6 +12,7 @@ from swarmdrill.backup.layout import WAL
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.judge.data_model import DataState
 from swarmdrill.judge.observation import (
     OWN,
     PROBE_SERVICE,
@@ -115,7 +116,7 @@ class Observer:
         probe_service: the service that discovery is tested with. Without it, no workload is tested.
         recreate: whether to create that service again if it is gone.
         ignored: object fields that are left out.
-        probes, unrestored: read those sections of the observation.
+        probes, unrestored, data: read those sections of the observation.
         read_only: skip the scheduling test, which creates a service.
     """
 
@@ -129,6 +130,7 @@ class Observer:
     unrestored: Callable[[], Mapping[str, bool]] = dict
     scheduling: SchedulingTest = field(default_factory=SchedulingTest)
     read_only: bool = False
+    data: Callable[[], DataState] = DataState
     _created: float = field(default_factory=time.time)
     _machines: Mapping[str, _Machine] = field(default_factory=dict)
     _running: Sequence[Container] = ()
@@ -162,6 +164,7 @@ class Observer:
                     state=self._read("state", lambda: users_state(leader).without(self.ignored)),
                     marks=self._read("marks", partial(_marks, leader)),
                     unrestored=self._read("unrestored", self.unrestored) or {},
+                    data=self._read("data", self.data),
                 )
                 seen = self._test_workload(seen, self.probe_service)
         return replace(seen, unread=dict(self._unread))

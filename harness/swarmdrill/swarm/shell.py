@@ -3,6 +3,7 @@
 import shlex
 import time
 from dataclasses import dataclass
+from pathlib import Path
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken
@@ -84,7 +85,14 @@ class Shell:
         `timeout` in seconds, before scaling. Raises CommandFailed where it fails, LabBroken where the machine cannot be
         reached.
         """
-        done = self.remote.run(command, timeout=self.clock.seconds(timeout), stdin=stdin)
+        return self._checked(command, self.remote.run(command, timeout=self.clock.seconds(timeout), stdin=stdin))
+
+    def stream(self, command: str, *, timeout: float, stdin: str | Path = "", stdout: Path | None = None) -> None:
+        """Like `quietly`, with input from or output to a file on this host, which is never held in memory."""
+        done = self.remote.stream(command, timeout=self.clock.seconds(timeout), stdin=stdin, stdout=stdout)
+        self._checked(command, done)
+
+    def _checked(self, command: str, done: Completed) -> str:
         if done.exit_status != 0:
             raise CommandFailed(
                 said(

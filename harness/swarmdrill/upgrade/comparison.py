@@ -52,7 +52,8 @@ def changes(
     """
     seen = replace(course.baseline, state=before, marks=tuple(each.name for each in course.pulse.marks))
     stage = said("compare the swarm with the baseline")
-    checkpoint = recover(course, stage, observer_of(course, time.time()), Baseline(seen), seconds=seconds)
+    baseline = Baseline(seen, data=course.data.baseline)
+    checkpoint = recover(course, stage, observer_of(course, time.time()), baseline, seconds=seconds)
     yield from map(Regression.of, checkpoint.assess().failures)
     yield from map(Regression, new_members(before, checkpoint.observation.state or read_state(course), replaced))
 
@@ -70,7 +71,8 @@ def workload_failures(
     With `after_failure`, the losses of the previous checkpoint get no second deadline.
     """
     reported = {each.key for each in course.checkpoints[-1].assess().failures} if after_failure else set()
-    point = recover(course, stage, observer_of(course, since), Baseline(course.baseline), checks, reported=reported)
+    baseline = Baseline(course.baseline, data=course.data.baseline)
+    point = recover(course, stage, observer_of(course, since), baseline, checks, reported=reported)
     if reported and not point.assess().failures:
         # Only those losses remain, if any. They still count against this step.
         point = course.checkpoints[-1] = replace(point, stopped_early=False)

@@ -9,6 +9,8 @@ import swarmdrill
 from swarmdrill.base.messages import UNSAID, Message, said
 from swarmdrill.drill.docker_failures import is_transient
 from swarmdrill.drill.recovery import not_checked
+from swarmdrill.judge.coverage import coverage
+from swarmdrill.judge.data import DATA_CAUSES
 from swarmdrill.machines import daemon_json
 from swarmdrill.members.upgrade import LEADERLESS_SECONDS
 from swarmdrill.upgrade.advice import ADVICE
@@ -23,9 +25,11 @@ from swarmdrill.upgrade.run import UpgradeRun
 
 # A leader steps down after ten ticks without a quorum. A shorter outage is only a slow response.
 QUORUM_SECONDS = 10
+# An overloaded host cannot explain these.
+_CONCLUSIVE = {"members-changed", *DATA_CAUSES}
 NEVER_COVERED = (
     said("outages of services without an HTTP probe"),
-    said("the effect of rescheduling on your services' data"),
+    said("the loss of volumes that the drill's data section does not list (only a warning)"),
     said("timing on your own hardware (all times are from the lab)"),
 )
 ONLY_FULL = (
@@ -76,6 +80,7 @@ def decide(done: UpgradeRun, broke: Message = UNSAID) -> UpgradeVerdict:
 def outcome(done: UpgradeRun, decided: UpgradeVerdict, around: RunMetadata) -> UpgradeOutcome:
     """Build the content of upgrade.json."""
     request = done.request
+    forward = done.checkpoints[: done.checkpoints.index(done.upgraded) + 1] if done.upgraded else []
     return UpgradeOutcome(
         format=FORMAT,
         name=said("Docker {versions:,}", versions=reduce(_then, request.versions)),
@@ -111,6 +116,7 @@ def outcome(done: UpgradeRun, decided: UpgradeVerdict, around: RunMetadata) -> U
         services=done.upgraded.services() if done.upgraded else [],
         nodes=done.upgraded.nodes() if done.upgraded else [],
         advice={cause: ADVICE[cause] for cause in decided.causes},
+        coverage=[each for each in coverage(forward) if each.kind != "image"],
     )
 
 
@@ -147,7 +153,7 @@ def _no_go_reasons(done: UpgradeRun) -> Iterator[tuple[str, Regression, float]]:
         for cause, words in step.findings.items():
             yield (
                 cause,
-                Regression(said("{who}: {problem}", who=who, problem=words), waited=cause != "members-changed"),
+                Regression(said("{who}: {problem}", who=who, problem=words), waited=cause not in _CONCLUSIVE),
                 late,
             )
         # An outage is expected if at least half of the managers are upgraded at once.

@@ -217,6 +217,9 @@ class EngineInstaller:
         except UsageProblem as problem:  # only the upgrade direction was validated, so this is a lab limit
             raise LabBroken(problem.message) from None
         paths = sorted({path for each in machines for path in _kept_paths(each)})
+        covered = (*paths, machines[0].data_root())
+        stores = (PurePosixPath(each.path) for each in course.data.baseline.stores if not each.unsupported)
+        paths += [str(each) for each in stores if not any(map(each.is_relative_to, covered))]
         copies = kept.download(machines, paths, self.cluster.lab.directory / "beside", {})
         self.has |= {each.name: name for each in machines}
         try:

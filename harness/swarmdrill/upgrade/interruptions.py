@@ -52,6 +52,8 @@ class Interrupter:
 
     def skipped_cases(self) -> Iterator[Message]:
         """Yield the cases that this lab cannot run, with the reason."""
+        if self.administrator.course.data.baseline.stores:
+            yield said("volume data from the loss of a node onwards (test that with certify)")
         if why := self._why_not_in_place:
             yield said("partly installed packages, with or without a power cut: {why}", why=why)
         elif not self.administrator.cluster.hypervisor.there:
@@ -83,6 +85,8 @@ class Interrupter:
         with trace.phase("interrupted on {machine}: {case}", machine=self.machine, case=case.name):
             try:
                 before = read_state(course)
+                if case.replaces:
+                    course.data.stop()
                 left = said("{left}; {others}", left=case.happens(), others=self._leader_status())
                 case.repair()
                 self.administrator.wait_ready([self.machine])

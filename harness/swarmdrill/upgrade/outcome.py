@@ -8,7 +8,7 @@ from pydantic import ConfigDict, Field, TypeAdapter
 from pydantic.dataclasses import dataclass
 
 from swarmdrill.base.stored import Text
-from swarmdrill.judge.results import BeforeAfter, NotChecked
+from swarmdrill.judge.results import BeforeAfter, CoverageRow, NotChecked
 from swarmdrill.upgrade.preflight.checks import Check, CheckResult
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
@@ -226,6 +226,8 @@ class UpgradeOutcome:
     services: Sequence[BeforeAfter] = Field(default_factory=list)
     nodes: Sequence[BeforeAfter] = Field(default_factory=list)
     advice: dict[str, Text] = Field(default_factory=dict)
+    coverage: Sequence[CoverageRow] = Field(default_factory=list)
+    """The volumes and bind mounts after the upgrade, before any rollback."""
 
     @property
     def no_return(self) -> int | None:

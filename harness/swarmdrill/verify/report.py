@@ -7,6 +7,7 @@ from enum import StrEnum
 from pydantic import ConfigDict, Field, TypeAdapter, computed_field
 from pydantic.dataclasses import dataclass
 
+from swarmdrill.backup.inspector.dependencies import Dependency
 from swarmdrill.base.errors import ExitStatus
 from swarmdrill.base.languages import localized
 from swarmdrill.base.messages import said
@@ -156,6 +157,7 @@ class Verification:
     not_checked: Sequence[NotChecked] = ()
     unknown_causes: Sequence[Text] = ()
     advice: dict[str, Text] = Field(default_factory=dict)
+    depends_on: Sequence[Dependency] = ()
 
     @computed_field  # type: ignore[prop-decorator]  # mypy does not support a decorated property
     @property
@@ -187,6 +189,9 @@ def lines(found: Verification) -> Iterator[str]:
     if idle := [each for each in found.objects if each.runs is False]:
         yield said("restored, but cannot run in this lab:")
         yield from (f"  {each.name}: {lack.kind}: {localized(lack.what)}" for each in idle for lack in each.lacks)
+    if found.depends_on:
+        yield said("needed, but not part of a state backup:")
+        yield from (f"  {localized(each.describe())}" for each in found.depends_on)
     if not found.offline:
         left = said("packets that left the lab: {passed}", passed=found.passed)
         yield said("{left}; attempted destinations: {tried:,}", left=left, tried=found.tried) if found.tried else left

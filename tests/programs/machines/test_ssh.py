@@ -231,3 +231,12 @@ async def _ask(path: Path) -> bytes:
         return await asyncio.wait_for(reader.read(), 10)
     finally:
         writer.close()
+
+
+def test_files_are_streamed_in_both_directions(machine: Remote, tmp_path: Path) -> None:
+    source, there, back = tmp_path / "source", tmp_path / "there", tmp_path / "back"
+    source.write_bytes(os.urandom(3_000_000))
+    assert machine.stream(f"cat > {there}", stdin=source, timeout=60).exit_status == 0
+    assert there.read_bytes() == source.read_bytes()
+    assert machine.stream(r"cat; printf '\xff'; exit 3", stdin="é", stdout=back, timeout=60).exit_status == 3
+    assert back.read_bytes() == "é".encode() + b"\xff"

@@ -72,6 +72,8 @@ def course(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) 
             "struck": False,
             "backups": [],
             "checkpoints": [],
+            "baseline": SimpleNamespace(state=None),
+            "order": SimpleNamespace(stacks={}),
             "doubts": [],
             "watched": {},
             "images": {},

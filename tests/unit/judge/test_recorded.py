@@ -158,7 +158,10 @@ def test_a_loss_counts_in_each_upgrade_step_but_is_waited_for_once(good, pretend
     monkeypatch.setattr("swarmdrill.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: pretended_time.now))
     dead = replace(good.observation, paths=tuple(replace(each, works=False) for each in good.observation.paths))
     monkeypatch.setattr(comparison, "observer_of", lambda *_: observing(dead))
-    course, began = Mock(baseline=good.baseline.seen, checkpoints=[]), pretended_time.now
+    course, began = (
+        Mock(baseline=good.baseline.seen, checkpoints=[], data=Mock(baseline=good.baseline.data)),
+        pretended_time.now,
+    )
     for step in range(3):
         assert [*comparison.workload_failures(course, UNSAID, 0, after_failure=step > 0)] == ["network-broken"]
     assert RECOVERY_SECONDS <= pretended_time.now - began < 2 * RECOVERY_SECONDS  # simulated seconds

@@ -36,12 +36,15 @@ class Case:
     needs: Sequence[str] = ()
     names: Sequence[str] = ()
     managers: int | None = None
+    overlay: str = ""
 
     def write(self, to: Path) -> Path:
         """Write it with its stack; return the drill. Raises ValueError where a text is not there that is to change."""
         shutil.rmtree(to, ignore_errors=True)
         for name in ("stack", self.of):
             shutil.copytree(GOOD / name, to / name)
+        if self.overlay:
+            shutil.copytree(Path(__file__).with_name(self.overlay), to / self.of, dirs_exist_ok=True)
         for file, old, new in self.change:
             path = to / self.of / file
             text = path.read_text(encoding="utf-8")

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from swarmdrill.backup.inspector import findings, identity
+from swarmdrill.backup.inspector.dependencies import Dependency, dependencies
 from swarmdrill.backup.inspector.findings import Finding, Weight
 from swarmdrill.backup.inspector.identity import Identity
 from swarmdrill.backup.inspector.keys import Keyring, NoUnlockKey, Sealed, read_keys
@@ -47,6 +48,7 @@ class Inspection:
         hot: whether it was copied while the engine ran, or after it had crashed.
         locked: whether its keys are locked with an unlock key.
         state: what it holds, None where that cannot be read.
+        depends_on: the volumes, bind mounts and images that its services need.
     """
 
     name: str
@@ -60,6 +62,7 @@ class Inspection:
     log: LogPlace | None
     state: StoredState | None
     findings: tuple[Finding, ...]
+    depends_on: tuple[Dependency, ...] = ()
 
     @property
     def fatal(self) -> tuple[str, ...]:
@@ -101,6 +104,7 @@ def inspect(files: StateFiles, now: datetime, *, unlock_keys: Sequence[bytes] = 
         look.place(log) if log else None,
         state,
         tuple(look.found),
+        dependencies(state.objects) if state else (),
     )
 
 

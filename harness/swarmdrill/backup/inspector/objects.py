@@ -7,7 +7,7 @@ swarm's managers have: so two backups can be compared, and nobody can try conten
 
 import hashlib
 import hmac
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from enum import StrEnum
@@ -45,6 +45,7 @@ class StoredObject:
             `docker inspect`. The same id with the same version is the same object.
         labels: those of nodes, and Docker's own. Of others, which can hold the passwords of a proxy, there is a digest.
         details: what else is told of its kind, such as a service's image.
+        mounts: the kind and source of a service's named volumes and writable bind mounts.
     """
 
     kind: ObjectKind
@@ -55,6 +56,7 @@ class StoredObject:
     updated: datetime | None = None
     labels: Mapping[str, str] = field(default_factory=dict)
     details: Mapping[str, Detail] = field(default_factory=dict)
+    mounts: tuple[tuple[str, str], ...] = ()
 
     @property
     def is_of_engines(self) -> bool:
@@ -95,6 +97,7 @@ def read_object(kind: ObjectKind, message: bytes, digest_key: bytes = b"") -> St
         _time(stored.meta.updated_at.seconds),
         _labels(annotations, kind, digest_key),
         details,
+        tuple(_mounts(stored)) if kind is ObjectKind.SERVICE else (),
     )
 
 
@@ -138,6 +141,7 @@ def _word(words: Mapping[int, str], number: int) -> str:
     return words.get(number, f"unknown ({number})")
 
 
+_MOUNT_TYPES = {0: "bind", 1: "volume", 4: "volume"}
 _ROLES = {0: "worker", 1: "manager"}
 _AVAILABILITIES = {0: "active", 1: "pause", 2: "drain"}
 _NODE_STATES = {0: "unknown", 1: "down", 2: "ready", 3: "disconnected"}
@@ -176,6 +180,13 @@ def _service(service: Any) -> dict[str, Detail]:
         found["replicas"] = service.spec.replicated.replicas
     found["mode"] = mode.replace("_", " ")
     return found
+
+
+def _mounts(service: Any) -> Iterator[tuple[str, str]]:
+    for each in service.spec.task.container.mounts:
+        kind = _MOUNT_TYPES.get(each.type)
+        if each.source and (kind == "volume" or (kind == "bind" and not each.readonly and each.source[-5:] != ".sock")):
+            yield kind, each.source
 
 
 def _task(task: Any) -> dict[str, Detail]:

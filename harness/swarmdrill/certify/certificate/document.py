@@ -18,8 +18,9 @@ from swarmdrill.drill.outcome import Costs, DrillOutcome, StoredPhase, StoredRea
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import Disaster, ReadDrill
 from swarmdrill.drill.signature import FORMAT
+from swarmdrill.judge.coverage import worst_rows
 from swarmdrill.judge.reasons import DrillVerdict, worst
-from swarmdrill.judge.results import BeforeAfter, NotChecked
+from swarmdrill.judge.results import BeforeAfter, CoverageRow, NotChecked
 
 _CLOSED = ConfigDict(extra="forbid", use_attribute_docstrings=True)
 PROVES = (
@@ -34,7 +35,7 @@ UNSEEN = (
 )
 DOES_NOT_PROVE = (
     said("Whether your real backups run and are readable. Test one with `swarmdrill verify`."),
-    said("Data in volumes, which is not part of the swarm state."),
+    said("Volumes, bind mounts and images that the coverage table does not show as restored."),
     said("Cluster volumes (CSI)."),
     said("Timings on your own hardware and network. These were measured in the lab."),
 )
@@ -80,6 +81,10 @@ class DisasterResult:
     nodes: Sequence[BeforeAfter] = ()
     not_checked: Sequence[NotChecked] = ()
     unknown_causes: Sequence[Text] = ()
+    coverage: Sequence[CoverageRow] = ()
+    """Each volume, writable bind mount and image, with its worst result in any trial."""
+    only_in_state: Sequence[Text] = ()
+    """The objects that no Compose file describes."""
 
     @property
     def share(self) -> tuple[float, float]:
@@ -201,6 +206,8 @@ def _result(
         decisive.nodes,
         tuple(dict.fromkeys(item for each in found for item in each.not_checked)),
         tuple(dict.fromkeys(causes)),
+        worst_rows(row for each in found for row in each.coverage),
+        tuple(dict.fromkeys(name for each in found for name in each.only_in_state)),
     )
 
 

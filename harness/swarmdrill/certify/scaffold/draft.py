@@ -1,16 +1,24 @@
 """The parts of a new drill.yaml that depend on the project, and the file's text."""
 
+import re
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from importlib.resources import files
 from typing import Any
 
 import yaml
 
+from swarmdrill.drill.stacks import placement
+from swarmdrill.drill.stacks.needs import references
+from swarmdrill.drill.stacks.resolved import ResolvedStack
+from swarmdrill.drill.stacks.substitutes import is_batch
+
 _HTTP_PORTS = (80, 3000, 5000, 5601, 8000, 8080, 8081, 8888, 9090, 9093, 9100, 15672)
 _COMMENTS = {
     "lab": "The lab can reach nothing outside itself. To permit a test server, add `allow: [HOST:PORT]`.",
     "external": "What the stacks expect to exist. The lab creates it, with placeholder content.",
     "prepare": "Objects that no stack creates. Replace the placeholder content where a service needs a valid value.",
+    "data": "The drill fails if these lose files. Add `seed` steps for test data, and `queries` for database dumps.",
     "probes": "`status: baseline` requires the status seen before the backup. Add `contains` to check the content.",
 }
 _PLACEHOLDERS = "  # PLACEHOLDERS, used only while these variables are not exported.\n"
@@ -35,7 +43,28 @@ class Draft:
         if not self.keys.get("probes"):
             parts.append('#probes: [{http: "http://{node}:8080/", contains: hello}]\n')
         parts += [f"# {' '.join(note.split())}\n" for note in self.notes]
-        return "\n".join([*parts, (files(__package__) / "procedure.yaml").read_text(encoding="utf-8")])
+        return "\n".join([*parts, procedure(with_volumes=bool(self.keys.get("data")))])
+
+
+def procedure(*, with_volumes: bool) -> str:
+    """Return the steps. In the template, `#+ ` starts a line for stacks with volumes, and `#-` ends one for others."""
+    text = (files(__package__) / "procedure.yaml").read_text(encoding="utf-8")
+    return re.sub(r"(?m)#\+ |^.* #-\n" if with_volumes else r"(?m)^ *#\+ .*\n| #-$", "", text)
+
+
+def data_for(stacks: Mapping[str, ResolvedStack]) -> dict[str, list[str]]:
+    """Return a `data` section with the plain local volumes of long-running services."""
+    volumes = {
+        f"{name}_{key}"
+        for name, stack in stacks.items()
+        for service in stack.services.values()
+        if placement.nodes_needed(service) and not is_batch(service)
+        for key in references(service, "volumes")
+        if (volume := stack.objects("volumes").get(key)) is not None
+        and (volume.get("driver") or "local") == "local"
+        and not volume.get("driver_opts")
+    }
+    return {"volumes": sorted(volumes)} if volumes else {}
 
 
 def probe_for(published: int, target: int) -> dict[str, str]:

@@ -9,7 +9,7 @@ from typing import Any
 from swarmdrill.base.documents.yaml_file import read_yaml
 from swarmdrill.base.messages import said
 from swarmdrill.certify.scaffold.discovery import NAMES
-from swarmdrill.certify.scaffold.draft import Draft, probe_for
+from swarmdrill.certify.scaffold.draft import Draft, data_for, probe_for
 from swarmdrill.drill.request.compose_file import read_services
 from swarmdrill.drill.request.variables import Use, interpolate, placeholders, uses
 from swarmdrill.drill.stacks import binds, checks, placement
@@ -36,6 +36,7 @@ def draft(groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> D
     for need in needs_of(stacks):
         external.setdefault(need.kind, []).append(_entry(need, templates))
     found = Draft({**_stacks(stacks), "lab": _lab(stacks, templates), "external": external, "probes": []})
+    found.keys["data"] = data_for(stacks)
     external.update({"variables": unset} if unset else {})
     for name, stack in stacks.items():
         found.problems += checks.invalid(name, stack)

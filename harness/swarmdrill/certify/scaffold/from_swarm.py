@@ -39,6 +39,7 @@ def draft(live: LiveSwarm, engine: str, named: Sequence[Path]) -> Draft:
             "lab": lab,
             "prepare": [{"run": line, "on": "manager1"} for line in _prepared(live, members)],
             "probes": [probe_for(port, port) for port in live.ports if port != SSH_PORT],
+            "data": {"volumes": [*live.volumes]} if live.volumes else {},
         }
     )
     if len(members) < (count := len(live.managers) + len(live.workers)):

@@ -111,6 +111,7 @@ def _verified(arguments: argparse.Namespace, settings: Settings, now: datetime) 
         engine=engine,
         problems=tuple(problems),
         notes=tuple(_noted(chosen, looked, engine, now)),
+        depends_on=max(looked, key=lambda each: each.state.index if each.state else 0).depends_on,
     )
     if arguments.offline:
         return found, found.verdict.status

@@ -104,6 +104,8 @@ def _about(backup: Inspection, now: datetime, before: Sequence[Inspection]) -> I
         held = said("at entry {index}: {objects} objects", index=state.index, objects=len(state.objects))
         yield said("state"), said("{held}, the same as in {alike}", held=held, alike=alike) if alike else held
         yield from () if alike else _state(state)
+        for number, each in enumerate(() if alike else backup.depends_on):
+            yield "" if number else said("also needs"), each.describe()
 
 
 def _held(state: StoredState) -> object:

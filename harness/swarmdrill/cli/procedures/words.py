@@ -12,7 +12,7 @@ from swarmdrill.drill import figures
 from swarmdrill.drill.outcome import Costs
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.judge.reasons import DrillVerdict, Severity
-from swarmdrill.judge.wording import advice_lines, not_checked_lines
+from swarmdrill.judge.wording import advice_lines, coverage_lines, not_checked_lines
 
 _MARKS = {
     DrillVerdict.RESTORES: "✓",
@@ -78,6 +78,9 @@ def _details(found: Certificate, result: DisasterResult) -> Iterator[Message]:
             line = said("{what}: {why}", what=reason.id, why=sentences.with_machine(reason))
             yield said("warning: {reason}", reason=line) if reason.severity is Severity.WARNING else line
         yield from advice_lines({reasons[0].id: reasons[0].advice})
+    yield from coverage_lines(result.coverage)
+    if names := result.only_in_state:
+        yield said("In no Compose file, so only the state backup can restore them: {names:,}", names=names)
     yield from not_checked_lines(result.not_checked)
     yield from (said("{name}: {why}", name="docker", why=line) for line in result.docker)
     yield from map(quoted, result.remarks)

@@ -1,15 +1,17 @@
 """Checks of how a backup or restore ran, and of the files that the backup wrote."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from pathlib import PurePosixPath
 
 from swarmdrill.backup.inspector.findings import Weight
 from swarmdrill.base.messages import Message, in_turn, said
-from swarmdrill.drill.backups.kept import BackupContents, Copy, KeptFile
+from swarmdrill.drill.backups.kept import BackupContents, Copy, KeptFile, list_files
 from swarmdrill.drill.stage.background import written
 from swarmdrill.drill.stage.steps import StepRun
 from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.raft.elections import StartPosition
 from swarmdrill.swarm.cluster import Cluster
+from swarmdrill.swarm.machine import Machine
 
 # A manager's keys and certificates alone have more, however they are packed.
 LEAST_BYTES = 1000
@@ -159,6 +161,18 @@ def check_copies(copies: Mapping[str, Copy], *, state_expected: bool) -> Iterato
             Cause.NOTHING_BACKED_UP,
             said("the new files total only {size} bytes: {files}", size=size, files=_names(new)),
         )
+
+
+def check_keep_paths(paths: Sequence[str], copies: Mapping[str, Copy], machines: Sequence[Machine]) -> Iterator[Reason]:
+    """Name the `keep` paths that have no file on any machine."""
+    for path in paths:
+        has_files = any(
+            PurePosixPath(file.path).is_relative_to(path) for each in copies.values() for file in each.files
+        )
+        # Files are listed under their real paths, and this one may lead through a link.
+        if not has_files and not any(list_files(machine, [path]) for machine in machines):
+            text = said("{path} has no files on any machine", path=path)
+            yield Reason(Cause.KEEP_PATH_EMPTY, text, evidence=(text,))
 
 
 def _names(files: Sequence[KeptFile]) -> Message:

@@ -1,12 +1,13 @@
 """Downloads a backup's files from each machine, inspects them, and uploads them before a restore."""
 
 import shlex
+import shutil
 import tarfile
-from base64 import b64decode, b64encode
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from io import BytesIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -95,16 +96,13 @@ def _carry_off(machine: Machine, paths: Sequence[str], archive: Path) -> Copy:
     there, files = shlex.join(paths), list_files(machine, paths)
     # A directory without files is kept too: scripts ask whether it is there.
     pack = (
-        f"set -o pipefail; cd / && found=(); for path in {there}; do "
+        f"cd / && found=(); for path in {there}; do "
         '[ ! -e "$path" ] || found+=(".$path" ".$(readlink -f "$path")"); done; [ ${#found[@]} = 0 ] || '
-        f'{{ {_PACK} --file=- "${{found[@]}}" || [ $? = 1 ]; }} | base64 --wrap=0'
+        f'{{ {_PACK} --file=- "${{found[@]}}" || [ $? = 1 ]; }}'
     )
-    packed = machine.shell.quietly(pack, timeout=COPY_SECONDS)
-    if not packed:
-        return Copy(machine.name, files, None)
     archive.touch(mode=0o600)
-    archive.write_bytes(b64decode(packed))
-    return Copy(machine.name, files, archive)
+    machine.shell.stream(pack, stdout=archive, timeout=COPY_SECONDS)
+    return Copy(machine.name, files, archive if archive.stat().st_size else None)
 
 
 def _file(line: str) -> KeptFile:
@@ -118,8 +116,8 @@ def upload(machine: Machine, copy: Copy, paths: Sequence[str]) -> None:
     for path in map(shlex.quote, paths):
         machine.shell.quietly(f"rm -rf -- {path} 2>/dev/null || find {path} -mindepth 1 -delete")
     if copy.archive:
-        unpack = "base64 --decode | tar --extract --gzip --preserve-permissions --same-owner --file=- --directory=/"
-        machine.shell.quietly(unpack, b64encode(copy.archive.read_bytes()).decode(), timeout=COPY_SECONDS)
+        unpack = "tar --extract --gzip --preserve-permissions --same-owner --file=- --directory=/"
+        machine.shell.stream(unpack, stdin=copy.archive, timeout=COPY_SECONDS)
 
 
 @dataclass(frozen=True)
@@ -151,8 +149,8 @@ def inspect_copy(copy: Copy) -> BackupContents:
                 unpacked = Path(scratch) / Path(name).name
                 if not member.isreg() or name not in new or not archives.has_name(unpacked):
                     continue
-                stream = kept.extractfile(member)
-                unpacked.write_bytes(stream.read() if stream else b"")
+                with unpacked.open("wb") as file:
+                    shutil.copyfileobj(kept.extractfile(member) or BytesIO(), file)
                 if not archives.is_packed_here(unpacked):
                     continue
                 if damage := archives.damage(unpacked):

@@ -35,6 +35,8 @@ class Disaster(StrEnum):
     NEW_MACHINES = "new-machines"
     BAD_UPDATE = "bad-update"
     SWARM_LEFT = "swarm-left"
+    VOLUMES_LOST = "volumes-lost"
+    EVERYTHING_LOST = "everything-lost"
 
 
 class _Part(BaseModel):
@@ -208,6 +210,44 @@ class Probe(_Part):
         return self.contains is None or self.contains in answer
 
 
+class DataStep(Step):
+    """A step that writes test data, on nodes or in a container."""
+
+    service: str | None = None
+    """Run it with `sh` in one container of this service."""
+
+    @model_validator(mode="after")
+    def _has_one_place(self) -> "DataStep":
+        if self.service is not None and "on" in self.model_fields_set:
+            raise ValueError("set service or on, not both")
+        return self
+
+
+class Query(_Part):
+    """A command in a service's container whose output must survive."""
+
+    service: str
+    exec: str = Field(min_length=1)
+    volume: Text
+    """The volume or bind mount that holds the queried data."""
+
+
+class Data(_Part):
+    """The data that must survive."""
+
+    volumes: list[Text] = []
+    binds: list[Text] = []
+    queries: list[Query] = []
+    seed: list[DataStep] = []
+    """Steps that run once, after the deployment."""
+    change: list[DataStep] = []
+    """Steps that run before each backup, with its number in BACKUP."""
+    exclude: list[Text] = []
+    """Volumes, bind mounts and images that need no backup."""
+    ignore: list[Text] = []
+    """Patterns of files that are not compared."""
+
+
 class JudgedBy(_Part):
     """How objects are compared. `same`: they keep their ids. `any`: only their content counts."""
 
@@ -259,6 +299,7 @@ class Drill(_Part):
     probes: list[Probe] = []
     judge: JudgedBy = JudgedBy()
     targets: Targets = Targets()
+    data: Data = Data()
 
     @model_validator(mode="before")
     @classmethod
@@ -351,7 +392,7 @@ def read_drill(path: Path, *, check_files: bool = True) -> ReadDrill:
     return found
 
 
-_PARTS = (LabWanted, NodeWanted, External, ClientWanted, StackFile, Login, Step, Probe, JudgedBy, Targets)
+_PARTS = (LabWanted, NodeWanted, External, ClientWanted, StackFile, Login, Step, Probe, Data, Query, JudgedBy, Targets)
 # What is handed on as text, wherever it stands.
 _TEXTS = {"stdin", "contains", "equals", "engine"}
 

@@ -113,10 +113,10 @@ def _stand_in(service: Model) -> Iterator[Message]:
     )
     serve = f"echo {shlex.quote(config)} > {_SCRATCH}.conf && exec /usr/sbin/nginx -c {_SCRATCH}.conf"
     deploy = section(service, "deploy")
-    script = "exit 0" if _is_batch(service) else serve
+    script = "exit 0" if is_batch(service) else serve
     service.update(image=STAND_IN, entrypoint=["/bin/sh", "-c"], command=[script], healthcheck={"disable": True})
     yield said("a stand-in replaces the image, entrypoint, command and health check")
-    if _is_batch(service):
+    if is_batch(service):
         yield said("the stand-in exits 0 at once, like a job or a periodic task")
     dropped = [key for key in _OF_THE_PROGRAM if service.pop(key, None)]
     for key in [*dropped, *(["deploy.resources"] if deploy.pop("resources", None) else [])]:
@@ -130,7 +130,7 @@ def _stand_in(service: Model) -> Iterator[Message]:
         yield said("user {old} becomes {new}", old=user, new=numeric)
 
 
-def _is_batch(service: Model) -> bool:
+def is_batch(service: Model) -> bool:
     """Whether it is a job, or uses a long restart delay as its schedule."""
     policy = section(service, "deploy", "restart_policy")
     repeats = policy.get("condition", "any") == "any" and not policy.get("max_attempts") and not service.get("ports")

@@ -1,15 +1,16 @@
 """The disasters between backup and restore. Each confirms its effect before it returns."""
 
+import shlex
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
 
-from swarmdrill.backup.layout import SWARM_DIR
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
+from swarmdrill.drill.data.tracker import DataTracker
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.drill.stage.cast import Cast
 from swarmdrill.machines import vagrant
@@ -35,6 +36,7 @@ class Scene:
     cast: Cast
     stacks: Sequence[str]
     state: ClusterState
+    data: DataTracker | None = None
 
     @property
     def manager(self) -> Machine:
@@ -145,7 +147,15 @@ def _swarm_left(scene: Scene) -> Cast:
         said("every machine has left the swarm"), state, seconds=GONE_SECONDS, machines=cluster.machines
     )
     stopped = [machine for machine in scene.cast.cluster.machines if machine not in cluster.machines]
-    cluster.on_each(lambda machine: machine.run(f"rm -rf {SWARM_DIR}", why=said("the disaster")), stopped)
+    cluster.on_each(
+        lambda machine: machine.run(f"rm -rf {shlex.quote(machine.swarm_dir())}", why=said("the disaster")), stopped
+    )
+    return scene.cast
+
+
+def _volumes_lost(scene: Scene) -> Cast:
+    assert scene.data, "a drill tracks its data"
+    scene.data.wipe(scene.cast.cluster)
     return scene.cast
 
 
@@ -213,4 +223,6 @@ _DISASTERS: Mapping[Disaster, Callable[[Scene], Cast]] = {
     Disaster.NEW_MACHINES: _lost(_managers, renamed=True),
     Disaster.BAD_UPDATE: _bad_update,
     Disaster.SWARM_LEFT: _swarm_left,
+    Disaster.VOLUMES_LOST: _volumes_lost,
+    Disaster.EVERYTHING_LOST: _lost(lambda cast: cast.cluster.machines),
 }

@@ -8,7 +8,8 @@ from pathlib import Path
 from swarmdrill.base.languages import localized, spoken
 from swarmdrill.base.messages import said
 from swarmdrill.drill import signature
-from swarmdrill.judge.wording import advice_lines, not_checked_lines
+from swarmdrill.judge.results import Coverage
+from swarmdrill.judge.wording import advice_lines, coverage_lines, not_checked_lines
 from swarmdrill.report import last_run, markdown, templates
 from swarmdrill.upgrade.outcome import STORED, Decision, RollbackMethod, StoredCheck, UpgradeOutcome, UpgradeStep
 from swarmdrill.upgrade.preflight.checks import CheckResult
@@ -181,6 +182,8 @@ def _afterwards(found: UpgradeOutcome) -> Iterator[str]:
         )
         for name in found.crowded
     )
+    yield from (f"! {localized(each.detail)}" for each in found.coverage if each.status is Coverage.LOST)
+    yield from coverage_lines(found.coverage)
     yield from (said("! Docker itself failed: {line}", line=line) for line in found.docker)
 
 

@@ -250,3 +250,42 @@ def test_entries_do_not_depend_on_this_checkout(monkeypatch):
     assert (external.binds[-1], external.files[-1]) == ("../web.conf", "./.env")
     monkeypatch.setenv("V", "2")
     assert main(CHECK) == 0
+
+
+STATEFUL = """\
+services:
+  db: {image: nginx, volumes: ["rows:/rows", "nas:/nas", "named:/named", "/var/run/docker.sock:/sock"]}
+  idle: {image: nginx, volumes: ["unused:/data"], deploy: {replicas: 0}}
+volumes: {rows: {}, unused: {}, named: {name: other}, nas: {driver_opts: {type: nfs, device: ":/data"}}}
+"""
+
+
+@pytest.mark.parametrize(("stack", "volumes"), [(STATEFUL, ["app_named", "app_rows"]), (PLAIN, [])])
+def test_init_backs_up_the_local_volumes(stack, volumes):
+    drill = init({"stack.yml": stack})
+    assert drill.data.volumes == volumes
+    assert ("/srv/volumes.tar" in drill.keep, "everything-lost" in drill.disasters) == (bool(volumes),) * 2
+    assert main(CHECK) == 0
+
+
+@pytest.mark.parametrize(
+    ("line", "error"),
+    [
+        ("volumes: [row]", "no row. Valid here: app_nas, app_rows, app_unused, other"),
+        ("volumes: rows", "expected a list"),
+        ("volums: [rows]", "did you mean volumes"),
+        ("volumes: [nas]", "not stored on the node's disk"),
+        ("volumes: [named]", "also under data.exclude"),
+        ("binds: [/var/run/docker.sock]", "part of the node's system"),
+        ("binds: [rows]", "no rows"),
+        ("queries: [{service: bd, exec: ls, volume: rows}]", "no bd"),
+        ("queries: [{service: db, exec: ls}]", "volume is missing"),
+        ("seed: [{service: db, on: all, run: ls}]", "not both"),
+        ("change: [{on: worker3, run: ls}]", "no worker3"),
+    ],
+)
+def test_a_mistake_in_data_is_refused_with_its_line(capsys, line, error):
+    save({"stack.yml": STATEFUL, "drill.yaml": f"{STEPS}data:\n  exclude: [other, nginx]\n  {line}\n"})
+    assert main(["certify", "--check"]) == 2
+    (problem,) = [each for each in "".join(capsys.readouterr()).splitlines() if error in each]
+    assert "drill.yaml:7:" in problem

@@ -1,0 +1,135 @@
+"""Matches `data:` with the stacks' volumes, bind mounts and services, without a lab."""
+
+import os
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+
+from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.drill.request.compose_file import ComposeFile
+from swarmdrill.drill.request.drill_file import Disaster, ReadDrill
+from swarmdrill.drill.request.variables import interpolate
+from swarmdrill.drill.stacks import binds
+from swarmdrill.drill.stacks.images import canonical
+from swarmdrill.drill.stacks.needs import is_bound_volume
+from swarmdrill.drill.stacks.resolved import KeyPath, Model, section
+
+_SYSTEM = re.compile(
+    r"/+(|etc|opt|root|tmp|var(/lib|/log)?|etc/(hostname|hosts|localtime|timezone|passwd|group|resolv\.conf)|"
+    r"usr(/local|/share)?|(boot|dev|proc|sys|(usr/)?(s?bin|lib)|(var/)?run|etc/(docker|ssh|systemd)|"
+    r"var/lib/(docker|containerd|swarmdrill))(/.*)?)"
+)
+
+
+@dataclass(frozen=True)
+class Mount:
+    """A service's named volume or writable bind mount. `name` is Docker's, and `aliases` come from the Compose key."""
+
+    kind: str
+    name: str
+    service: str
+    aliases: tuple[str, ...] = ()
+    unsupported: Message = UNSAID
+
+
+def why_not_a_bind(path: str) -> Message:
+    """Return why the drill must leave a path alone, if it must."""
+    return said("It is part of the node's system") if _SYSTEM.fullmatch(os.path.normpath(path)) else UNSAID
+
+
+def why_not_a_volume(volume: Model) -> Message:
+    """The same for a volume, by its `driver` and `driver_opts`."""
+    if (volume.get("driver") or "local") != "local" or (volume.get("driver_opts") and not is_bound_volume(volume)):
+        return said("It is not stored on the node's disk")
+    return why_not_a_bind(volume["driver_opts"]["device"]) if is_bound_volume(volume) else UNSAID
+
+
+def is_instance(name: str, template: str) -> bool:
+    """Whether a name results from a source, which may be a template such as `data-{{.Task.Slot}}`."""
+    return name == template or ("{{" in template and fnmatchcase(name, re.sub("{{.*?}}", "*", template)))
+
+
+def mounts_of(stacks: Mapping[str, ComposeFile]) -> Iterator[Mount]:
+    """Yield the mounts of resolved stacks, as the lab deploys them."""
+    for stack, compose in stacks.items():
+        for service, settings in compose.services.items():
+            for mount in (each for each in settings.get("volumes") or () if isinstance(each, dict)):
+                source, user = str(mount.get("source") or ""), f"{stack}_{service}"
+                if mount["type"] == "bind" and not mount.get("read_only"):
+                    yield Mount("bind", os.path.normpath(source), user, (), why_not_a_bind(source))
+                elif mount["type"] == "volume" and source:
+                    volume = section(compose.adaptation.model or compose.file.data, "volumes", source)
+                    name = str(volume.get("name") or (source if volume.get("external") else f"{stack}_{source}"))
+                    yield Mount("volume", name, user, (source, f"{stack}_{source}"), why_not_a_volume(volume))
+
+
+class Declared:
+    """Resolves the names in `data:`."""
+
+    def __init__(self, drill: ReadDrill, stacks: Mapping[str, ComposeFile]) -> None:
+        self.drill, self.stacks, self.data = drill, stacks, drill.drill.data
+        self.mounts = [*mounts_of(stacks)]
+        self.stand_ins = {f"{stack}_{name}" for stack, each in stacks.items() for name in each.adaptation.stand_ins}
+        # Each service's image as written, without a digest.
+        self.images = {
+            f"{stack}_{name}": str(service.get("image")).partition("@")[0]
+            for stack, each in stacks.items()
+            for name, service in each.services.items()
+        }
+
+    def stores(self, *entries: str) -> set[str]:
+        """Return Docker's names for the volumes and bind mounts that these entries can mean."""
+        variables = {name: each for stack in self.stacks.values() for name, each in stack.variables.items()}
+        found = set[str]()
+        for entry in (interpolate(each, variables) for each in entries):
+            name = str(binds.absolute(entry, self.drill.directory)) if entry.startswith(("/", ".")) else entry
+            exact = {each.name for each in self.mounts if each.name == name}
+            found |= exact or {each.name for each in self.mounts if name in each.aliases}
+        return found
+
+    def services(self, entry: str) -> set[str]:
+        """Return the full names of the services that an entry can mean."""
+        return {entry} & self.images.keys() or {f"{stack}_{entry}" for stack in self.stacks} & self.images.keys()
+
+    def problems(self) -> Iterator[Message]:
+        """Yield each mistake with its line."""
+        for where, text in (*self._store_problems(), *self._service_problems()):
+            yield self.drill.file.problem(("data", *where), text).message
+        drill = self.drill.drill
+        has_volumes = any(each.kind == "volume" and not each.unsupported for each in self.mounts)
+        if Disaster.VOLUMES_LOST in drill.disasters and not (has_volumes or self.data.binds or self.data.queries):
+            text = said("volumes-lost needs a local volume, or a bind mount listed under data.")
+            yield self.drill.file.problem(("disasters", drill.disasters.index(Disaster.VOLUMES_LOST)), text).message
+
+    def _store_problems(self) -> Iterator[tuple[KeyPath, Message]]:
+        images = {*map(canonical, self.images.values())}
+        entries: dict[KeyPath, str] = {("queries", n, "volume"): q.volume for n, q in enumerate(self.data.queries)}
+        for key in ("volumes", "binds", "exclude"):
+            entries |= {(key, number): each for number, each in enumerate(getattr(self.data, key))}
+        for where, entry in entries.items():
+            if where[0] == "exclude" and canonical(entry) in images:
+                continue
+            is_by_files = where[0] in ("volumes", "binds")
+            known = {each.name: each for each in self.mounts if not is_by_files or where[0] == f"{each.kind}s"}
+            found = self.stores(entry) & known.keys()
+            if len(found) != 1:
+                yield where, _not_one(entry, found, {*known})
+            elif is_by_files and (why := known[min(found)].unsupported):
+                yield where, said("The files of {name} cannot be checked: {why}", name=entry, why=why)
+            elif where[0] == "queries" and "{{" in min(found):
+                yield where, said("{name} differs from task to task, so one query cannot cover it.", name=entry)
+            elif where[0] != "exclude" and found <= self.stores(*self.data.exclude):
+                yield where, said("{name} is also under data.exclude. Remove one of the two.", name=entry)
+
+    def _service_problems(self) -> Iterator[tuple[KeyPath, Message]]:
+        for key in ("seed", "change", "queries"):
+            for number, each in enumerate(getattr(self.data, key)):
+                if each.service is not None and len(found := self.services(each.service)) != 1:
+                    yield (key, number, "service"), _not_one(each.service, found, {*self.images})
+
+
+def _not_one(entry: str, found: set[str], known: set[str]) -> Message:
+    if found:
+        return said("{name} is ambiguous. Use one of: {names:,}", name=entry, names=sorted(found))
+    return said("The stacks have no {name}. Valid here: {names:,}", name=entry, names=sorted(known) or [said("none")])

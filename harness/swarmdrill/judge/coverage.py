@@ -1,0 +1,103 @@
+"""The coverage table: what a drill showed about each volume, bind mount and image."""
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from swarmdrill.base.messages import in_turn, said
+from swarmdrill.judge.data import compare_store, copies_in_use, count_files, is_volatile
+from swarmdrill.judge.data_model import Store
+from swarmdrill.judge.reasons import Cause, Reason
+from swarmdrill.judge.recording import Checkpoint
+from swarmdrill.judge.results import Coverage, CoverageRow, NotChecked
+
+
+def coverage(checkpoints: Sequence[Checkpoint]) -> Iterator[CoverageRow]:
+    """Yield a row for each store and image. Data that was lost at any checkpoint is lost."""
+    for last in checkpoints[-1:]:
+        data = last.baseline.data
+        for store in data.stores:
+            nodes = tuple(each.machine for each in data.originals_of(store))
+            yield CoverageRow(store.kind, store.name, *_of_store(store, checkpoints), nodes)
+        for image in data.images:
+            yield CoverageRow("image", image, *_of_image(image, last))
+
+
+def worst_rows(rows: Iterable[CoverageRow]) -> tuple[CoverageRow, ...]:
+    """Merge the tables of several trials."""
+    order = (Coverage.LOST, Coverage.NOT_CHECKED, Coverage.RESTORED, Coverage.NOT_EXERCISED, Coverage.EXCLUDED)
+    found: dict[tuple[str, str], list[CoverageRow]] = {}
+    for row in rows:
+        found.setdefault((row.kind, row.name), []).append(row)
+    return tuple(min(each, key=lambda row: order.index(row.status)) for each in found.values())
+
+
+def unlisted_losses(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
+    """Warn of each lost store that `data:` does not list."""
+    for store in checkpoints[-1].baseline.data.stores if checkpoints else ():
+        for each in _losses(store, checkpoints) if store.policy == "unlisted" else ():
+            yield Reason(Cause.VOLUME_LOST, each.text, each.machine, evidence=each.evidence, subject=each.subject)
+
+
+def _losses(store: Store, checkpoints: Sequence[Checkpoint]) -> list[Reason]:
+    found = (each for point in checkpoints for each in compare_store(store, point.baseline, point.observation))
+    return [*dict.fromkeys(each for each in found if isinstance(each, Reason))]
+
+
+def _of_store(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Coverage, str]:
+    last = checkpoints[-1]
+    if store.policy == "excluded":
+        return Coverage.EXCLUDED, ""
+    if losses := _losses(store, checkpoints):
+        return Coverage.LOST, in_turn(dict.fromkeys(each.text for each in losses))
+    if why := _why_unchecked(store, last):
+        return Coverage.NOT_CHECKED, why
+    if (survived := last.baseline.data.survived) is None:
+        return Coverage.NOT_EXERCISED, said("Its tasks still have it, but no restore was tested")
+    if nodes := survived.get(store.name):
+        return Coverage.NOT_EXERCISED, said("It was in place on {machines:,} before the restore began", machines=nodes)
+    return _of_files(store, last) if store.is_compared else (Coverage.RESTORED, said("Its queries match"))
+
+
+def _why_unchecked(store: Store, point: Checkpoint) -> str:
+    data = point.baseline.data
+    if store.unsupported:
+        return store.unsupported
+    if not data.originals_of(store):
+        return said("No node has it")
+    if store.policy == "query" and all(each.store != store.name for each in data.queries.values()):
+        return said("A stand-in cannot run its query")
+    found = compare_store(store, point.baseline, point.observation)
+    return next((each.why for each in found if isinstance(each, NotChecked) and each.required), "")
+
+
+def _of_files(store: Store, point: Checkpoint) -> tuple[Coverage, str]:
+    pairs = copies_in_use(store, point.baseline, point.observation)
+    copies = {original.machine: copy.files[original.machine] for original, _, copy in pairs}
+    files = [each for groups in copies.values() for each in groups if each.kind != "directory"]
+    compared = [each for each in files if not is_volatile(each)]
+    if not files:
+        return Coverage.NOT_CHECKED, said("It had no files in the baseline")
+    if not any(each.kind == "marker" or each.inherited for each in compared):
+        return Coverage.NOT_CHECKED, said("Its image or application may have recreated the files. List it under data.")
+    if not any(each.kind == "file" for each in files):
+        return Coverage.RESTORED, said("It held only the drill's marker")
+    same = count_files(each for each in compared if each.kind == "file")
+    parts = [said("matching files: {number}", number=same)]
+    if volatile := count_files(filter(is_volatile, files)):
+        parts.append(said("changing files, present but not compared: {number}", number=volatile))
+    return Coverage.RESTORED, in_turn(parts)
+
+
+def _of_image(image: str, point: Checkpoint) -> tuple[Coverage, str]:
+    data, now = point.baseline.data, point.observation.services or {}
+    if image in data.excluded_images:
+        return Coverage.EXCLUDED, ""
+    if not data.images[image]:
+        return Coverage.NOT_CHECKED, said("A stand-in ran in its place")
+    if image not in data.lost_images:
+        return Coverage.NOT_EXERCISED, said("The nodes kept it, or the lab supplied it again")
+    users = [now[name] for name in data.images[image] if name in now]
+    if any(each.running or each.rerun for each in users):
+        return Coverage.RESTORED, said("A task runs it again")
+    if any("No such image" in each.error for each in users):
+        return Coverage.LOST, said("The nodes cannot pull it")
+    return Coverage.NOT_CHECKED, said("No task has run it since the disaster")

@@ -1,0 +1,119 @@
+"""What was read from volumes, bind mounts and queries. It has no file names, contents or query output."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Literal
+
+from swarmdrill.base.stored import Text
+
+MARKER = ".swarmdrill-marker"
+Content = Literal["same", "absent", "earlier", "emptied", "shorter", "other"]
+
+
+@dataclass(frozen=True)
+class Store:
+    """A named volume or a writable bind mount.
+
+    Args:
+        policy: how `data:` lists it: for its `files`, only for a `query`, as `excluded`, or not at all.
+        unsupported: why the drill neither reads nor changes its files.
+    """
+
+    kind: Literal["volume", "bind"]
+    name: str
+    path: str
+    policy: Literal["files", "query", "excluded", "unlisted"] = "unlisted"
+    unsupported: Text = ""
+
+    def __str__(self) -> str:
+        return f"{self.kind} {self.name}"
+
+    @property
+    def is_compared(self) -> bool:
+        """Whether its files are read."""
+        return self.policy in ("files", "unlisted") and not self.unsupported
+
+
+@dataclass(frozen=True)
+class FileGroup:
+    """Files of the baseline that are all in the same condition now.
+
+    Args:
+        kind: `file`, `directory` or `marker`.
+        content: `earlier` is the content at the previous backup.
+        busy: they changed during the backup.
+        inherited: they existed before the tasks that mount them were created.
+        rewritten: they were modified after that.
+        access: owner and mode in the baseline and now, if they differ.
+        size: the baseline size of one of them, by which the user can find it.
+    """
+
+    kind: str
+    content: Content
+    busy: bool = False
+    inherited: bool = False
+    rewritten: bool = False
+    access: tuple[str, str] | None = None
+    count: int = 1
+    size: int = 0
+
+
+@dataclass(frozen=True)
+class NodeCopy:
+    """A store on one node, and the services whose tasks have it mounted there.
+
+    `files` compares it with each original copy, by the node that held that. `error` is why it could not be read.
+    """
+
+    store: str
+    machine: str
+    services: tuple[str, ...] = ()
+    exists: bool = True
+    files: Mapping[str, tuple[FileGroup, ...]] = field(default_factory=dict)
+    error: Text = ""
+
+
+@dataclass(frozen=True)
+class QueryResult:
+    """A query's exit code and the HMAC of its output, which is empty if it printed nothing."""
+
+    store: str
+    service: str
+    machine: str = ""
+    status: int | None = None
+    digest: str = ""
+
+
+@dataclass(frozen=True)
+class DataState:
+    """Every store on every node, and the query results by their key in drill.yaml."""
+
+    copies: tuple[NodeCopy, ...] = ()
+    queries: Mapping[str, QueryResult] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class DataBaseline:
+    """The data at the start of the last backup.
+
+    Args:
+        originals: the copies that count: those in use, or all if no task mounts the store.
+        earlier: the query results at the previous backup.
+        survived: the nodes whose original was in place when the restore began, by store. None without a restore.
+        images: the services that use each image.
+        excluded_images: those that `data.exclude` lists.
+        lost_images: those that the disaster destroyed.
+    """
+
+    stores: tuple[Store, ...] = ()
+    originals: tuple[NodeCopy, ...] = ()
+    queries: Mapping[str, QueryResult] = field(default_factory=dict)
+    earlier: Mapping[str, QueryResult] = field(default_factory=dict)
+    survived: Mapping[str, tuple[str, ...]] | None = None
+    images: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    excluded_images: tuple[str, ...] = ()
+    lost_images: tuple[str, ...] = ()
+
+    def originals_of(self, store: Store) -> list[NodeCopy]:
+        """Return the copies of a store that must survive."""
+        return [each for each in self.originals if each.store == store.name]

@@ -1,0 +1,70 @@
+"""Volumes on real labs: the steps that `init` writes, privacy, and an upgrade that moves a database."""
+
+import json
+import subprocess
+from pathlib import Path
+from typing import Any
+
+import pytest
+import yaml
+
+from product.checkout import BIN, PROVIDER, ROOT
+from product.running import Product
+from swarmdrill.base.documents.yaml_file import read_yaml
+
+pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
+STACK = """\
+version: "3.8"
+services:
+  db: {image: nginx, volumes: ["rows:/rows", "logs:/logs"]}
+  web:
+    image: nginx
+    volumes: ["site:/usr/share/nginx/html"]
+    ports: [{target: 80, published: 8080, mode: host}]
+    deploy: {mode: global}
+volumes: {rows: {}, logs: {}, site: {}}
+"""
+SEED = {"service": "db", "run": "echo sesame | tee /rows/sesame /logs/sesame; chown 70 /rows/sesame"}
+QUERY = {"service": "db", "exec": "cat /rows/sesame", "volume": "rows"}
+
+
+def report_of(product: Product, drill: Any, file: str, *command: str) -> Any:
+    """Run the command on a drill, and check that no report has the seeded data."""
+    path, reports = product.tmp_path / "drill.yaml", product.tmp_path / "reports"
+    path.write_text(yaml.safe_dump(drill), encoding="utf-8")
+    options = ("--managers=1", "--workers=1", f"--reports-dir={reports}")
+    done = product.swarmdrill(*command, str(path), *options, seconds=1500)
+    print(done.stdout, done.stderr)
+    assert "sesame" not in done.stdout + done.stderr
+    assert [each for each in filter(Path.is_file, reports.rglob("*")) if b"sesame" in each.read_bytes()] == []
+    return json.loads((reports / file).read_bytes())
+
+
+@pytest.mark.parametrize(("disaster", "status"), [("everything-lost", "restored"), ("stack-removed", "not-exercised")])
+def test_init_writes_a_working_volume_backup(product: Product, disaster: str, status: str) -> None:
+    (product.tmp_path / "compose.yaml").write_text(STACK, encoding="utf-8")
+    subprocess.run([BIN / "swarmdrill", "init"], cwd=product.tmp_path, check=True)
+    drill = read_yaml(product.tmp_path / "drill.yaml").data
+    drill["data"] |= {"seed": [SEED], "queries": [QUERY]}
+    drill["external"] = {"secrets": ["by-hand"]}
+    (result,) = report_of(product, drill, "certificate.json", "certify", f"--disaster={disaster}")["disasters"]
+    assert (result["verdict"], result["only_in_state"]) == ("restores", ["secret/by-hand"])
+    assert [each["status"] for each in result["coverage"]] == [status, status, status, "not-exercised"]
+
+
+def test_a_database_that_an_upgrade_moves_is_a_no_go(product: Product) -> None:
+    (product.tmp_path / "compose.yaml").write_text(STACK, encoding="utf-8")
+    # The database starts on the worker, whose upgrade takes long enough for Swarm to reschedule it.
+    hook = "/etc/apt/apt.conf.d/slow"
+    slow = f"""echo 'DPkg::Pre-Invoke {{"rm -f {hook}; systemctl stop docker.socket docker; sleep 20";}};' > {hook}"""
+    seed = [SEED, {"run": "docker node update --availability=active manager1"}, {"run": slow, "on": "worker1"}]
+    drill = read_yaml(ROOT / "examples" / "procedures" / "document" / "drill.yaml").data | {
+        "stack": "compose.yaml",
+        "prepare": [{"run": "docker node update --availability=pause manager1"}],
+        "probes": [{"http": "http://{node}:8080/", "status": "baseline"}],
+        "data": {"volumes": ["rows", "site"], "seed": seed, "queries": [QUERY]},
+    }
+    found = report_of(product, drill, "upgrade.json", "upgrade", "--from=26.1.5", "--to=28.5.2", "--drill")
+    assert (found["verdict"], "data-wrong-node" in found["causes"]) == ("no-go", True)
+    assert [each["name"] for each in found["coverage"] if each["status"] == "lost"] == ["app_logs", "app_rows"]
+    assert "app_logs" not in str(found["reasons"]), "an unlisted volume is only a warning"

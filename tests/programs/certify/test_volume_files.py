@@ -1,0 +1,72 @@
+"""The node's file lister, the manifest comparison and the judge, on scratch directories."""
+
+import subprocess
+import time
+from types import SimpleNamespace
+
+import pytest
+
+from swarmdrill.drill.data import nodes
+from swarmdrill.drill.data.manifests import Reference, compare
+from swarmdrill.judge.data import check_data
+from swarmdrill.judge.data_model import DataBaseline, DataState, NodeCopy, Store
+from swarmdrill.judge.observation import Baseline, Observation
+
+
+@pytest.fixture
+def volume(tmp_path, monkeypatch):
+    def stream(command, *, stdin, stdout, timeout):
+        stdout.write_bytes(subprocess.check_output(["bash", "-c", command], input=stdin.encode(), timeout=timeout))
+
+    def scan(marker="", **options):
+        machine, markers = SimpleNamespace(name="node", shell=SimpleNamespace(stream=stream)), {path: marker}
+        found = nodes.run_on_files(machine, [path], tmp_path / "lists", markers=markers if marker else {}, **options)
+        return found[path][1]
+
+    def run(line):
+        subprocess.run(["bash", "-ec", f"mkdir -p volume; cd volume; {line}"], cwd=tmp_path, check=True)
+
+    path = str(tmp_path / "volume")
+    monkeypatch.setattr(nodes, "CACHE", str(tmp_path / "cache"))
+    run(r"mkdir dir ../outside; echo planted | tee planted log a.tmp $'\xff\n#' ../outside/file; ln -s ../outside link")
+    return SimpleNamespace(scan=scan, run=run)
+
+
+@pytest.mark.parametrize(
+    ("restore", "application", "cause"),
+    [
+        ("touch planted new; rm a.tmp; echo 1 > log; rm ../outside/file", ":", None),
+        (":", "echo more >> planted", None),
+        ("echo more >> planted", ":", "data-changed"),
+        ("rm planted", "echo another > planted", "data-changed"),
+        ("ln -sfn elsewhere/far link", ":", "data-changed"),
+        ("find . -mindepth 1 -delete", ":", "data-empty"),
+        ("find . -mindepth 1 -delete", "echo planted > planted", "data-empty"),
+        ("rm .swarmdrill-marker", ":", "data-missing"),
+        ("rm log", ":", "data-missing"),
+        ("rmdir dir", ":", "data-missing"),
+        (":", "truncate -s 2 planted", "data-truncated"),
+        ("truncate -s 0 log", ":", "data-truncated"),
+        ("printf first > .swarmdrill-marker", ":", "data-stale"),
+        ("chmod 711 log", ":", "data-wrong-owner"),
+    ],
+)
+def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, application, cause):
+    earlier, before = volume.scan("first"), volume.scan("second", ignore=["*.tmp"])
+    volume.run("echo more >> log")
+    reference = Reference(before, earlier, (volume.scan(),))
+    volume.run(restore)
+    created = time.time()
+    volume.run(f"sleep 0.02; {application}")  # file times lag by up to a clock tick
+    copy = NodeCopy("v", "node", ("db",), files={"node": compare(reference, volume.scan(), created)})
+    seen = Observation({}, data=DataState((copy,)))
+    baseline = Baseline(seen, data=DataBaseline((Store("volume", "v", "", "files"),), (copy,), survived={}))
+    assert [each.cause for each in check_data(baseline, seen)] == ([cause] if cause else [])
+    assert "planted" not in repr(seen) + before.read_text()
+
+
+def test_marking_and_wiping_follow_no_link(volume, tmp_path):
+    volume.run("ln -s ../outside/file .swarmdrill-marker")
+    volume.scan("marker")
+    volume.scan(wipe=True)
+    assert ([*(tmp_path / "volume").iterdir()], (tmp_path / "outside" / "file").read_text()) == ([], "planted\n")

@@ -1,0 +1,23 @@
+"""What `inspect` and `verify` say that a recorded backup needs."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from swarmdrill.cli.main import main
+
+BACKUP = str(Path(__file__).parents[1] / "upgrade" / "recorded" / "backup.tar.gz")
+
+
+@pytest.mark.parametrize("command", [["inspect"], ["verify", "--offline"]])
+def test_volumes_with_their_nodes_and_images_are_listed(capsys, command):
+    main([*command, BACKUP])
+    text = capsys.readouterr().out
+    assert "volume shop_pinned on worker1, used by shop_pinned" in text
+    assert "image postgres:17, used by shop_db, shop_pinned" in text
+    main([*command, BACKUP, "--json"])
+    found = json.loads(capsys.readouterr().out)
+    needs = (found["backups"][0] if command == ["inspect"] else found)["depends_on"]
+    assert {"kind": "volume", "name": "shop_shared", "services": ["shop_idle"], "nodes": []} in needs
+    assert "planted" not in f"{text}{found}"
