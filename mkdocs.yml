@@ -79,6 +79,7 @@ nav:
       - daemon-json.md
       - data.md
       - isolation.md
+      - servers.md
       - inspect.md
       - verify.md
       - upgrade.md

@@ -20,6 +20,7 @@ from swarmdrill.drill.outcome import Costs, DrillOutcome, StoredPhase, StoredRea
 from swarmdrill.drill.recovery import not_checked
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.drill.restore import record_restore_point, restore
+from swarmdrill.drill.stage import servers
 from swarmdrill.drill.stage.cast import leader_of
 from swarmdrill.drill.stage.disasters import Scene, cause_disaster
 from swarmdrill.judge.attribution import LabHealth, MachineHealth, attribute
@@ -43,9 +44,10 @@ def run_drill(order: Order, disaster: Disaster, cluster: Cluster, client: Machin
     course = Course.of(order, cluster, client)
     try:
         deploy_stacks(course)
-        if back_up(course, 1, restored=False) and back_up(course, 2, restored=True):
-            check_backups(course)
-            measured = _disaster_and_restore(course, disaster)
+        with servers.blaming_failures(cluster):
+            if back_up(course, 1, restored=False) and back_up(course, 2, restored=True):
+                check_backups(course)
+                measured = _disaster_and_restore(course, disaster)
     except (ConditionNotMet, LabBroken) as problem:
         _record_abort(course, problem)
     finally:
@@ -59,7 +61,10 @@ def _disaster_and_restore(course: Course, disaster: Disaster) -> Costs:
     course.cast.cluster.wait(what, partial(course.pulse.marked_since, since), seconds=MARKED_SECONDS)
     before, struck = record_restore_point(course), time.time()
     course.struck = True
-    course.cast = cause_disaster(disaster, Scene(course.cast, tuple(course.order.stacks), before.state, course.data))
+    registry = servers.registry_of(course.drill, course.client)
+    course.cast = cause_disaster(
+        disaster, Scene(course.cast, tuple(course.order.stacks), before.state, course.data, registry)
+    )
     course.pulse.cluster = course.cast.cluster
     course.pulse.watch_tasks()
     judge = restore(course, before, state_goes_on=disaster in _STATE_GOES_ON)
@@ -102,7 +107,7 @@ def _is_reached(everybody: Sequence[Machine], name: str) -> bool:
 def unknown_causes(course: Course, measured: Costs, health: LabHealth) -> Iterator[Message]:
     """Say why the findings, or their absence, cannot be attributed to the procedure."""
     blamed = {each.cause for each in course.found if each.severity is not Severity.WARNING}
-    if blamed or course.doubts:
+    if blamed or course.doubts or health.servers:
         yield from attribute(blamed, health).why
     else:
         yield from measuring.undecided(measured, course.drill.targets)

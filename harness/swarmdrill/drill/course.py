@@ -13,6 +13,7 @@ from swarmdrill.drill.recovery_times import RecoveryTimes
 from swarmdrill.drill.request.coded import CodedBackup
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import Drill, ReadDrill
+from swarmdrill.drill.stage import servers
 from swarmdrill.drill.stage.cast import Cast
 from swarmdrill.drill.stage.procedure import DrilledProcedure, procedure_of
 from swarmdrill.drill.stage.steps import StepRunner
@@ -97,7 +98,7 @@ class Course:
         if not drill.targets.model_dump(exclude_none=True):
             # At the full rate, probing alone can saturate a slow host. Only targets need that resolution.
             pulse.rarer = min(max(cluster.clock.scale, 1.0), _MAX_PROBE_SLOWDOWN)
-        steps = StepRunner(drill.variables)
+        steps = StepRunner(servers.step_variables(drill))
         return cls(order, client, Cast.now(cluster, client), steps, procedure_of(drill, order.coded, steps), pulse)
 
     @cached_property

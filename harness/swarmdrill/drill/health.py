@@ -8,6 +8,7 @@ from swarmdrill.base import trace
 from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import in_turn
 from swarmdrill.drill import docker_failures
+from swarmdrill.drill.stage import servers
 from swarmdrill.drill.stage.background import written
 from swarmdrill.drill.stage.steps import StepRun
 from swarmdrill.judge.attribution import BY_SCRIPTS, Culprit, Fault, LabHealth, MachineHealth, attribute
@@ -62,7 +63,7 @@ def drill_health(
     watched: Mapping[str, Sequence[tuple[float, str]]] | None = None,
     intended: Collection[Fault] = BY_SCRIPTS,
 ) -> LabHealth:
-    """Add power losses, overload and known Docker bugs to `read_health`."""
+    """Add power losses, overload, failed servers and known Docker bugs to `read_health`."""
     with trace.polling():
         machines = read_health(cluster, intended).machines
         reached = cluster.of_machines([cluster.machine(each.name) for each in machines if not each.unreachable])
@@ -85,7 +86,7 @@ def drill_health(
         )
 
     docker = (*docker_failures.in_logs(logs), *docker_failures.in_steps(runs), *docker_failures.in_tasks(reasons))
-    return LabHealth(tuple(map(complete, machines)), docker)
+    return LabHealth(tuple(map(complete, machines)), docker, servers.failures(cluster))
 
 
 def _has_firewall(machine: Machine) -> bool:

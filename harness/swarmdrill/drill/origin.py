@@ -9,7 +9,7 @@ from swarmdrill.base.messages import first_line_of, said
 from swarmdrill.drill.course import RUNNING_SECONDS, Course
 from swarmdrill.drill.health import require_healthy_lab
 from swarmdrill.drill.recovery import observer_of, record_baseline, wait_deployed
-from swarmdrill.drill.stage import logins, network, provisioning, supplies
+from swarmdrill.drill.stage import logins, network, provisioning, servers, supplies
 from swarmdrill.drill.stage.steps import require_done
 from swarmdrill.drill.watch import probes, serving
 from swarmdrill.drill.watch.canary import CANARY, DrawnCanaries
@@ -35,6 +35,11 @@ def deploy_stacks(course: Course) -> None:
 
     Raises UsageProblem if they do not, or if a preparation step fails.
     """
+    with servers.blaming_failures(course.cast.cluster):
+        _deploy(course)
+
+
+def _deploy(course: Course) -> None:
     cast, drill, order = course.cast, course.drill, course.order
     if drill.lab.at_init:
         form_anew(cast.cluster, drill.lab.at_init)

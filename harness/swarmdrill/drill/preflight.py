@@ -22,7 +22,7 @@ from swarmdrill.drill.stacks.images import ImageSources, archived_names
 from swarmdrill.drill.stacks.loading import externals_of, load_stack, nodes_of
 from swarmdrill.drill.stacks.resolved import ResolvedStack
 from swarmdrill.drill.stacks.substitutes import LabTraits, adapt
-from swarmdrill.drill.stage import network
+from swarmdrill.drill.stage import network, servers
 from swarmdrill.drill.watch import serving
 from swarmdrill.machines import daemon_json, registry
 from swarmdrill.machines.build import packages
@@ -94,6 +94,7 @@ def check_drill(
             found.problems += checks.missing_images(stack, lab.images) if None not in archives else ()
     found.problems += checks.port_conflicts(found.stacks)
     found.problems += checks.unmet_needs(drill, found.stacks)
+    found.problems += servers.problems(drill, found.stacks)
     if len(found.stacks) == len(wanted.all_stacks):
         found.problems += Declared(drill, found.stacks).problems()
         found.problems += serving.unreachable(drill, found.stacks, mesh="" if has_vips or as_host else why)

@@ -3,11 +3,13 @@
 import time
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import replace
+from functools import partial
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import Message, first_line_of, in_turn, said
 from swarmdrill.base.waiting import Answer, Done, Never, NotYet
 from swarmdrill.drill.course import Course
+from swarmdrill.drill.stage import servers
 from swarmdrill.drill.watch import serving
 from swarmdrill.judge.checks import (
     ALL_CHECKS,
@@ -32,6 +34,8 @@ _PATH_SECONDS = 15
 
 def observer_of(course: Course, since: float) -> Observer:
     """Return an observer for an action that began at `since`."""
+    registry = servers.registry_of(course.drill, course.client)
+    images = servers.hosted_images(course.drill, course.order.stacks) if registry else []
     return Observer(
         course.cast.cluster,
         since,
@@ -40,6 +44,7 @@ def observer_of(course: Course, since: float) -> Observer:
         recreate=not course.same_ids,
         ignored=course.aside,
         probes=lambda: serving.probe_results(course.pulse.fresh(), course.expected),
+        registry=partial(registry.read, images) if registry and images else None,
         data=lambda: course.data.read(course.cast.cluster),
     )
 

@@ -93,10 +93,11 @@ class DockerFailure:
 
 @dataclass(frozen=True)
 class LabHealth:
-    """The health of every machine, and the known Docker bugs that occurred."""
+    """The health of every machine, the known Docker bugs that occurred, and the failures of the lab's servers."""
 
     machines: tuple[MachineHealth, ...]
     docker: tuple[DockerFailure, ...] = ()
+    servers: tuple[Text, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -110,6 +111,9 @@ class Attribution:
 def attribute(causes: Collection[Cause], health: LabHealth) -> Attribution:
     """Attribute a result with these causes. With no causes, say only whether the lab is fit to be judged."""
     blamed = {*causes}
+    # A failed download can leave any files in place.
+    if health.servers:
+        return Attribution(Culprit.LAB, tuple(map(quoted, health.servers)))
     if blamed & _NEVER_THE_LAB:
         return Attribution(Culprit.PROCEDURE)
     faults = [fault for machine in health.machines for fault in islice(_lab_faults(machine), 1)]

@@ -7,6 +7,7 @@ from dataclasses import dataclass, replace
 from swarmdrill.base.messages import Message, said
 from swarmdrill.judge import objects
 from swarmdrill.judge.data import check_data
+from swarmdrill.judge.images import check_registry
 from swarmdrill.judge.observation import OWN, PROBE_SERVICE, Baseline, Host, NetworkPath, Observation
 from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.judge.results import NotChecked
@@ -252,7 +253,16 @@ def check_restored(baseline: Baseline, now: Observation) -> Findings:
 # These need no running baseline, so they apply to `verify` too.
 SWARM_CHECKS: tuple[Check, ...] = (check_leader, check_engines, check_raft, check_usable)
 # After each backup and each upgrade step.
-WORKLOAD_CHECKS = (*SWARM_CHECKS, check_nodes, check_services, check_probes, check_discovery, check_traffic, check_data)
+WORKLOAD_CHECKS = (
+    *SWARM_CHECKS,
+    check_nodes,
+    check_services,
+    check_probes,
+    check_discovery,
+    check_traffic,
+    check_data,
+    check_registry,
+)
 # After a restore, a whole upgrade and a rollback.
 ALL_CHECKS = (*WORKLOAD_CHECKS, check_objects, check_secrets, check_identities, check_restored)
 

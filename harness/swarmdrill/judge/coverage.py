@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from swarmdrill.base.messages import in_turn, said
 from swarmdrill.judge.data import compare_store, copies_in_use, count_files, is_volatile
 from swarmdrill.judge.data_model import Store
+from swarmdrill.judge.images import check_registry
 from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.judge.recording import Checkpoint
 from swarmdrill.judge.results import Coverage, CoverageRow, NotChecked
@@ -93,6 +94,11 @@ def _of_image(image: str, point: Checkpoint) -> tuple[Coverage, str]:
         return Coverage.EXCLUDED, ""
     if not data.images[image]:
         return Coverage.NOT_CHECKED, said("A stand-in ran in its place")
+    for each in check_registry(point.baseline, point.observation):
+        if isinstance(each, NotChecked) and image in data.lost_images:
+            return Coverage.NOT_CHECKED, each.why
+        if isinstance(each, Reason) and each.subject == image:
+            return Coverage.LOST, each.text
     if image not in data.lost_images:
         return Coverage.NOT_EXERCISED, said("The nodes kept it, or the lab supplied it again")
     users = [now[name] for name in data.images[image] if name in now]

@@ -129,6 +129,7 @@ class Observation:
         marks: the configs that the drill wrote at known times.
         contents: HMACs of mounted secrets by `kind/name`; an empty string stands for an unreadable file.
         discovery, raft, scheduling: the problem that each test found; empty if it passed.
+        registry: the id of each image in the lab's registry; empty if it cannot be pulled.
         unrestored: managers that kept their state through a restore, and whether each was restarted.
     """
 
@@ -148,6 +149,7 @@ class Observation:
     has_ipvs: bool = False
     unread: Mapping[str, Text] = field(default_factory=dict)
     data: DataState | None = None
+    registry: Mapping[str, str] | None = field(default_factory=dict)
 
     @property
     def eligible(self) -> list[str]:

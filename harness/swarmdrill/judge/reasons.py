@@ -278,6 +278,12 @@ class Cause(StrEnum):
             "tasks, so first pin services with local volumes to their nodes."
         ),
     )
+    IMAGE_LOST = (
+        "image-lost",
+        Severity.LOSS,
+        "The lab's registry no longer serves an image, or serves a different one under its tag.",
+        said("Restore the registry's whole storage directory, or push the same images again, before tasks start."),
+    )
     NETWORK_BROKEN = (
         "network-broken",
         Severity.LOSS,

@@ -116,7 +116,7 @@ class Observer:
         probe_service: the service that discovery is tested with. Without it, no workload is tested.
         recreate: whether to create that service again if it is gone.
         ignored: object fields that are left out.
-        probes, unrestored, data: read those sections of the observation.
+        probes, unrestored, data, registry: read those sections of the observation.
         read_only: skip the scheduling test, which creates a service.
     """
 
@@ -131,6 +131,7 @@ class Observer:
     scheduling: SchedulingTest = field(default_factory=SchedulingTest)
     read_only: bool = False
     data: Callable[[], DataState] = DataState
+    registry: Callable[[], Mapping[str, str]] | None = None
     _created: float = field(default_factory=time.time)
     _machines: Mapping[str, _Machine] = field(default_factory=dict)
     _running: Sequence[Container] = ()
@@ -142,7 +143,7 @@ class Observer:
         """Read machines, nodes, services and probes, and advance the scheduling test."""
         self._unread = {}
         with trace.private(), trace.polling():
-            seen = self._membership()
+            seen = replace(self._membership(), registry=None if self.registry else {})
             if seen.leader:
                 seen = replace(seen, services=self._read("services", partial(self._read_services, seen)))
             if seen.leader and not self.read_only:
@@ -164,6 +165,7 @@ class Observer:
                     state=self._read("state", lambda: users_state(leader).without(self.ignored)),
                     marks=self._read("marks", partial(_marks, leader)),
                     unrestored=self._read("unrestored", self.unrestored) or {},
+                    registry=self._read("registry", self.registry) if self.registry else {},
                     data=self._read("data", self.data),
                 )
                 seen = self._test_workload(seen, self.probe_service)

@@ -11,6 +11,7 @@ from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.drill.data.declared import Declared
 from swarmdrill.drill.health import require_healthy_lab
 from swarmdrill.drill.request.drill_file import Query
+from swarmdrill.drill.stage import servers
 from swarmdrill.drill.stage.cast import Cast
 from swarmdrill.drill.stage.steps import StepRunner, require_done
 from swarmdrill.judge.data_model import QueryResult
@@ -27,7 +28,7 @@ _BLANK = {hashlib.sha256(each).hexdigest() for each in (b"", b"\n")}
 
 def run_steps(declared: Declared, key: str, cast: Cast, backup: int) -> None:
     """Run `data.seed` or `data.change`. Raises UsageProblem if a step fails."""
-    variables = {**declared.drill.drill.variables, "BACKUP": str(backup)}
+    variables = {**servers.step_variables(declared.drill.drill), "BACKUP": str(backup)}
     for number, step in enumerate(getattr(declared.data, key)):
         command, where = step.run, step.on
         if step.service:

@@ -17,6 +17,7 @@ from swarmdrill.base.documents.yaml_file import YamlFile, read_yaml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.drill.request.fields import MACHINE_NAME, Duration, On, Seconds, Status, Text, Where, is_address
+from swarmdrill.drill.request.servers import S3Server, Servers, SftpServer
 from swarmdrill.machines.isolation import Destination
 
 _NAME = r"[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?"
@@ -37,6 +38,7 @@ class Disaster(StrEnum):
     SWARM_LEFT = "swarm-left"
     VOLUMES_LOST = "volumes-lost"
     EVERYTHING_LOST = "everything-lost"
+    REGISTRY_LOST = "registry-lost"
 
 
 class _Part(BaseModel):
@@ -281,6 +283,7 @@ class Drill(_Part):
     stacks: list[StackFile] = []
     lab: LabWanted = LabWanted()
     client: ClientWanted = ClientWanted()
+    servers: Servers = Servers()
     images: list[str] = []
     logins: list[Login] = []
     carry: list[str] = []
@@ -386,7 +389,7 @@ def read_drill(path: Path, *, check_files: bool = True) -> ReadDrill:
     file = read_yaml(path)
     if not isinstance(file.data, dict):
         raise file.problem((), said("not a drill file: expected YAML keys, starting with `version: 1`"))
-    found = ReadDrill(file, as_form(file, Drill, _PARTS, _is_text))
+    found = ReadDrill(file, as_form(file, Drill, (*_PARTS, Servers, SftpServer, S3Server), _is_text))
     if check_files:
         found.require_files()
     return found

@@ -17,6 +17,7 @@ from swarmdrill.machines import vagrant
 from swarmdrill.machines.plan import Plan
 from swarmdrill.observe.engine_state import processes, swarm_state
 from swarmdrill.observe.state import ClusterState
+from swarmdrill.servers.registry import Registry
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.workload.objects import names_of
@@ -37,6 +38,7 @@ class Scene:
     stacks: Sequence[str]
     state: ClusterState
     data: DataTracker | None = None
+    registry: Registry | None = None
 
     @property
     def manager(self) -> Machine:
@@ -159,6 +161,27 @@ def _volumes_lost(scene: Scene) -> Cast:
     return scene.cast
 
 
+def _registry_lost(scene: Scene) -> Cast:
+    assert scene.registry, "the preflight check requires one"
+    _empty_registry(scene)
+    scene.running.on_each(scene.registry.evict, scene.running.machines)
+    return scene.cast
+
+
+def _everything_lost(scene: Scene) -> Cast:
+    _empty_registry(scene)
+    return _lost(lambda cast: cast.cluster.machines)(scene)
+
+
+def _empty_registry(scene: Scene) -> None:
+    if scene.registry and scene.data:
+        scene.registry.wipe()
+        images = [each for each in scene.data.baseline.images if each.startswith(f"{scene.registry.name}/")]
+        if left := [image for image, id_ in scene.registry.read(images).items() if id_]:
+            raise ConditionNotMet(said("the registry still serves {images:,}", images=left))
+        scene.data.lost_images = frozenset(images)
+
+
 def _lost(victims: Callable[[Cast], Sequence[Machine]], *, renamed: bool = False) -> Callable[[Scene], Cast]:
     """Destroy machines and boot empty replacements, under new names if `renamed`."""
 
@@ -224,5 +247,6 @@ _DISASTERS: Mapping[Disaster, Callable[[Scene], Cast]] = {
     Disaster.BAD_UPDATE: _bad_update,
     Disaster.SWARM_LEFT: _swarm_left,
     Disaster.VOLUMES_LOST: _volumes_lost,
-    Disaster.EVERYTHING_LOST: _lost(lambda cast: cast.cluster.machines),
+    Disaster.EVERYTHING_LOST: _everything_lost,
+    Disaster.REGISTRY_LOST: _registry_lost,
 }

@@ -11,7 +11,7 @@ from swarmdrill.base.messages import said
 from swarmdrill.drill.request.compose_file import ComposeFile
 from swarmdrill.drill.request.drill_file import Drill, ReadDrill
 from swarmdrill.drill.stacks.substitutes import render
-from swarmdrill.drill.stage import network, supplies
+from swarmdrill.drill.stage import network, servers, supplies
 from swarmdrill.drill.stage.background import WATCHERS, install, start_watcher
 from swarmdrill.drill.stage.cast import Cast
 from swarmdrill.drill.stage.steps import DIRECTORY, StepRunner, require_done, run_line
@@ -70,12 +70,21 @@ def provision(
         )
         _configure_client(cast)
         wanted, nodes = drill.drill, [each for each in machines if each != cast.client]
+        registry = servers.registry_of(wanted, cast.client)
         if wanted.lab.packages:
-            supplies.install_packages(wanted.lab.packages, cast.cluster, nodes)
+            # The registry's host needs the backup tools too.
+            supplies.install_packages(wanted.lab.packages, cast.cluster, machines if registry else nodes)
+        servers.provide(wanted, cast, machines)
         supplies.create_binds(drill, stacks or {}, cast.cluster, nodes)
         if images:
-            supplies.stock_engines(drill, stacks or {}, cast.cluster, nodes)
-        require_done(StepRunner(wanted.variables).run("provision", wanted.provision, cast, only=machines))
+            # Images are pushed once. After that, nodes get them only from the registry.
+            publisher = nodes[0] if cast.client in machines else None
+            supplies.stock_engines(drill, stacks or {}, cast.cluster, nodes, publisher)
+            if registry:
+                if publisher:
+                    registry.push(publisher)
+                cast.cluster.on_each(registry.evict, nodes)
+        require_done(StepRunner(servers.step_variables(wanted)).run("provision", wanted.provision, cast, only=machines))
 
 
 def _carried_path(named: str) -> str:

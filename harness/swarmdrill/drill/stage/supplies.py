@@ -91,9 +91,16 @@ def create_binds(
 
 
 def stock_engines(
-    drill: ReadDrill, stacks: Mapping[str, ComposeFile], cluster: Cluster, nodes: Sequence[Machine]
+    drill: ReadDrill,
+    stacks: Mapping[str, ComposeFile],
+    cluster: Cluster,
+    nodes: Sequence[Machine],
+    publisher: Machine | None = None,
 ) -> None:
-    """Load the images and create the external volumes on each node. Raises UsageProblem if Docker refuses one."""
+    """Load the images and create the external volumes on each node. Raises UsageProblem if Docker refuses one.
+
+    Only the `publisher` gets the host's images that belong in the lab's registry.
+    """
     images = sorted({image for stack in stacks.values() for image in stack.adaptation.host_images})
     archives = {file: image for image in images if (file := _saved(image, cluster.lab, drill.drill))}
     archives |= {drill.path(each): "" for each in drill.drill.images}
@@ -107,6 +114,8 @@ def stock_engines(
         if has_stand_ins:
             node.engine.docker("tag", WORKLOAD, STAND_IN, why=why).or_raise()
         for file, image in archives.items():
+            if drill.drill.servers.hosts_image(image) and "@" not in image and node != publisher:
+                continue
             reply = node.engine.docker("load", "--quiet", "--input", str(file), why=why, timeout=LOAD_SECONDS)
             if not reply.done:
                 raise UsageProblem(said("{file} cannot be loaded: {why}", file=image or file, why=reply.text))

@@ -1,0 +1,80 @@
+"""The lab's registry, SFTP and S3 servers, used as scripts use them. Every name leads into the isolated lab."""
+
+import json
+
+import pytest
+
+from product.checkout import PROVIDER
+
+pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
+IMAGE = "registry.lab.test:5000/web:1"
+SERVERS = {
+    "registry": {"host": "registry.lab.test:5000"},
+    "sftp": {"host": "vault.lab.test", "directories": ["/srv/off site"]},
+    "s3": {"endpoint": "http://vault.lab.test:9000", "buckets": ["nightly"]},
+}
+CLIENTS = """set -eux
+s3() { curl -fsS --aws-sigv4 aws:amz:us-east-1:s3 -H x-amz-content-sha256:UNSIGNED-PAYLOAD "$@"; }
+s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY $AWS_ENDPOINT_URL/ | grep nightly
+s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY -T /etc/passwd $AWS_ENDPOINT_URL/nightly/file
+s3 -u $AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY http://nightly.vault.lab.test:9000/file | cmp - /etc/passwd
+s3 -u $AWS_ACCESS_KEY_ID:mistyped $AWS_ENDPOINT_URL/nightly/file 2>&1 | grep 403
+docker network create own
+docker run --rm --network own nginx curl -fsS $AWS_ENDPOINT_URL/healthz
+echo 'put /etc/passwd file' | sftp -b - backup@vault.lab.test
+ssh vault.lab.test cat file | cmp - /etc/passwd
+getent hosts unlisted.lab.test || true
+"""
+
+
+def certify(product, **keys):
+    document = {
+        "version": 1,
+        "stack": "stack.yml",
+        "lab": {"managers": 1, "network": "isolated"},
+        "servers": SERVERS,
+        "provision": [{"run": f"docker tag nginx {IMAGE} && docker push {IMAGE} && docker rmi {IMAGE}"}],
+        "backup": [{"run": "rsync -a /var/lib/registry 'vault.lab.test:/srv/off site/'", "on": "client"}],
+        "restore": [{"run": "scp -r 'vault.lab.test:/srv/off site/registry' /var/lib/", "on": "client"}],
+        "disasters": ["registry-lost"],
+        **keys,
+    }
+    (product.tmp_path / "stack.yml").write_text(json.dumps({"services": {"web": {"image": IMAGE}}}))
+    (file := product.tmp_path / "drill.yaml").write_text(json.dumps(document))
+    done = product.swarmdrill("certify", str(file), f"--reports-dir={product.tmp_path / 'reports'}", seconds=900)
+    print(done.stdout, done.stderr)
+    return done.returncode, json.loads((product.tmp_path / "reports" / "certificate.json").read_text())["disasters"][0]
+
+
+def test_a_lost_registry_is_restored_over_ssh(product):
+    restart = {"run": "systemctl restart swarmdrill-registry", "on": "client"}
+    status, found = certify(product, prepare=[restart, {"run": CLIENTS}])
+    assert status == 0
+    assert [(row["name"], row["status"]) for row in found["coverage"]] == [(IMAGE, "restored")]
+    assert [each for each in found["remarks"] if "blocked" in each] == [
+        "blocked: unlisted.lab.test (dns) from manager1"
+    ]
+
+
+def test_a_truncated_layer_is_a_lost_image(product):
+    copy = "scp -r 'vault.lab.test:/srv/off site/registry' /var/lib/"
+    restore = [
+        {"run": f'test -z "$(docker images -q {IMAGE})$(docker ps -qf name=app_web)"'},
+        {"run": copy, "on": "client"},
+        {"run": "until docker ps | grep app_web; do sleep 1; done"},
+        {"run": "find /var/lib/registry -size +1M -exec truncate -s 1M {} +", "on": "client"},
+    ]
+    status, found = certify(product, restore=restore, servers={key: SERVERS[key] for key in ("registry", "sftp")})
+    assert (status, [row["status"] for row in found["coverage"]]) == (1, ["lost"])
+    reasons = json.loads((product.tmp_path / "reports" / "certificate.json").read_text())["reasons"]
+    assert [each["id"] for each in reasons] == ["image-lost"]
+
+
+def test_servers_that_crash_or_hang_make_the_verdict_unknown(product):
+    faults = "systemctl kill -s KILL swarmdrill-sftp; systemctl kill -s STOP swarmdrill-s3"
+    steps = [{"run": faults, "on": "client"}, {"run": "ssh vault.lab.test true"}]
+    status, found = certify(product, prepare=steps)
+    assert status == 3
+    assert {"The lab's sftp server crashed (signal KILL)", "The lab's s3 server does not answer"} <= {
+        *found["unknown_causes"]
+    }
