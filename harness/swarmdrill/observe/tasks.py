@@ -100,6 +100,9 @@ class TaskReader:
         starting = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
         if unhealthy or starting & self._unhealthy:
             errors.insert(0, said("its health check has not passed"))
+        # Such a task has no error of its own, and an older task's would mislead.
+        if any(each["Status"]["State"] == "new" for each in scheduled):
+            errors.insert(0, said("its task is in state New, without a network address"))
         always_restarts = policy.get("Condition", "any") == "any" and not policy.get("MaxAttempts")
         return Service(
             "replicated" if "Replicated" in mode else "global" if "Global" in mode else "job",

@@ -58,7 +58,10 @@ def rehearse(product, status, *options, secrets=()):
     for secret in secrets:
         assert secret not in done.stdout + done.stderr
         assert [each for each in reports.rglob("*") if each.is_file() and secret.encode() in each.read_bytes()] == []
-    return json.loads((reports / "upgrade.json").read_bytes())
+    found = json.loads((reports / "upgrade.json").read_bytes())
+    calls = [call for step in found["steps"] for call in step["calls"]]
+    assert {call["problem"] for call in calls if call["name"] in ("join", "promote")} == {""}
+    return found
 
 
 def test_a_locked_swarm_with_stand_in_nodes(product, whole_checkout):
@@ -80,6 +83,7 @@ def test_a_fixed_ipv6_subnet_breaks_a_service_whose_image_is_missing(product, wh
     backups, _ = back_up(product, script, ("manager1",), "--managers=1")
     found = rehearse(product, 1, *backups, "--to=28.5.2")
     assert {"check", "not-serving"} <= {*found["causes"]}
+    assert any("queue" in each and "state New" in each for each in found["reasons"])
     assert {"name": "queue", "before": "1/1", "after": "0/1", "ok": False} in found["services"]
 
 

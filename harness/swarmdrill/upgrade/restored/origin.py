@@ -34,15 +34,15 @@ def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
     """
     course, cluster = installer.course, installer.cluster
     restored = dict(zip(cluster.managers, copy.restore.members, strict=False))
-    managers, everybody = [*restored], course.cast.everybody
+    managers = [*restored]
     # The provider isolates the lab from outside, so this also holds for replacement machines.
     network.isolate(course.drill.lab, cluster.lab)
-    route = partial(route_addresses, everybody=everybody, originals={m: each.address for m, each in restored.items()})
+    route = partial(route_addresses, originals={m: each.address for m, each in restored.items()})
     installer.key, installer.prepare_replacement = copy.unlock_key, route
     with trace.phase("put the backup on {machines:,}", machines=managers):
         cluster.on_each(Machine.wipe_engine, cluster.machines)
         cluster.stop_docker(managers)
-        cluster.on_each(route, everybody)
+        cluster.on_each(route, course.cast.everybody)
         cluster.on_each(lambda machine: put_backup(machine, restored[machine]), managers)
     with trace.phase("start the restored swarm"):
         installer.start(managers)
