@@ -5,11 +5,10 @@ stacks: [{name: swarmdrill, file: probe.yaml}]
 lab: {network: isolated}
 # The copy holds the user's secrets, so it stays on the node. The data root survives a node's replacement.
 backup:
-  - run: docker info --format '{{.DockerRootDir}}' > /srv/data-root
   - run: systemctl stop docker.socket docker
-  - run: cd "$(cat /srv/data-root)" && rm -rf swarm-backup && cp -a swarm swarm-backup
+  - run: cd "$(data-root)" && rm -rf swarm-backup && cp -a swarm swarm-backup
 restore:
   - run: systemctl stop docker.socket docker
-  - run: cd "$(cat /srv/data-root)" && rm -rf swarm && cp -a swarm-backup swarm
+  - run: cd "$(data-root)" && rm -rf swarm && cp -a swarm-backup swarm
 probes:
   - http: "http://{node}:29999/"
