@@ -7,8 +7,8 @@ from swarmdrill.swarm.machine import ENGINE_LOG, START_SECONDS, Machine
 
 # What the engine created with its defaults would decide the storage driver and outlive the user's network settings.
 _APPLY = """set -e
-systemctl stop swarmdrill-workload docker.socket docker containerd
-find /var/lib/docker /var/lib/containerd -mindepth 1 -delete
+systemctl stop swarmdrill-workload docker.socket docker.service containerd
+find /var/lib/docker/ /var/lib/containerd/ -mindepth 1 -delete
 ip link delete docker0
 iptables --flush
 iptables --policy FORWARD ACCEPT

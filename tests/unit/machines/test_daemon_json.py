@@ -72,8 +72,10 @@ def test_a_drill_names_the_file_beside_it_unless_the_option_overrides_it(tmp_pat
 
 def test_only_a_failure_that_the_file_causes_is_a_refusal(monkeypatch: pytest.MonkeyPatch) -> None:
     def refusal(*outputs: str) -> str:
-        ended = (SimpleNamespace(stdout=each, stderr="") for each in ("needs to be started with root", *outputs))
-        host: Any = SimpleNamespace(docker_command=lambda *words: words, run=lambda *_, **__: next(ended))
+        parsed, answers = SimpleNamespace(stdout="needs to be started with root"), map(str.strip, outputs)
+        host: Any = SimpleNamespace(
+            docker_command=lambda *words: words, run=lambda *_, **__: parsed, docker=lambda *_, **__: next(answers)
+        )
         return engine_trial.refusal("image", host, '{"mtu": 1}')
 
     monkeypatch.setattr(abilities, "rights", lambda *_: ())

@@ -82,12 +82,12 @@ def refusal(image: str, host: Host, daemon_json: str, version: str = "") -> str:
 
 def _swarm_error(image: str, host: Host, daemon_json: str) -> str:
     options = (*abilities.rights(image, host), "--cgroupns=private", f"--volume={_VOLUME}")
-    # The container ends by itself even if the client is killed.
-    script = ("timeout", str(TRIAL_SECONDS), "sh", "-c", _FORM, "sh", daemon_json)
-    ended = host.run(host.docker_command(*_in_a_container(*options, image, *script)), timeout=TRIAL_SECONDS)
-    answer = ended.stdout.strip()
+    # The container ends by itself even if the client is killed. timeout from coreutils 9.10 fails as process 1.
+    limited = ("sh", "-c", f'timeout {TRIAL_SECONDS} "$@"; exit $?', "sh")
+    words = _in_a_container(*options, image, *limited, "sh", "-c", _FORM, "sh", daemon_json)
+    answer = host.docker(*words, timeout=TRIAL_SECONDS)
     if answer != _FORMED and not answer.startswith(_REFUSED):
-        raise LabBroken(said("the configuration check in {image} produced no output", image=image), ended.stderr)
+        raise LabBroken(said("the configuration check in {image} produced no output", image=image))
     return answer.partition(_REFUSED)[2]
 
 
