@@ -45,7 +45,7 @@ def observer_of(course: Course, since: float) -> Observer:
         ignored=course.aside,
         probes=lambda: serving.probe_results(course.pulse.fresh(), course.expected),
         registry=partial(registry.read, images) if registry and images else None,
-        data=lambda: course.data.read(course.cast.cluster),
+        data=course.data.reader(course.cast.cluster),
     )
 
 

@@ -147,7 +147,7 @@ def _compare_queries(store: Store, baseline: Baseline, now: Observation) -> Iter
         if result is None or result.status is None:
             yield NotChecked(name, said("{service} has no running task", service=was.service), required=True)
         elif result.status == 0 and result.digest == was.digest:
-            if earlier == was.digest:
+            if earlier == was.digest and store.policy == "query":
                 yield NotChecked(name, said("An outdated dump would pass. Alter the query's output in data.change."))
         elif result.status == 0 and result.digest == earlier:
             text = said("{query} returns the data of an earlier backup", query=name)

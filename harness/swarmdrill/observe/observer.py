@@ -130,7 +130,7 @@ class Observer:
     unrestored: Callable[[], Mapping[str, bool]] = dict
     scheduling: SchedulingTest = field(default_factory=SchedulingTest)
     read_only: bool = False
-    data: Callable[[], DataState] = DataState
+    data: Callable[[Observation], DataState] = lambda _: DataState()
     registry: Callable[[], Mapping[str, str]] | None = None
     _created: float = field(default_factory=time.time)
     _machines: Mapping[str, _Machine] = field(default_factory=dict)
@@ -166,9 +166,9 @@ class Observer:
                     marks=self._read("marks", partial(_marks, leader)),
                     unrestored=self._read("unrestored", self.unrestored) or {},
                     registry=self._read("registry", self.registry) if self.registry else {},
-                    data=self._read("data", self.data),
                 )
                 seen = self._test_workload(seen, self.probe_service)
+                seen = replace(seen, data=self._read("data", partial(self.data, seen)))
         return replace(seen, unread=dict(self._unread))
 
     def _read(self, section: str, read: Callable[[], T]) -> T | None:

@@ -47,8 +47,10 @@ def peak_memory(megabytes: int) -> float:
     with TemporaryDirectory() as scratch:
         drill = shutil.copytree(VOLUMES, Path(scratch, "volumes")) / "drill.yaml"
         fill = f"head -c {megabytes}MB /dev/urandom | split -b 100kB - /var/lib/docker/volumes/app_site/_data/"
-        text = drill.read_text(encoding="utf-8").replace("  seed:\n", f"  seed:\n    - {{run: {fill}, on: worker1}}\n")
-        drill.write_text(text, encoding="utf-8")
+        text = drill.read_text(encoding="utf-8").replace("  seed:\n", f"  seed:\n    - {{run: {fill}}}\n")
+        drill.write_text(text.replace("workers: 1", "workers: 0"), encoding="utf-8")
+        stack = drill.with_name("compose.yaml")
+        stack.write_text(stack.read_text(encoding="utf-8").replace("worker1", "manager1"), encoding="utf-8")
         words = [
             "-m",
             "swarmdrill",

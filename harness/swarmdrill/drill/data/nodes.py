@@ -5,7 +5,7 @@ import math
 import os
 import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from datetime import datetime
 from importlib.resources import files
 from itertools import groupby
@@ -42,20 +42,32 @@ class Scanner:
     services: Collection[str]
     ignore: Sequence[str]
     directory: Path
+    _created: dict[str, float] = field(default_factory=dict)
 
-    def scan(self, machine: Machine, marked: Collection[str] = ()) -> list[Scan]:
-        """Read every store, after planting a new marker in the `marked` ones. Errors are part of the result."""
+    def scan(self, machine: Machine, marked: Collection[str] | None = None) -> list[Scan]:
+        """Read every store. Errors are part of the result.
+
+        With `marked`, first plant a new marker in those stores, and in the listed ones that a task here mounts.
+        """
         try:
             return [*self._scan(machine, marked)]
         except (LabBroken, ConditionNotMet) as error:
             return [Scan(NodeCopy(each.name, machine.name, error=first_line_of(error))) for each in self.stores]
 
-    def _scan(self, machine: Machine, marked: Collection[str]) -> Iterator[Scan]:
+    def _scan(self, machine: Machine, marked: Collection[str] | None) -> Iterator[Scan]:
         tasks = [each for each in _tasks(machine) if each["Labels"][_SERVICE] in self.services]
-        created = _creation_times(machine, [each["Id"] for each in tasks])
+        self._created.update(
+            _creation_times(machine, [each["Id"] for each in tasks if each["Id"] not in self._created])
+        )
         paths = [each.path for each in self.stores if each.is_compared]
-        markers = {each.path: f"{uuid4()}\n" for each in self.stores if each.name in marked}
-        listed = run_on_files(machine, paths, self.directory, ignore=self.ignore, markers=markers)
+        markers = {
+            each.path: f"{uuid4()}\n"
+            for each in self.stores
+            if marked is not None
+            and each.policy == "files"
+            and (each.name in marked or any(_mounts(task, each) for task in tasks))
+        }
+        listed = run_on_files(machine, paths, self.directory, ignore=self.ignore, markers=markers) if paths else {}
         for store in self.stores:
             users = [each for each in tasks if _mounts(each, store)]
             status, manifest = listed.get(store.path, ("ok", None))
@@ -65,7 +77,7 @@ class Scanner:
             yield Scan(
                 NodeCopy(store.name, machine.name, services, status != "absent", error=error),
                 manifest if is_read else None,
-                min((created.get(each["Id"], math.inf) for each in users), default=math.inf),
+                min((self._created.get(each["Id"], math.inf) for each in users), default=math.inf),
             )
 
     def wipe(self, machine: Machine, stores: Sequence[Store]) -> list[str]:
@@ -98,7 +110,7 @@ def run_on_files(
     directory.mkdir(mode=0o700, parents=True, exist_ok=True)
     output, found = directory / machine.name, list[tuple[str, Path]]()
     try:
-        command = f"nice python3 -ISc {shlex.quote(program)}"
+        command = f"python3 -ISc {shlex.quote(program)}"
         machine.shell.stream(command, stdin=json.dumps(asked), stdout=output, timeout=READ_SECONDS)
     except LabBroken as error:  # its message would quote the whole program
         raise LabBroken(said("The volumes on {machine} could not be read", machine=machine)) from error

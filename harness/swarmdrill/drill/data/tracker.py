@@ -1,6 +1,6 @@
 """Keeps a drill's data baseline up to date, and reads the data for each observation."""
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path, PurePosixPath
@@ -14,9 +14,10 @@ from swarmdrill.drill.data.inventory import take_inventory
 from swarmdrill.drill.data.manifests import Reference, compare
 from swarmdrill.drill.data.nodes import Scan, Scanner
 from swarmdrill.drill.stage.cast import Cast
-from swarmdrill.judge.data import count_files, fault_of
+from swarmdrill.judge.data import compare_store, count_files, fault_of
 from swarmdrill.judge.data_model import DataBaseline, DataState, NodeCopy, Store
-from swarmdrill.judge.observation import Observation
+from swarmdrill.judge.observation import Baseline, Observation
+from swarmdrill.judge.results import NotChecked
 from swarmdrill.swarm.cluster import Cluster
 
 # A store's name and a node's.
@@ -67,10 +68,11 @@ class DataTracker:
             if is_healthy:
                 queries = commands.baseline_queries(self._declared, cast.cluster)
                 self.baseline = replace(self.baseline, queries=queries, earlier=self.baseline.queries)
-            self._scan(cast.cluster)
+            self._scan(cast.cluster, marked=())
             places = {place: store for store in self._scanner.stores for place in self._originals(store)}
-            if marked := [place for place, store in places.items() if store.policy == "files"]:
-                self._scan(cast.cluster, marked)
+            unused = [place for place in places if not self._latest[place].copy.services]
+            if any(places[each].policy == "files" for each in unused):
+                self._scan(cast.cluster, unused)
         self._references = {
             place: Reference(manifest, self._references[place].before if place in self._references else None)
             for place in places
@@ -110,7 +112,26 @@ class DataTracker:
                     survived[store.name] = (*survived.get(store.name, ()), old)
         return replace(self.baseline, survived=survived, lost_images=tuple(sorted(self.lost_images)))
 
-    def read(self, cluster: Cluster) -> DataState:
+    def reader(self, cluster: Cluster) -> Callable[[Observation], DataState]:
+        """Return the function that reads the data during one recovery wait."""
+        intact: dict[frozenset[str], DataState] = {}
+
+        def read(seen: Observation) -> DataState:
+            tasks = frozenset(task.id for each in (seen.services or {}).values() for task in each.running)
+            # Discovery can take a minute to heal, and no observation passes until it has.
+            if seen.discovery and tasks in intact:
+                return intact[tasks]
+            found = self._read(cluster)
+            baseline, now = Baseline(seen, data=replace(self.baseline, survived={})), replace(seen, data=found)
+            results = (each for store in self._scanner.stores for each in compare_store(store, baseline, now))
+            intact.clear()
+            if all(isinstance(each, NotChecked) and not each.required for each in results):
+                intact[tasks] = found
+            return found
+
+        return read
+
+    def _read(self, cluster: Cluster) -> DataState:
         """Compare every copy with the originals, and run the queries. Raises LabBroken."""
         if not self._scanner.stores:
             return DataState()
@@ -119,12 +140,14 @@ class DataTracker:
             copies = tuple(self._compared(each) for each in self._latest.values())
             return DataState(copies, commands.run_queries(self._declared, cluster))
 
-    def _scan(self, cluster: Cluster, marked: Collection[_Place] = ()) -> None:
+    def _scan(self, cluster: Cluster, marked: Collection[_Place] | None = None) -> None:
         needed = {path for each in self._references.values() for path in (each.before, each.earlier, *each.later)}
         for path in {*self._scanner.directory.glob("*")} - needed:
             path.unlink()
         found = cluster.on_each(
-            lambda machine: self._scanner.scan(machine, [store for store, node in marked if node == machine.name]),
+            lambda machine: self._scanner.scan(
+                machine, None if marked is None else [store for store, node in marked if node == machine.name]
+            ),
             cluster.machines,
         )
         self._latest = {(each.copy.store, name): each for name, scans in found.items() for each in scans}

@@ -10,7 +10,6 @@ from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
 from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
-from swarmdrill.drill.data.tracker import DataTracker
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.drill.stage.cast import Cast
 from swarmdrill.machines import vagrant
@@ -37,7 +36,7 @@ class Scene:
     cast: Cast
     stacks: Sequence[str]
     state: ClusterState
-    data: DataTracker | None = None
+    wipe_volumes: Callable[[Cluster], None] | None = None
     registry: Registry | None = None
 
     @property
@@ -156,8 +155,8 @@ def _swarm_left(scene: Scene) -> Cast:
 
 
 def _volumes_lost(scene: Scene) -> Cast:
-    assert scene.data, "a drill tracks its data"
-    scene.data.wipe(scene.cast.cluster)
+    assert scene.wipe_volumes, "a drill tracks its data"
+    scene.wipe_volumes(scene.cast.cluster)
     return scene.cast
 
 

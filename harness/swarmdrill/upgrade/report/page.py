@@ -182,7 +182,8 @@ def _afterwards(found: UpgradeOutcome) -> Iterator[str]:
         )
         for name in found.crowded
     )
-    yield from (f"! {localized(each.detail)}" for each in found.coverage if each.status is Coverage.LOST)
+    lost = (each.detail for each in found.coverage if each.status is Coverage.LOST)
+    yield from (f"! {localized(each)}" for each in lost if each not in found.changes)
     yield from coverage_lines(found.coverage)
     yield from (said("! Docker itself failed: {line}", line=line) for line in found.docker)
 
