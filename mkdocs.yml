@@ -80,6 +80,7 @@ nav:
       - data.md
       - isolation.md
       - servers.md
+      - shop.md
       - inspect.md
       - verify.md
       - upgrade.md

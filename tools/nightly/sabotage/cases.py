@@ -38,11 +38,16 @@ class Case:
     managers: int | None = None
     overlay: str = ""
 
+    @property
+    def source(self) -> Path:
+        """The directory of the unchanged procedure."""
+        return GOOD / self.of
+
     def write(self, to: Path) -> Path:
         """Write it with its stack; return the drill. Raises ValueError where a text is not there that is to change."""
         shutil.rmtree(to, ignore_errors=True)
-        for name in ("stack", self.of):
-            shutil.copytree(GOOD / name, to / name)
+        for directory in (GOOD / "stack", self.source):
+            shutil.copytree(directory, to / directory.name)
         if self.overlay:
             shutil.copytree(Path(__file__).with_name(self.overlay), to / self.of, dirs_exist_ok=True)
         for file, old, new in self.change:
@@ -72,7 +77,7 @@ class Case:
         if unnamed := [name for name in self.names if not any(name in each["text"] for each in reasons)]:
             return f"not named: {', '.join(unnamed)}"
         # A good one has only the warnings that it names. No mistake makes a copy hot by the way.
-        allowed = {*self.expect, *self.also, *about(GOOD / self.of / "drill.yaml", "It is warned of").split(", ")}
+        allowed = {*self.expect, *self.also, *about(self.source / "drill.yaml", "It is warned of").split(", ")}
         strict = heavy | found & {"hot-copy"} if self.change else found
         if wrong := sorted(found & set(self.absent) | strict - allowed):
             return f"wrongly said: {', '.join(wrong)}"

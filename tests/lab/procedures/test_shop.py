@@ -1,0 +1,15 @@
+"""The shop restores, and each plausible mistake in it gets its reason. `python -m nightly.shop` can resume."""
+
+import pytest
+
+from nightly.sabotage.__main__ import drill
+from nightly.shop.__main__ import build_images, cases
+from product.checkout import PROVIDER
+
+pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
+
+
+@pytest.mark.parametrize("name", cases())
+def test_the_shop(name):
+    build_images()
+    assert not drill(cases()[name]).problem

@@ -1,0 +1,1 @@
+"""Drills examples/shop and plausible mistakes in it."""
