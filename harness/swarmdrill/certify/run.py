@@ -63,7 +63,7 @@ def _disaster_and_restore(course: Course, disaster: Disaster) -> Costs:
     course.struck = True
     registry = servers.registry_of(course.drill, course.client)
     course.cast = cause_disaster(
-        disaster, Scene(course.cast, tuple(course.order.stacks), before.state, course.data.wipe, registry)
+        disaster, Scene(course.cast, tuple(course.order.stacks), before.state, course.data, registry)
     )
     course.pulse.cluster = course.cast.cluster
     course.pulse.watch_tasks()

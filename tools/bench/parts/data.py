@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import subprocess
 import sys
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -21,6 +22,7 @@ VOLUMES = ROOT / "examples" / "procedures" / "volumes"
 def measure(rounds: int) -> Mapping[str, list[float]]:
     """Return the values of each round, by figure. Raises LabBroken if a drill does not pass."""
     Subject().prepare()
+    subprocess.run([SHOP / "images" / "build"], check=True)
     return collected(each for _ in range(rounds) for each in _round())
 
 

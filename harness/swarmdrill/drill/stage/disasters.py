@@ -5,6 +5,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property, partial
 from pathlib import Path
+from typing import Protocol
 
 from swarmdrill.base import trace
 from swarmdrill.base.errors import ConditionNotMet, LabBroken, UsageProblem
@@ -12,6 +13,7 @@ from swarmdrill.base.messages import UNSAID, Message, first_line_of, said
 from swarmdrill.base.waiting import Answer, Done, NotYet
 from swarmdrill.drill.request.drill_file import Disaster
 from swarmdrill.drill.stage.cast import Cast
+from swarmdrill.judge.data_model import DataBaseline
 from swarmdrill.machines import vagrant
 from swarmdrill.machines.plan import Plan
 from swarmdrill.observe.engine_state import processes, swarm_state
@@ -29,6 +31,16 @@ NO_SUCH_IMAGE = "swarmdrill/no-such-image:1"
 NEW_ADDRESSES = 100
 
 
+class TrackedData(Protocol):
+    """The part of `data.tracker.DataTracker` that disasters use."""
+
+    baseline: DataBaseline
+    lost_images: frozenset[str]
+
+    def wipe(self, cluster: Cluster) -> None:
+        """Empty the volumes on every node."""
+
+
 @dataclass(frozen=True)
 class Scene:
     """The machines' roles, and the user's stacks and objects, before a disaster."""
@@ -36,7 +48,7 @@ class Scene:
     cast: Cast
     stacks: Sequence[str]
     state: ClusterState
-    wipe_volumes: Callable[[Cluster], None] | None = None
+    data: TrackedData | None = None
     registry: Registry | None = None
 
     @property
@@ -155,8 +167,8 @@ def _swarm_left(scene: Scene) -> Cast:
 
 
 def _volumes_lost(scene: Scene) -> Cast:
-    assert scene.wipe_volumes, "a drill tracks its data"
-    scene.wipe_volumes(scene.cast.cluster)
+    assert scene.data, "a drill tracks its data"
+    scene.data.wipe(scene.cast.cluster)
     return scene.cast
 
 
