@@ -38,8 +38,10 @@ def create(
     oom_score: int | None = None,
     labels: Mapping[str, str] | None = None,
     only_on_failure: bool = False,
+    image: str = "nginx",
+    volume: str = "",
 ) -> None:
-    """`docker service create` of nginx.
+    """`docker service create`, by default of nginx. A `volume` is mounted at /data.
 
     It has one task, so many `replicas`, or one task on every machine; one that ends or fails has a successor where the
     service is `restarted`, after `restart_delay` seconds. Its port 80 is published at `port` of the ingress mesh.
@@ -52,6 +54,7 @@ def create(
         *options.each("secret", secrets),
         *options.each("config", configs),
         *options.each("network", networks),
+        *options.each("mount", [f"source={volume},target=/data"] if volume else []),
         *options.each("constraint", constraints),
         *options.each("publish", [] if port is None else [f"{port}:80"]),
         *options.variables("env", environment),
@@ -60,7 +63,7 @@ def create(
         *options.each("restart-delay", [] if restart_delay is None else [f"{restart_delay}s"]),
         *options.each("oom-score-adj", [] if oom_score is None else [oom_score]),
     ]
-    line = shlex.join(["service", "create", "--detach", "--no-resolve-image", "--name", name, *words, "nginx"])
+    line = shlex.join(["service", "create", "--detach", "--no-resolve-image", "--name", name, *words, image])
     machine.engine.typed(line, why=said("create service {name}", name=name)).or_raise()
 
 

@@ -162,7 +162,7 @@ class TestProfile:
 
     def test_it_can_be_read(self) -> None:
         containers = ["catalogue", "fresh-proof", "fresh-programs", "fresh-wheel", "fresh-hosts", "stock-host"]
-        containers += ["hosts", "lab", "browser", "procedures", "upgrades", "challenges", "unit"]
+        containers += ["hosts", "lab", "browser", "procedures", "shop", "upgrades", "challenges", "unit"]
         assert list(profile.steps()) == [
             *containers,
             "vm-answers",
