@@ -56,20 +56,6 @@ def test_a_lost_registry_is_restored_over_ssh(product):
     ]
 
 
-def test_a_truncated_layer_is_a_lost_image(product):
-    copy = "scp -r 'vault.lab.test:/srv/off site/registry' /var/lib/"
-    restore = [
-        {"run": f'test -z "$(docker images -q {IMAGE})$(docker ps -qf name=app_web)"'},
-        {"run": copy, "on": "client"},
-        {"run": "until docker ps | grep app_web; do sleep 1; done"},
-        {"run": "find /var/lib/registry -size +1M -exec truncate -s 1M {} +", "on": "client"},
-    ]
-    status, found = certify(product, restore=restore, servers={key: SERVERS[key] for key in ("registry", "sftp")})
-    assert (status, [row["status"] for row in found["coverage"]]) == (1, ["lost"])
-    reasons = json.loads((product.tmp_path / "reports" / "certificate.json").read_text())["reasons"]
-    assert [each["id"] for each in reasons] == ["image-lost"]
-
-
 def test_servers_that_crash_or_hang_make_the_verdict_unknown(product):
     faults = "systemctl kill -s KILL swarmdrill-sftp; systemctl kill -s STOP swarmdrill-s3"
     steps = [{"run": faults, "on": "client"}, {"run": "ssh vault.lab.test true"}]

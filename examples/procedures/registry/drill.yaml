@@ -1,0 +1,18 @@
+# Copies a registry's storage to an SSH server. It does not back up the swarm.
+# Read docs/procedures.md before using this in production.
+# It is warned of: nothing
+version: 1
+name: a registry, copied over ssh
+stack: compose.yaml
+lab: {managers: 1, network: isolated}
+servers:
+  registry: {host: "registry.lab.test:5000"}
+  sftp: {host: vault.lab.test, directories: [/srv/backup]}
+variables: {IMAGE: "registry.lab.test:5000/web:1"}
+prepare:
+  - run: docker tag nginx $IMAGE && docker push $IMAGE && docker rmi $IMAGE
+backup:
+  - {run: "rsync -a /var/lib/registry vault.lab.test:/srv/backup/", on: client}
+restore:
+  - {run: "scp -r vault.lab.test:/srv/backup/registry /var/lib/", on: client}
+disasters: [registry-lost]
