@@ -25,7 +25,7 @@ from swarmdrill.observe.verdicts import expect
 from swarmdrill.procedures.document import DocumentProcedure
 from swarmdrill.procedures.held import KINDS
 from swarmdrill.procedures.unlocking import Unlocking
-from swarmdrill.pytestplugin.markers import scenario
+from swarmdrill.pytestplugin.markers import Shape, scenario
 from swarmdrill.swarm import formation
 from swarmdrill.swarm.cluster import Cluster
 from swarmdrill.swarm.engine import Engine
@@ -95,6 +95,38 @@ def test_inspected_long_log(cluster: Cluster, procedure: DocumentProcedure, tmp_
     manifests = [read_manifest(machine, BACKUP_DIR) for machine in cluster.managers]
     numbers = [sum(path.endswith(".wal") for path in manifest) for manifest in manifests]
     expect((), said("their logs have several files"), holds=min(numbers) > 1, observed=said("{n:,}", n=numbers))
+
+
+USE_INTERMEDIATE_CA = """set -e; cd "$(mktemp -d)"
+for name in company swarm; do openssl ecparam -name prime256v1 -genkey -noout -out $name.key; done
+openssl req -x509 -key company.key -subj /CN=company -days 999 -out company.crt
+printf '%s\\n' basicConstraints=critical,CA:TRUE keyUsage=critical,keyCertSign > extensions
+openssl req -new -key swarm.key -subj /CN=swarm |
+    openssl x509 -req -CA company.crt -CAkey company.key -set_serial 2 -days 999 -extfile extensions -out swarm.crt
+docker swarm ca --rotate --quiet --ca-cert swarm.crt --ca-key swarm.key
+cmp swarm.crt /var/lib/docker/swarm/certificates/swarm-root-ca.crt
+"""
+
+
+@scenario(id="inspected-unusual", title="An intermediate CA and an empty tasks.db", shape=Shape(managers=1, workers=1))
+def test_inspected_unusual(cluster: Cluster, stack: Stack, tmp_path: Path) -> None:
+    """Docker starts from such a state, admits a node and runs tasks, so the inspector must accept it."""
+    manager, worker = cluster.machines
+    manager.run(USE_INTERMEDIATE_CA, timeout=180)
+    cluster.stop_docker([manager])
+    manager.run("truncate --size=0 /var/lib/docker/swarm/worker/tasks.db")
+    archive = fetched(cluster, manager, "/var/lib/docker/swarm", tmp_path)
+    cluster.start_docker([manager])
+    cluster.wait_ready()
+    membership.leave(worker).or_raise()
+    membership.remove(worker.name, through=manager, force=True).or_raise()
+    membership.join_with(worker, membership.tokens(manager).worker, manager).or_raise()
+    cluster.wait_ready()
+    stack.deploy(cluster)
+    stack.wait_running(cluster)
+    found = inspect(read_backup(archive)[0], datetime.now(UTC))
+    findings = in_turn((each.what for each in found.findings), none=said("nothing"))
+    expect((), said("the backup is good"), holds=found.is_good, observed=findings)
 
 
 def come_and_gone(cluster: Cluster, name: str, size: int = 1) -> None:

@@ -54,6 +54,12 @@ def test_backups_of_a_swarm_that_was_lived_in_are_read_as_its_managers_have_it(p
     assert run.wait() == 0, run.text()
 
 
+@pytest.mark.nightly
+def test_an_intermediate_ca_and_an_empty_task_store_are_usable(product: Product) -> None:
+    run = product.drill(f"{DRILLS / 'test_inspected.py'}::test_inspected_unusual")
+    assert run.wait() == 0, run.text()
+
+
 @pytest.fixture
 def state(product: Product, tmp_path: Path) -> Iterator[Path]:
     """A state directory without the labs of other workers; it has the checkout's docker client and boxes."""

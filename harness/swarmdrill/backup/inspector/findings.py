@@ -82,7 +82,8 @@ def _missing(files: StateFiles) -> Iterator[Finding]:
 
 def _unreadable(files: StateFiles) -> Iterator[Finding]:
     def is_database(beginning: bytes) -> None:
-        bolt.check(beginning, files.size(TASKS))
+        if beginning:  # Docker initialises an empty file as it does a missing one
+            bolt.check(beginning, files.size(TASKS))
 
     for path, means, read in (
         (identity.CERTIFICATE, said("the node cannot authenticate"), identity.read_identity),

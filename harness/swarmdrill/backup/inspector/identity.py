@@ -61,12 +61,14 @@ def read_identity(certificate: bytes) -> Identity:
 
 
 def is_authority(authority: bytes, now: datetime) -> bool:
-    """Whether each certificate in the file is a root that is valid now, as every engine demands.
+    """Whether each certificate in the file is valid now and, if it is self-issued, has an intact signature.
 
+    Docker also accepts an intermediate CA, whose signature cannot be checked without its issuer.
     Source: SwarmKit ca/certificates.go, NewRootCA. Raises one of UNREADABLE.
     """
     return all(
-        each.not_valid_before_utc <= now <= each.not_valid_after_utc and _issued(each, each)
+        each.not_valid_before_utc <= now <= each.not_valid_after_utc
+        and (each.issuer != each.subject or _issued(each, each))
         for each in x509.load_pem_x509_certificates(authority)
     )
 

@@ -5,6 +5,8 @@ from collections.abc import Callable
 from datetime import timedelta
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.serialization import (
     BestAvailableEncryption,
     Encoding,
@@ -155,6 +157,27 @@ def test_a_log_that_was_copied_in_part(hot: bool, weight: Weight, words: str) ->
     files[path] = files[path][: longest.offset + 1000] + bytes(1 << 20)
     found = inspect(StateFiles("it", files, NOW), NOW)
     assert [each.weight for each in found.findings if words in each.what] == [weight]
+
+
+def test_an_empty_task_store_is_harmless() -> None:
+    assert inspect(StateFiles("it", WrittenBackup().all() | {"worker/tasks.db": b""}, NOW), NOW).is_good
+
+
+@pytest.mark.parametrize(
+    ("issuer", "owner", "days", "is_good"),
+    [
+        ("company", "swarm1", 999, True),
+        ("company", "swarm1", -1, False),
+        ("company", "other", 999, False),
+        ("swarm1", "swarm1", 999, False),
+    ],
+    ids=["intermediate", "expired", "of another swarm", "root with a bad signature"],
+)
+def test_a_ca_that_a_company_signed(issuer: str, owner: str, days: int, is_good: bool) -> None:
+    own, period = authority(owner)[0], (NOW - timedelta(days=99), NOW + timedelta(days=days))
+    made = x509.CertificateBuilder(authority(issuer)[0].subject, own.subject, own.public_key(), 2, *period)
+    signed = made.sign(authority("company")[1], SHA256()).public_bytes(Encoding.PEM)
+    assert inspect(StateFiles("it", WrittenBackup().all() | {AUTHORITY: signed}, NOW), NOW).is_good is is_good
 
 
 def test_the_private_key_of_a_locked_one_is_looked_at_with_the_unlock_key() -> None:
