@@ -5,6 +5,7 @@ This tests the packaging, not Docker 29: the programs are Debian's 20.10.24 with
 
 import json
 import shutil
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -12,8 +13,9 @@ import pytest
 from product.apt_repository import run, serve
 from product.checkout import PROVIDER
 from product.running import Product
-from swarmdrill.machines.build import docker_repository, packages, releases, rootfs
-from swarmdrill.machines.containers import image
+from swarmdrill.host.host import this_host
+from swarmdrill.machines.build import docker_repository, packages, releases, rootfs, sandbox, sources
+from swarmdrill.machines.containers import image, on_base
 
 pytestmark = [
     pytest.mark.nightly,
@@ -92,8 +94,25 @@ def test_the_full_flow_needs_only_the_version(product: Product, mirror: dict[str
     assert json.loads(file.read_bytes())["run"]["nodes"][VERSION].startswith("sha256:")
 
 
+@pytest.mark.usefixtures("mirror")
+def test_a_base_image_gets_the_repository_and_its_key(tmp_path: Path) -> None:
+    base, keyring = "swarmdrill-test-base:12", f"--keyring={sources.trusted_keys()}"
+    run("mmdebstrap", "--quiet", "--variant=apt", keyring, "bookworm", tmp_path / "base.tar", sources.DEFAULT_MIRROR)
+    run("docker", "import", tmp_path / "base.tar", base)
+    try:
+        with sandbox.turn() as scratch:
+            release = sources.locate(replace(releases.release(VERSION), base=base), scratch)
+            recipe = rootfs.Recipe((), ("common",)).with_engine(release)
+            on_base.bootstrap(this_host(), release, recipe, tmp_path / "node.tar")
+    finally:
+        run("docker", "image", "rm", base)
+    installed = run("tar", "-xOf", tmp_path / "node.tar", "--wildcards", "*var/lib/dpkg/status")
+    assert installed.count(f"Version: 5:{VERSION}{SUFFIX}") == 2
+    assert "Package: ca-certificates" in installed
+
+
 def test_debians_packages_are_upgraded_in_place_and_rolled_back(product: Product, mirror: dict[str, str]) -> None:
-    words = (f"--from={REAL}", f"--to={VERSION}", "--managers=1", f"--reports-dir={product.tmp_path}/reports")
+    words = (f"--from={REAL}", f"--to={VERSION}", f"--reports-dir={product.tmp_path}/reports")
     done = product.swarmdrill("upgrade", *words, seconds=SECONDS, **mirror)
     assert done.returncode == 0, done.stdout + done.stderr
     found = json.loads((product.tmp_path / "reports" / "upgrade.json").read_bytes())

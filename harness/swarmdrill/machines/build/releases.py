@@ -169,6 +169,8 @@ def _release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineReleas
         raise wrong(f"unknown field {unknown[0]}; the valid fields are {', '.join(sorted(_FIELDS))}")
     if not isinstance(entry.get("suite"), str):
         raise wrong("suite is missing: set it to the nodes' Debian release, such as trixie")
+    if not re.fullmatch(r"[a-z][a-z0-9-]*", entry["suite"]):
+        raise wrong("suite must be the name of a Debian release in lower case, such as trixie")
     packages = entry.get("packages", [])
     if not isinstance(packages, list) or not all(isinstance(each, str) for each in packages):
         raise wrong('packages must be a list of names: ["docker-ce"]')

@@ -100,6 +100,7 @@ class TestOwn:
                 "unknown field package; the valid fields are archive, base, expired",
             ),
             ('[engine."1.0.0"]\nsuite = "sid"\narchive = "[trusted=yes] http://a"', "archive must be"),
+            ('[engine."1.0.0"]\nsuite = "Trixie"', "suite must be the name of a Debian release"),
             ("engine = 1", "each engine must be a TOML table, such as"),
             ("[engine", "Expected ']'"),
         ],
