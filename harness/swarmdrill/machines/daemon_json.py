@@ -70,7 +70,7 @@ class DaemonConfig:
 
 def read(file: Path) -> str:
     """Return the text of a daemon.json. Raises UsageProblem unless it is a JSON object."""
-    text = read_text(file).strip() or "{}"  # dockerd accepts an empty file
+    text = read_text(file)
     if not isinstance(config := parse_json(text, file), dict):
         raise UsageProblem(said("{file}: expected a JSON object", file=file))
     if max(len(text.encode()), len(json.dumps(config))) > MAX_BYTES:

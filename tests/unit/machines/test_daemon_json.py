@@ -45,7 +45,7 @@ def test_a_removed_driver_is_left_for_the_engine_to_reject() -> None:
     assert [daemon_json.adapt(text, version).text for version in ("20.10.24", "25.0.0")] == ["", text]
 
 
-@pytest.mark.parametrize("text", ["", "\ufeff{}\r\n"])
+@pytest.mark.parametrize("text", ["{}", "\ufeff{}\r\n"])
 def test_an_empty_configuration_changes_nothing(tmp_path: Path, text: str) -> None:
     assert for_lab(tmp_path, text) == daemon_json.DaemonConfig()
 
@@ -57,7 +57,7 @@ def test_an_unusable_data_root_is_refused(tmp_path: Path, root: object) -> None:
 
 
 def test_a_bad_file_is_refused(tmp_path: Path) -> None:
-    for text, error in (("[]", "JSON object"), ("{,}", "invalid JSON"), (json.dumps({"a": "a" * 70_000}), "64 KiB")):
+    for text, error in (("[]", "JSON object"), ("", "invalid JSON"), (json.dumps({"a": "a" * 70_000}), "64 KiB")):
         with pytest.raises(UsageProblem, match=error):
             for_lab(tmp_path, text)
 
