@@ -7,6 +7,7 @@ from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, said
 from swarmdrill.drill.stage.steps import StepRun
 from swarmdrill.judge.attribution import DockerFailure
+from swarmdrill.judge.checks import MISNAMED_BUG
 from swarmdrill.judge.engine_log import FIRST_WORDS, logged_at
 from swarmdrill.judge.reasons import Cause, Reason
 from swarmdrill.swarm import clock
@@ -79,6 +80,13 @@ def in_tasks(reasons: Sequence[Reason]) -> Iterator[DockerFailure]:
         found = [each for each in reasons if each.cause is cause]
         if all(is_transient(each.text) for each in found):
             yield from (DockerFailure(each.text, frozenset({cause})) for each in found)
+
+
+def in_nodes(reasons: Sequence[Reason]) -> Iterator[DockerFailure]:
+    """Find nodes whose only fault is that Docker lists them under another node's name."""
+    found = [each for each in reasons if each.cause is Cause.NODES_LOST]
+    if all(MISNAMED_BUG in each.text for each in found):
+        yield from (DockerFailure(each.text, frozenset({Cause.NODES_LOST})) for each in found)
 
 
 def is_transient(task_error: str) -> bool:

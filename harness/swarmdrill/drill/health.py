@@ -85,7 +85,12 @@ def drill_health(
             overloaded=each.name in slow,
         )
 
-    docker = (*docker_failures.in_logs(logs), *docker_failures.in_steps(runs), *docker_failures.in_tasks(reasons))
+    docker = (
+        *docker_failures.in_logs(logs),
+        *docker_failures.in_steps(runs),
+        *docker_failures.in_tasks(reasons),
+        *docker_failures.in_nodes(reasons),
+    )
     return LabHealth(tuple(map(complete, machines)), docker, servers.failures(cluster))
 
 

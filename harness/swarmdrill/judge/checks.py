@@ -20,6 +20,7 @@ Check = Callable[[Baseline, Observation], Findings]
 _MINORITY_SECONDS = 45
 _REPLICATION_SECONDS = 30
 _OBJECT_SECONDS = 5
+MISNAMED_BUG = "moby#46167"
 
 
 def _unread(what: Message, now: Observation, section: str) -> NotChecked:
@@ -60,11 +61,20 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
         yield _unread(said("Nodes"), now, "members")
         return
     availability = {each.hostname: each.availability for each in baseline.seen.members or ()}
+    misnamed = _misnamed(baseline, now)
     for name, host in now.hosts.items():
         if host.running is False:
             continue
-        old, listed = baseline.old_name(name), [each for each in now.members if each.hostname == name]
-        if not listed:
+        old = baseline.old_name(name)
+        listed = [each for each in now.members if misnamed.get(each.id, each.hostname) == name]
+        if host.node_id in misnamed:
+            text = said(
+                "Docker lists {machine} under the name {other} ({bug})",
+                machine=name,
+                other=listed[0].hostname,
+                bug=MISNAMED_BUG,
+            )
+        elif not listed:
             text = said("{machine} is not a member of the swarm", machine=name)
         elif len(listed) > 1:
             text = said("{machine} is listed {number} times", machine=name, number=len(listed))
@@ -81,6 +91,15 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
             continue
         is_joining = not host.is_out and not any(each.is_ready for each in listed)
         yield Reason(Cause.NODES_LOST, text, name, final_after=None if is_joining else SETTLE_SECONDS)
+
+
+def _misnamed(baseline: Baseline, now: Observation) -> dict[str, str]:
+    """If every machine has kept its identity, return those listed under another machine's name, by node id."""
+    owners = {host.node_id: name for name, host in now.hosts.items()}
+    if owners != {host.node_id: name for name, host in baseline.seen.hosts.items()}:
+        return {}
+    listed = (each for each in now.members or () if each.id in owners and each.hostname in now.hosts)
+    return {each.id: owners[each.id] for each in listed if each.hostname != owners[each.id]}
 
 
 def check_services(baseline: Baseline, now: Observation) -> Findings:

@@ -11,7 +11,8 @@ from product.checkout import PROVIDER
 pytestmark = [pytest.mark.nightly, pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")]
 PLANTED = "planted-password"
 PRELUDE = """set -e
-create() { docker service create --detach --no-resolve-image --stop-grace-period 1s --name "$@"; }
+# The reservation keeps tasks pending. Without their images they would fail in a loop, and the backups would differ.
+create() { docker service create --detach --no-resolve-image --reserve-memory 9T --name "$@"; }
 """
 SHOP = f"""
 docker network create --driver overlay back
@@ -39,8 +40,9 @@ def back_up(product, script, managers, *lab):
         up = product.start("up", f"--provider={PROVIDER}", *lab)
         assert up.wait() == 0, up.text()
         output = ssh("manager1", PRELUDE + script + "\nsleep 5")
-        stops = [product.start("ssh", each, "--", "sudo systemctl stop docker.socket docker") for each in managers]
-        assert [each.wait() for each in stops] == [0] * len(managers)
+        stop = "sudo systemctl stop docker.socket docker"
+        stops = [product.start("ssh", each, "--", stop) for each in sorted({"manager1", *managers})]
+        assert {each.wait() for each in stops} == {0}
         for each in managers:
             packed = ssh(each, "sudo tar -czC /var/lib/docker swarm | base64")
             (product.tmp_path / f"{each}.tgz").write_bytes(b64decode(packed))

@@ -1,0 +1,29 @@
+"""A recorded rolling restart after which Docker listed manager1 under manager3's name (moby#46167)."""
+
+import gzip
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from swarmdrill.drill.docker_failures import in_nodes
+from swarmdrill.judge.attribution import Culprit, LabHealth, attribute
+from swarmdrill.judge.checks import assess, check_engines, check_nodes
+from swarmdrill.judge.recording import read_recordings
+
+
+@pytest.mark.parametrize(
+    ("machine", "change", "culprit"),
+    [
+        ("manager1", {}, Culprit.DOCKER),
+        ("manager1", {"node_id": "another"}, Culprit.PROCEDURE),
+        ("manager2", {"running": False}, Culprit.PROCEDURE),
+    ],
+)
+def test_docker_is_blamed_only_if_nothing_else_is_wrong(machine, change, culprit):
+    (recording,) = read_recordings(gzip.decompress(Path(__file__).with_name("misnamed-node.json.gz").read_bytes()))
+    baseline, seen = recording.checkpoints[0].baseline, recording.checkpoints[0].observation
+    seen = replace(seen, hosts={**seen.hosts, machine: replace(seen.hosts[machine], **change)})
+    failures = assess(baseline, seen, (check_engines, check_nodes)).failures
+    assert failures
+    assert attribute([each.cause for each in failures], LabHealth((), (*in_nodes(failures),))).culprit is culprit
