@@ -97,7 +97,7 @@ def test_the_full_flow_needs_only_the_version(product: Product, mirror: dict[str
 @pytest.mark.usefixtures("mirror")
 def test_a_base_image_gets_the_repository_and_its_key(tmp_path: Path) -> None:
     base, keyring = "swarmdrill-test-base:12", f"--keyring={sources.trusted_keys()}"
-    run("mmdebstrap", "--quiet", "--variant=apt", keyring, "bookworm", tmp_path / "base.tar", sources.DEFAULT_MIRROR)
+    run("mmdebstrap", "--quiet", "--variant=apt", keyring, "bookworm", tmp_path / "base.tar", sources.default_mirror())
     run("docker", "import", tmp_path / "base.tar", base)
     try:
         with sandbox.turn() as scratch:

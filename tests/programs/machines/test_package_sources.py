@@ -3,6 +3,7 @@
 import shutil
 import socket
 from dataclasses import replace
+from pathlib import Path
 from urllib.parse import unquote
 
 import pytest
@@ -12,6 +13,7 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.host import tools
 from swarmdrill.machines.build import docker_repository, packages, releases, rootfs, sandbox, sources
+from swarmdrill.machines.build.sources import default_mirror
 
 pytestmark = pytest.mark.skipif(not all(map(shutil.which, ("apt-get", "gpg"))), reason="needs apt and gpg")
 BOOKWORM = "-1~debian.12~bookworm"
@@ -48,7 +50,7 @@ def _host_without_debians_sources(served, tmp_path, monkeypatch):
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
     monkeypatch.setenv(docker_repository.URL_VARIABLE, served.url)
     monkeypatch.setenv(docker_repository.KEY_VARIABLE, str(served.key))
-    monkeypatch.setattr(sources, "DEFAULT_MIRROR", served.url)
+    monkeypatch.setattr(sources, "default_mirror", lambda: served.url)
     monkeypatch.setattr(tools, "DEBIAN_KEYRING", served.key)
     monkeypatch.setattr(places, "state", lambda: tmp_path)
     monkeypatch.setattr(sandbox, "work", lambda: served.root.with_name("Jürgen's"))
@@ -110,6 +112,11 @@ def test_a_temporary_directory_that_apt_cannot_use_is_named(tmp_path, monkeypatc
     monkeypatch.setattr(sandbox, "work", lambda: tmp_path / "my files")
     with pytest.raises(UsageProblem, match="set TMPDIR"):
         packages.of(releases.release("29.1.3"))
+
+
+def test_the_default_mirror_is_the_one_in_mmdebstraps_manual():
+    manual = Path(shutil.which("mmdebstrap")).read_text()
+    assert f"L<{default_mirror()}> is used" in manual
 
 
 def test_the_default_mirror_is_used_while_it_has_the_version(refusing):

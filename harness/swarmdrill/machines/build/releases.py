@@ -146,7 +146,6 @@ def _from_docker(version: str) -> EngineRelease:
         repository=f"deb {docker_repository.SIGNED_BY} {url} {suite} stable",
         name=version,
         origin=f"{url} {suite}",
-        archive=next((each.archive for each in releases().values() if each.suite == suite), ""),
     )
 
 

@@ -17,8 +17,6 @@ from swarmdrill.machines.build import docker_repository, sandbox
 from swarmdrill.machines.build.apt import Apt
 from swarmdrill.machines.build.releases import EngineRelease
 
-# Always passed to mmdebstrap: without a mirror it adds security updates, and one tag would have two contents.
-DEFAULT_MIRROR = "http://deb.debian.org/debian"
 _DEBIAN_ENGINE = "docker.io"
 _NO_SUITE = "does not have a Release file"
 _SUGGESTIONS = 3
@@ -43,7 +41,7 @@ def open_debian(release: EngineRelease, scratch: Path) -> Apt:
 
     Raises as `locate` does.
     """
-    mirror = next(iter(archive()), DEFAULT_MIRROR)
+    mirror = next(iter(archive()), "") or default_mirror()
     if apt := _open_suite(replace(release, mirror=mirror), scratch):
         return apt
     problems = [
@@ -157,6 +155,17 @@ def trusted_keys() -> Path:
             )
         )
     return tools.DEBIAN_KEYRING
+
+
+def default_mirror() -> str:
+    """Return mmdebstrap's default mirror, which it has no option to print. Raises UsageProblem.
+
+    It is passed explicitly: otherwise mmdebstrap adds security updates, and one tag would have two contents.
+    """
+    program = shutil.which("mmdebstrap")
+    if program and (found := re.search(rb"https?://[\w.]+/debian(?=['\">])", Path(program).read_bytes())):
+        return found[0].decode()
+    raise UsageProblem(said("This host knows no Debian mirror. Install mmdebstrap, or build nodes with --base."))
 
 
 def archive() -> list[str]:
