@@ -171,7 +171,7 @@ def _run(words: list[str]) -> int:
     if verb and not verb.looks and os.name == "nt":  # these commands cannot even be imported there
         from swarmdrill.host import support  # noqa: PLC0415
 
-        support.require("docker")
+        support.require(provider="docker")
     module = import_module(f"swarmdrill.cli.{verb.module}") if verb else None
     command: list[str] = []
     if verb and verb.runs and "--" in words:

@@ -33,7 +33,8 @@ def measured(
 
     `struck` is when the disaster began, `expected` the passing responses before it, and `back` the restored marks.
     """
-    trace.timed(said("recovery after the restore"), recovery.spans)
+    if recovery.spans:
+        trace.timed(said("recovery after the restore"), recovery.spans)
     served = together(pulse.samples(), expected) if expected else []
     before = together(pulse.until(struck), expected) if expected else []
     after = [sample for sample in served if sample.at >= recovery.began]

@@ -36,6 +36,7 @@ UPGRADE = ("upgrade", "--from=26.1.5", "--to=28.5.2")
         ("--from=26.1.5 --to={here}/docker.tgz", "is neither a directory nor a complete tar archive"),
         ("--from=26.1.5 --to=28.5.2 --moves=follower3", "--moves 'follower3': each step must have the form"),
         ("--from=26.1.5 --to=28.5.2 --moves=leader --order=random", "use --order or --moves, not both"),
+        ("--from=26.1.5 --to=28.5.2 --managers=1", "The default stack needs two nodes"),
         ("--from=26.1.5 --to=28.5.2 --trials=3", "--trials 3: expected 1 or more, together with --order=random"),
         ("--from=26.1.5 --to=28.5.2 --daemon-json={here}/none.json", "none.json cannot be read"),
         ("--to=28.5.2 --api-client=traefik", "expected NAME=API"),

@@ -58,6 +58,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     print(*map(localized, plan.lines(done.request, roster, pages, copy)), sep="\n", flush=True)
     if arguments.plan:
         return ExitStatus.GOOD
+    if len(roster.roles) == 1 and not (copy or arguments.drill or arguments.stack):
+        raise UsageProblem(said("The default stack needs two nodes. Add --workers=1, or pass your own --stack."))
     engine_choice.require_upgradable(names)
     done.checks = [
         *preflight.run_checks(arguments, shape, names[1:], names[0], [copy.facts] if copy else []),
