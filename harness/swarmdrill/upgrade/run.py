@@ -34,7 +34,7 @@ from swarmdrill.upgrade.outcome import Call, Interruption, Requests, RollbackRes
 from swarmdrill.upgrade.preflight.checks import Check, checks
 from swarmdrill.upgrade.preflight.sources.lab import read_lab
 from swarmdrill.upgrade.request import Depth, UpgradeRequest
-from swarmdrill.upgrade.restored.origin import restore_swarm
+from swarmdrill.upgrade.restored.origin import require_overlay, restore_swarm
 from swarmdrill.upgrade.restored.plan import SwarmCopy
 from swarmdrill.upgrade.rollback import RollbackTester, take_backup
 
@@ -141,7 +141,9 @@ class UpgradeRun:
                 installer.key = autolock.key(wait_for_leader(cluster))
             facts = read_lab(cluster)
             self._volumes = facts.volumes
-            if not self.copy:  # the original was checked before the boot
+            if self.copy:  # its original had the preflight checks before the boot
+                require_overlay(course.baseline)
+            else:
                 self.checks = (*self.checks, *checks(facts, *self.request.versions[1:]))
             before = take_backup(course)
         except ConditionNotMet as problem:

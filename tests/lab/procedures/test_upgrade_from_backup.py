@@ -63,6 +63,7 @@ def rehearse(product, status, *options, secrets=()):
     found = json.loads((reports / "upgrade.json").read_bytes())
     calls = [call for step in found["steps"] for call in step["calls"]]
     assert {call["problem"] for call in calls if call["name"] in ("join", "promote")} == {""}
+    assert [each for each in found["not_checked"] if each["what"].startswith("network/")] == []
     return found
 
 

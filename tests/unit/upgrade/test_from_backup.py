@@ -7,11 +7,13 @@ from pathlib import Path
 import pytest
 
 from pretended.logs.written_backup import SECRET, SERVICE, UNLOCK_KEY, WrittenBackup, an_object
-from swarmdrill.base.errors import UsageProblem
+from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.places import STATE_VARIABLE
 from swarmdrill.cli import main
+from swarmdrill.judge.observation import PROBE_SERVICE, NetworkPath, Observation
 from swarmdrill.upgrade.preflight.facts import SwarmFacts
 from swarmdrill.upgrade.restored import specs
+from swarmdrill.upgrade.restored.origin import require_overlay
 from swarmdrill.upgrade.restored.plan import assign_nodes, hostname
 
 
@@ -105,6 +107,15 @@ def test_only_what_the_lab_lacks_is_dropped_and_no_value_is_reported():
     assert {"host paths and remote volumes", "the splunk log driver"} <= {*notes}
     assert "planted" not in json.dumps(notes)
     assert original == untouched
+
+
+def test_a_copy_without_overlay_traffic_is_a_broken_lab():
+    def failing(network):
+        return Observation({}, paths=(NetworkPath(network, "ping", "manager1", "worker1", "app", works=False),))
+
+    require_overlay(failing("encrypted"))
+    with pytest.raises(LabBroken, match="manager1 -> worker1"):
+        require_overlay(failing(PROBE_SERVICE))
 
 
 def test_a_supplied_image_keeps_its_command():

@@ -21,6 +21,7 @@ from swarmdrill.swarm.machine import Machine
 # In the lab's directory once it has a firewall: the addresses of the allowed names.
 _NAMES = "allowed-names.json"
 _MAX_LISTED = 20
+HOW_TO_ALLOW = said("To permit a test destination, add it to lab.allow.")
 # Docker forwards the name of a service that is down, and looks for each task's image in its registry.
 _INTERNAL_NAME = re.compile(rf"[^.]*|tasks\.[^.]*|(tasks\.)?{OWN}.*|.*\.arpa|(registry-1\.)?docker\.io")
 
@@ -73,4 +74,4 @@ def blocked_attempts(lab: Lab, stacks: Mapping[str, ComposeFile]) -> list[Messag
     lines = [said("blocked: {target} from {nodes:,}", target=key, nodes=sorted(each)) for key, each in sources.items()]
     if len(lines) > _MAX_LISTED:
         lines[_MAX_LISTED:] = [said("blocked: {count} more destinations", count=len(lines) - _MAX_LISTED)]
-    return [*lines, said("To permit a test destination, add it to lab.allow.")] if lines else []
+    return [*lines, HOW_TO_ALLOW] if lines else []

@@ -40,6 +40,8 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         asked.done.execute(order, cluster, cluster.outside)
     finally:
         blocked = network.blocked_attempts(cluster.lab, asked.stacks)
+        if asked.done.copy:  # it has no drill file, and these addresses are production's
+            blocked = [each for each in blocked if each != network.HOW_TO_ALLOW]
         asked.done.untried += blocked
         if asked.done.refused and blocked:
             asked.done.refused = said("{lines:lines}", lines=[asked.done.refused, *blocked])

@@ -1,5 +1,7 @@
 """Makes the restored managers reachable at their original addresses, inside the lab only."""
 
+import json
+import shlex
 from collections.abc import Mapping
 
 from swarmdrill.swarm.machine import Machine
@@ -7,6 +9,16 @@ from swarmdrill.verify.plan import MANAGEMENT_PORT
 
 _SCRIPT = "/usr/local/sbin/backup-addresses"
 _DROP_IN = "/etc/systemd/system/docker.service.d/backup-addresses.conf"
+
+
+def move_data_path(machine: Machine) -> None:
+    """Make a restored, stopped manager use its lab address for overlay traffic.
+
+    The kernel drops VXLAN packets that do not come from the address that their sender advertises.
+    """
+    file = shlex.quote(f"{machine.swarm_dir()}/docker-state.json")
+    settings = json.loads(machine.shell.quietly(f"cat {file}"))
+    machine.shell.quietly(f"cat > {file}", json.dumps({**settings, "DataPathAddr": machine.address}))
 
 
 def route_addresses(machine: Machine, originals: Mapping[Machine, str]) -> None:

@@ -6,19 +6,21 @@ from dataclasses import dataclass
 from functools import partial
 
 from swarmdrill.base import trace
+from swarmdrill.base.errors import LabBroken
 from swarmdrill.base.messages import Message, said
 from swarmdrill.base.waiting import Answer, once
 from swarmdrill.drill.stage import network
 from swarmdrill.drill.stage.cast import Cast, members
 from swarmdrill.drill.stage.procedure import DrilledProcedure
 from swarmdrill.drill.stage.steps import StepRun
+from swarmdrill.judge.observation import PROBE_SERVICE, Observation
 from swarmdrill.members import conditions, membership
 from swarmdrill.swarm.cluster import ELECTION_SECONDS, READY_SECONDS, Cluster
 from swarmdrill.swarm.formation import join
 from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.views import view_of
 from swarmdrill.upgrade.engines import EngineInstaller
-from swarmdrill.upgrade.restored.addresses import route_addresses
+from swarmdrill.upgrade.restored.addresses import move_data_path, route_addresses
 from swarmdrill.upgrade.restored.plan import SwarmCopy
 from swarmdrill.upgrade.restored.services import restart_services, start_services
 from swarmdrill.verify.restore import force_new_cluster, put_backup
@@ -44,6 +46,7 @@ def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
         cluster.stop_docker(managers)
         cluster.on_each(route, course.cast.everybody)
         cluster.on_each(lambda machine: put_backup(machine, restored[machine]), managers)
+        cluster.on_each(move_data_path, managers)
     with trace.phase("start the restored swarm"):
         installer.start(managers)
         if copy.restore.forced:
@@ -57,6 +60,13 @@ def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
         omitted = start_services(cluster, copy)
     course.cast, course.procedure = Cast.now(cluster, course.client), _ThenStart(course.procedure, installer)
     return [*omitted, *copy.not_covered(), _NOT_IN_A_BACKUP, _OWN_PROCEDURE]
+
+
+def require_overlay(baseline: Observation) -> None:
+    """Raise LabBroken if the copy carries no overlay traffic, because a regression could then not be seen."""
+    failing = (each for each in baseline.paths or () if each.network == PROBE_SERVICE and not each.works)
+    if pairs := sorted({f"{each.source} -> {each.target}" for each in failing if each.kind == "ping"}):
+        raise LabBroken(said("Overlay traffic fails in the restored swarm before the upgrade: {pairs:,}", pairs=pairs))
 
 
 def _have_registered(managers: Sequence[Machine], copy: SwarmCopy) -> Answer[Message]:
