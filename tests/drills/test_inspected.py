@@ -97,14 +97,12 @@ def test_inspected_long_log(cluster: Cluster, procedure: DocumentProcedure, tmp_
     expect((), said("their logs have several files"), holds=min(numbers) > 1, observed=said("{n:,}", n=numbers))
 
 
-USE_INTERMEDIATE_CA = """set -e; cd "$(mktemp -d)"
+MAKE_INTERMEDIATE_CA = """set -e; cd /tmp
 for name in company swarm; do openssl ecparam -name prime256v1 -genkey -noout -out $name.key; done
 openssl req -x509 -key company.key -subj /CN=company -days 999 -out company.crt
 printf '%s\\n' basicConstraints=critical,CA:TRUE keyUsage=critical,keyCertSign > extensions
 openssl req -new -key swarm.key -subj /CN=swarm |
     openssl x509 -req -CA company.crt -CAkey company.key -set_serial 2 -days 999 -extfile extensions -out swarm.crt
-docker swarm ca --rotate --quiet --ca-cert swarm.crt --ca-key swarm.key
-cmp swarm.crt /var/lib/docker/swarm/certificates/swarm-root-ca.crt
 """
 
 
@@ -112,7 +110,10 @@ cmp swarm.crt /var/lib/docker/swarm/certificates/swarm-root-ca.crt
 def test_inspected_unusual(cluster: Cluster, stack: Stack, tmp_path: Path) -> None:
     """Docker starts from such a state, admits a node and runs tasks, so the inspector must accept it."""
     manager, worker = cluster.machines
-    manager.run(USE_INTERMEDIATE_CA, timeout=180)
+    manager.run(MAKE_INTERMEDIATE_CA)
+    rotate = "swarm ca --rotate --quiet --ca-cert /tmp/swarm.crt --ca-key /tmp/swarm.key"
+    manager.engine.typed(rotate, timeout=180).or_raise()
+    manager.run("cmp /tmp/swarm.crt /var/lib/docker/swarm/certificates/swarm-root-ca.crt")
     cluster.stop_docker([manager])
     manager.run("truncate --size=0 /var/lib/docker/swarm/worker/tasks.db")
     archive = fetched(cluster, manager, "/var/lib/docker/swarm", tmp_path)

@@ -289,7 +289,7 @@ def table(provider: str, docker_host: str = AUTO) -> tuple[Requirement, ...]:
     What a provider needs that another package adds, only that package knows. `docker_host` is as `this_host` takes it.
     Raises UsageProblem on an unsupported host.
     """
-    support.require(provider)
+    support.require(provider=provider)
     own = PROVIDERS.get(provider)
     # mmdebstrap needs apt. Without it, container nodes are built with --base.
     on_base = provider == "docker" and tools.find("apt-get") is None

@@ -13,8 +13,9 @@ import pytest
 from product.apt_repository import run, serve
 from product.checkout import PROVIDER
 from product.running import Product
+from swarmdrill.host import docker_mirror
 from swarmdrill.host.host import this_host
-from swarmdrill.machines.build import docker_repository, packages, releases, rootfs, sandbox, sources
+from swarmdrill.machines.build import packages, releases, rootfs, sandbox, sources
 from swarmdrill.machines.containers import image, on_base
 
 pytestmark = [
@@ -73,8 +74,8 @@ def mirror(tmp_path_factory):
             f'Acquire::https::Proxy::download.docker.com "{repository.url}";\n'
         )
         variables = {
-            docker_repository.URL_VARIABLE: repository.url,
-            docker_repository.KEY_VARIABLE: str(repository.key),
+            docker_mirror.URL_VARIABLE: repository.url,
+            docker_mirror.KEY_VARIABLE: str(repository.key),
             "APT_CONFIG": str(here / "apt.conf"),
         }
         for name, value in variables.items():

@@ -9,6 +9,7 @@ import pytest
 
 from pretended.clock import PretendedTime
 from swarmdrill.machines import registry, vagrant
+from swarmdrill.members import upgrade
 from swarmdrill.observe.recovery import gossip
 
 
@@ -23,6 +24,7 @@ def set_up(time: PretendedTime) -> Iterator[None]:
         patch.setattr(real, "time", lambda: began + time.now)
         patch.setattr(real, "monotonic", lambda: time.now)
         patch.setattr(registry, "of_lab", lambda lab: lab)
+        patch.setattr(upgrade, "prepare_engine", lambda provider, release: provider.prepare(release))
         patch.setattr(vagrant, "exchange", lambda lab, names, clock: lab.exchange(names))
         patch.setattr(gossip, "CHANCE", random.Random(1))
         yield

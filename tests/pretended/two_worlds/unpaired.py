@@ -51,4 +51,6 @@ LEFT_OUT: Mapping[str, str] = {
     "test_power_loss_during_the_restore": "the pretended hypervisor cannot cut the power",
     "test_random_sequences": "it searches with Hypothesis, so two runs need not play the same sequences",
     "test_on_failure_stays_down": "the simulated swarm has no `docker stop` and no container exit codes",
+    "test_lost_volume": "the simulated swarm cannot remove a volume or list its files",
+    "test_lost_registry": "the simulated swarm has no registry",
 }

@@ -11,7 +11,7 @@ import pytest
 from product.apt_repository import run, serve
 from swarmdrill.base import places
 from swarmdrill.base.errors import LabBroken, UsageProblem
-from swarmdrill.host import tools
+from swarmdrill.host import docker_mirror, tools
 from swarmdrill.machines.build import docker_repository, packages, releases, rootfs, sandbox, sources
 from swarmdrill.machines.build.sources import default_mirror
 
@@ -48,8 +48,8 @@ def served():
 def _host_without_debians_sources(served, tmp_path, monkeypatch):
     (tmp_path / "apt.conf").write_text('Dir::Etc::SourceList "/dev/null"; Dir::Etc::SourceParts "-"; Dir::Cache "";')
     monkeypatch.setenv("APT_CONFIG", str(tmp_path / "apt.conf"))
-    monkeypatch.setenv(docker_repository.URL_VARIABLE, served.url)
-    monkeypatch.setenv(docker_repository.KEY_VARIABLE, str(served.key))
+    monkeypatch.setenv(docker_mirror.URL_VARIABLE, served.url)
+    monkeypatch.setenv(docker_mirror.KEY_VARIABLE, str(served.key))
     monkeypatch.setattr(sources, "default_mirror", lambda: served.url)
     monkeypatch.setattr(tools, "DEBIAN_KEYRING", served.key)
     monkeypatch.setattr(places, "state", lambda: tmp_path)
@@ -91,7 +91,7 @@ def test_a_missing_version_names_its_neighbours():
 
 
 def test_a_mirror_needs_dockers_signature_by_default(monkeypatch):
-    monkeypatch.delenv(docker_repository.KEY_VARIABLE)
+    monkeypatch.delenv(docker_mirror.KEY_VARIABLE)
     with pytest.raises(UsageProblem, match="apt rejected the repository"):
         packages.of(releases.release("29.1.3"))
 
@@ -103,7 +103,7 @@ def test_the_bundled_key_is_dockers(tmp_path):
 
 
 def test_an_unreachable_repository_names_the_alternative(refusing, monkeypatch):
-    monkeypatch.setenv(docker_repository.URL_VARIABLE, refusing)
+    monkeypatch.setenv(docker_mirror.URL_VARIABLE, refusing)
     with pytest.raises(UsageProblem, match=r"Connection refused.*--engine-from"):
         packages.of(releases.release("29.1.3"))
 

@@ -31,6 +31,7 @@ class OneMachine:
     log: str = ""
     watched: str = ""
     is_away: bool = False
+    outside = None
     found: Mapping[str, Any] = field(default_factory=dict)
 
     @property

@@ -184,6 +184,6 @@ def test_a_failure_after_a_backup_is_kept_and_attributed_at_once(good, monkeypat
     monkeypatch.setattr(
         backup, "drill_health", lambda *_: LabHealth((), (DockerFailure("bug", frozenset({explains})),))
     )
-    course = Mock(found=[], doubts=[])
+    course = Mock(found=[], doubts=[], order=Mock(stacks={}))
     backup._check_recovery(course, 1, 0)
     assert ([each.cause for each in course.found], bool(course.doubts)) == ([Cause.CHANGED_THE_SWARM], unknown)

@@ -3,19 +3,14 @@
 import re
 from pathlib import Path
 
-from swarmdrill.base.errors import UsageProblem
-from swarmdrill.base.messages import said
-from swarmdrill.base.settings import variables
 from swarmdrill.host.tools import as_numbers
 
 URL = "https://download.docker.com/linux/debian"
-URL_VARIABLE, KEY_VARIABLE = "SWARMDRILL_DOCKER_REPOSITORY", "SWARMDRILL_DOCKER_REPOSITORY_KEY"
 # Docker Release (CE deb), 9DC8 5822 9FC7 DD38 854A E2D8 8D81 803C 0EBF CD88, as in Debian's extrepo-offline-data.
 KEY = Path(__file__).parents[1] / "nodes" / "docker.asc"
 # A placeholder until the build: a real path would give every installation different image tags.
 SIGNED_BY = "[signed-by=docker.asc]"
 _VERSION = re.compile(r"(?:20\.10|(?:2[3-9]|[3-9][0-9])\.(?:0|[1-9][0-9]?))\.(?:0|[1-9][0-9]?)")
-_URL = re.compile(r"https?://[\w.:\[\]-]+(?:/[\w./~%+-]*)?", re.ASCII)
 
 
 def is_version(name: str) -> bool:
@@ -34,20 +29,3 @@ def packages(version: str) -> tuple[str, ...]:
     pattern = f"5:{version}-*" if as_numbers(version) >= (23,) else f"5:{version}~*"
     containerd = "containerd.io" if as_numbers(version) >= (29,) else "containerd.io=1.*"
     return f"docker-ce={pattern}", f"docker-ce-cli={pattern}", containerd
-
-
-def url() -> str:
-    """Return the address of the repository, or of the user's mirror. Raises UsageProblem if that is malformed."""
-    found = variables().get(URL_VARIABLE) or URL
-    if not _URL.fullmatch(found):
-        raise UsageProblem(said("{name}: expected an HTTP or HTTPS URL without credentials", name=URL_VARIABLE))
-    return found
-
-
-def key() -> bytes:
-    """Return the public key that the repository must be signed with. Raises UsageProblem if it is unreadable."""
-    file = Path(variables().get(KEY_VARIABLE) or KEY)
-    try:
-        return file.read_bytes()
-    except OSError as error:
-        raise UsageProblem(said("{name}: {why}", name=f"{KEY_VARIABLE}={file}", why=error.strerror or "")) from None

@@ -12,6 +12,7 @@ from swarmdrill.base import places
 from swarmdrill.base.documents.text_file import load_toml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
+from swarmdrill.host import docker_mirror
 from swarmdrill.machines.build import docker_repository
 
 CATALOGUE = Path(__file__).parents[1] / "nodes" / "engines.toml"
@@ -137,7 +138,7 @@ def release(name: str) -> EngineRelease:
 
 
 def _from_docker(version: str) -> EngineRelease:
-    suite, url = docker_repository.suite(version), docker_repository.url()
+    suite, url = docker_repository.suite(version), docker_mirror.url(docker_repository.URL)
     return EngineRelease(
         version=version,
         suite=suite,

@@ -12,7 +12,7 @@ from swarmdrill.base.directories import own_directory
 from swarmdrill.base.errors import LabBroken, UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.base.settings import how_to
-from swarmdrill.host import tools
+from swarmdrill.host import docker_mirror, tools
 from swarmdrill.machines.build import docker_repository, sandbox
 from swarmdrill.machines.build.apt import Apt
 from swarmdrill.machines.build.releases import EngineRelease
@@ -123,7 +123,7 @@ def _with_key(release: EngineRelease) -> EngineRelease:
         raise UsageProblem(
             said("apt cannot read keys from a path with spaces or commas: set TMPDIR to another directory")
         )
-    key = docker_repository.key()
+    key = docker_mirror.key(docker_repository.KEY)
     own_directory(sandbox.work(), 0o755)
     # apt takes the format from the extension.
     file = sandbox.work() / ("docker.asc" if b"-----BEGIN PGP" in key else "docker.gpg")
