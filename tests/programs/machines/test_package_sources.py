@@ -139,8 +139,8 @@ def test_nothing_is_built_from_another_version(has_archive, served, tmp_path):
     assert not built
 
 
-def test_a_mirror_with_a_wrong_signature_is_not_a_missing_version(served, monkeypatch):
-    monkeypatch.setattr(tools, "DEBIAN_KEYRING", docker_repository.KEY)
+def test_a_mirror_with_a_wrong_signature_is_not_a_missing_version(tmp_path, served, monkeypatch):
+    monkeypatch.setattr(tools, "DEBIAN_KEYRING", Path(shutil.copy(docker_repository.KEY, tmp_path)))
     with pytest.raises(LabBroken, match="not signed"):
         packages.of(debians("26.1.5", "trixie", f"{served.url}/dated"))
 
