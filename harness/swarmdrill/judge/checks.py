@@ -123,6 +123,7 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
         return
     causes = assess(baseline, now, (check_leader, check_services)).failures
     lost = {each.machine for each in assess(baseline, now, (check_engines, check_nodes)).failures if each.final_after}
+    lost -= {*now.eligible}  # a stale entry in the node list does not keep a machine from serving
     for name, probe in now.probes.items():
         if probe.good >= probe.wanted:
             continue
