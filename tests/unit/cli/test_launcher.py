@@ -39,8 +39,10 @@ from swarmdrill.drill.request.drill_file import read_drill
 job = Job(read_drill(pathlib.Path("drill.yaml")))
 pathlib.Path("drill.yaml").unlink()
 arguments = argparse.Namespace(command_line=["certify"], verbose="-v" in sys.argv)
-run_job(job, pathlib.Path("lab.py").resolve(), Settings.read({}, lambda _: None), arguments, workers=sys.argv[1])
+settings = Settings.read({}, lambda _: None)
+status = run_job(job, pathlib.Path("lab.py").resolve(), settings, arguments, workers=sys.argv[1])
 print(job.results, [each.message for each in job.errors])
+sys.exit(status)
 """
 PROCEDURE = "class Mine:\n    def backup(self, cluster): ...\n    def restore(self, cluster, backup): ...\n"
 UPGRADE = ["upgrade", "--from=26.1.5", "--to=28.5.2", "--drill=coded.yaml"]
@@ -68,6 +70,13 @@ def test_results_and_errors_return_and_only_verbose_shows_pytest(options):
     assert done.stdout.endswith("['tar'] ['OSError: disk full']\n"), done.stdout + done.stderr
     for noise in ("test session starts", "raise OSError", "lab.py"):
         assert (noise in done.stdout + done.stderr) == ("-v" in options)
+
+
+def test_ctrl_c_is_an_interruption_without_a_traceback():
+    Path("lab.py").write_text("def test_interrupted(): raise KeyboardInterrupt")
+    done = subprocess.run([sys.executable, "-c", COMMAND, "0"], capture_output=True, text=True, check=False)
+    assert done.returncode == ExitStatus.INTERRUPTED, done.stderr
+    assert ".py" not in done.stdout + done.stderr
 
 
 @pytest.mark.parametrize(("command", "document"), [(["certify", "coded.yaml"], "certificate"), (UPGRADE, "upgrade")])

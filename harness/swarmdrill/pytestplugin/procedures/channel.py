@@ -100,7 +100,7 @@ class _Quiet:
     def pytest_keyboard_interrupt(self) -> None:
         # No option turns off the source location that pytest prints after an interrupt.
         reporter: Any = self._config.pluginmanager.get_plugin("terminalreporter")
-        reporter._keyboardinterrupt_memo = None
+        reporter._report_keyboardinterrupt = lambda: None
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         # `--tb=no` would remove the tracebacks from the reports too. Collection errors appear in no report.
