@@ -5,21 +5,20 @@ services:
     image: registry.shop.example/proxy:1
     ports: [{target: 80, published: 8080, mode: host}]
     configs: [{source: nginx, target: /etc/nginx/nginx.conf}]
-    deploy:
+    # Tasks stay with their volumes, and keep serving while the backup stops the manager.
+    deploy: &on-the-worker
       endpoint_mode: dnsrr
-      placement: {constraints: [node.hostname == manager1]}
+      placement: {constraints: [node.hostname == worker1]}
   app:
     image: registry.shop.example/app:1
     secrets: [db_password]
     volumes: ["uploads:/uploads"]
-    deploy: &with-its-data
-      endpoint_mode: dnsrr
-      placement: {constraints: [node.hostname == worker1]}
+    deploy: *on-the-worker
   db:
     image: registry.shop.example/db:1
     secrets: [db_password]
     volumes: ["pgdata:/data"]
-    deploy: *with-its-data
+    deploy: *on-the-worker
 configs:
   nginx: {file: nginx.conf}
 secrets:

@@ -34,7 +34,7 @@ database)
     load "$staging"
     wait_for in_db pg_isready
     # Let the application create its empty schema first, so that the two do not race. The dump replaces it.
-    wait_for curl --fail --silent --show-error http://manager1:8080/
+    wait_for curl --fail --silent --show-error http://worker1:8080/
     in_db psql --quiet --single-transaction --set=ON_ERROR_STOP=1 --file=- < "$staging/shop.sql"
     ;;
 *)
