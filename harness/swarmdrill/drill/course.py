@@ -98,6 +98,7 @@ class Course:
         if not drill.targets.model_dump(exclude_none=True):
             # At the full rate, probing alone can saturate a slow host. Only targets need that resolution.
             pulse.rarer = min(max(cluster.clock.scale, 1.0), _MAX_PROBE_SLOWDOWN)
+            pulse.timeout *= pulse.rarer
         steps = StepRunner(servers.step_variables(drill))
         return cls(order, client, Cast.now(cluster, client), steps, procedure_of(drill, order.coded, steps), pulse)
 

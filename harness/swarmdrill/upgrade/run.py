@@ -14,6 +14,7 @@ from swarmdrill.drill.health import require_healthy_lab
 from swarmdrill.drill.origin import deploy_stacks
 from swarmdrill.drill.restore import RestorePoint
 from swarmdrill.drill.stage.cast import leader_of, wait_for_leader
+from swarmdrill.drill.watch.pulse import ANSWER_SECONDS
 from swarmdrill.judge.reasons import Cause
 from swarmdrill.judge.recording import Checkpoint
 from swarmdrill.judge.services import SETTLE_SECONDS
@@ -105,6 +106,8 @@ class UpgradeRun:
             load.rate_divisor(self.pace),
             OF_THE_VERSION,
         )
+        # Never scaled, or a stalled request would not count as an outage.
+        course.pulse.timeout = ANSWER_SECONDS
         has = dict.fromkeys((each.name for each in cluster.machines), first)
         installer = EngineInstaller(course, has, cluster.daemon_json, remarks=self.docker)
         try:

@@ -1,10 +1,13 @@
 """The program that runs HTTP and TCP probes, against a server on loopback."""
 
+import json
 import runpy
 import socket
 import ssl
 import subprocess
+import sys
 import threading
+import time
 from contextlib import contextmanager
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
@@ -12,11 +15,13 @@ import pytest
 
 from swarmdrill.base import places
 
-ask = runpy.run_path(str(places.PACKAGE / "drill" / "on_machines" / "ask-pages"))["ask"]
+PROGRAM = places.PACKAGE / "drill" / "on_machines" / "ask-pages"
+ask = runpy.run_path(str(PROGRAM))["ask"]
 
 
 class Proxy(BaseHTTPRequestHandler):
     def do_GET(self):
+        time.sleep(int(self.headers.get("Delay", 0)))
         self.send_response({"shop.test": 200, "down.test": 502}.get(self.headers["Host"], 404))
         self.send_header("Content-Length", "0")
         self.end_headers()
@@ -56,6 +61,13 @@ def test_https_sends_the_host_as_its_server_name(tmp_path):
     with serving(tls) as address:
         assert ask(f"https://{address}/", None, None, 200, {"Host": "shop.test"}) == "good"
     assert names == ["shop.test"]
+
+
+@pytest.mark.parametrize(("timeout", "statuses"), [(0.1, ""), (30, "404\n")])
+def test_a_slow_answer_counts_only_within_the_timeout(timeout, statuses):
+    with serving() as address:
+        request = json.dumps({"once": [f"http://{address}/"], "headers": {"Delay": "3"}, "timeout": timeout})
+        assert subprocess.check_output([sys.executable, PROGRAM], input=request, text=True) == statuses
 
 
 def test_a_refused_connection_never_passes():

@@ -49,7 +49,8 @@ def pin_statuses(pulse: Pulse) -> list[Message]:
 
     def statuses(probe: Probe) -> Answer[list[int]]:
         urls = sorted({probe.url.replace("{node}", each.address) for each in pulse.cluster.machines})
-        answered = run_watcher_once(pulse.client, "ask-pages", json.dumps({"once": urls, "headers": probe.headers}))
+        request = {"once": urls, "headers": probe.headers, "timeout": pulse.timeout}
+        answered = run_watcher_once(pulse.client, "ask-pages", json.dumps(request))
         good = sorted({each for each in map(int, answered.split()) if each < HTTPStatus.INTERNAL_SERVER_ERROR})
         return Done(good) if good else NotYet(said("no probe was answered"))
 

@@ -111,7 +111,7 @@ class Pulse:
     """The monitoring threads, which run from `begin` to `end`. Replace `cluster` when machines are replaced.
 
     `services` expands a probe's service to its full names, `mark_file` is the content of marks, and `rate` is in
-    requests per second. `rarer` multiplies all intervals and timeouts.
+    requests per second. `rarer` multiplies all intervals.
     """
 
     cluster: Cluster
@@ -139,6 +139,8 @@ class Pulse:
     tasks: list[tuple[float, frozenset[str]]] = field(default_factory=list)
     # What each `status: baseline` probe answered in the baseline.
     statuses: dict[Probe, list[int]] = field(default_factory=dict)
+    # How many seconds a network probe waits for its answer.
+    timeout: float = ANSWER_SECONDS
 
     def begin(self) -> None:
         """Start monitoring."""
@@ -207,7 +209,8 @@ class Pulse:
                 for _, probe, address in pages
             ]
             self._asked_since = time.time()
-            start_watcher(self.client, "ask-pages", json.dumps({"interval": interval, "pages": asked}))
+            request = {"interval": interval, "timeout": self.timeout, "pages": asked}
+            start_watcher(self.client, "ask-pages", json.dumps(request))
 
     @property
     def is_asking(self) -> bool:
@@ -234,9 +237,9 @@ class Pulse:
         """Return all samples. Raises LabBroken if a probe has stopped, because its samples would be stale."""
         found = self.samples()
         asked = [found[name][-1].at for name in self._pages if found[name]]
-        if self._pages and max([self._asked_since, *asked]) < time.time() - SILENCE_SECONDS:
+        if self._pages and max([self._asked_since, *asked]) < time.time() - SILENCE_SECONDS * self.rarer:
             raise LabBroken(said("{machine} has stopped sending HTTP probes", machine=self.client))
-        oldest = time.time() - COMMAND_SILENCE_SECONDS
+        oldest = time.time() - COMMAND_SILENCE_SECONDS * self.rarer
         if old := [name for name, answers in self.commands.items() if found[name] and answers[-1].at < oldest]:
             raise LabBroken(said("{probes:,} can no longer be probed", probes=old))
         return found
