@@ -201,9 +201,9 @@ def put_backup(machine: Machine, member: BackedUpManager) -> None:
     machine.shell.quietly(f"base64 --decode | {_SPARSE}{root}/swarm", packed, timeout=COPY_SECONDS)
 
 
-def force_new_cluster(machine: Machine, member: BackedUpManager) -> Reply:
+def force_new_cluster(machine: Machine, member: BackedUpManager, *options: str) -> Reply:
     """Make a restored manager the only manager of its swarm."""
-    line = f"swarm init --force-new-cluster --advertise-addr {shlex.quote(member.address)}"
+    line = shlex.join(["swarm", "init", "--force-new-cluster", "--advertise-addr", member.address, *options])
     return machine.engine.typed(line, why=said("too few managers to elect a leader"))
 
 

@@ -50,7 +50,8 @@ def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
     with trace.phase("start the restored swarm"):
         installer.start(managers)
         if copy.restore.forced:
-            force_new_cluster(managers[0], restored[managers[0]]).or_raise()
+            # `swarm init` overwrites what move_data_path has set.
+            force_new_cluster(managers[0], restored[managers[0]], f"--data-path-addr={managers[0].address}").or_raise()
         renamed = partial(_have_registered, managers, copy)
         cluster.wait(said("the restored managers are ready"), renamed, seconds=ELECTION_SECONDS)
     with trace.phase("replace the other nodes with stand-ins"):
