@@ -96,7 +96,9 @@ def check_drill(
     found.problems += checks.unmet_needs(drill, found.stacks)
     found.problems += servers.problems(drill, found.stacks)
     if len(found.stacks) == len(wanted.all_stacks):
-        found.problems += Declared(drill, found.stacks).problems()
+        declared = Declared(drill, found.stacks)
+        found.problems += declared.problems()
+        found.warnings += declared.warnings()
         found.problems += serving.unreachable(drill, found.stacks, mesh="" if has_vips or as_host else why)
     if unsupported := network.why_unsupported(wanted.lab, provider):
         found.problems.append(drill.file.problem(("lab", "network"), unsupported).message)

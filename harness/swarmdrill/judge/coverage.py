@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from swarmdrill.base.messages import in_turn, said
-from swarmdrill.judge.data import compare_store, copies_in_use, count_files, is_volatile
+from swarmdrill.judge.data import compare_store, count_files, files_in_use, is_volatile
 from swarmdrill.judge.data_model import Store
 from swarmdrill.judge.images import check_registry
 from swarmdrill.judge.reasons import Cause, Reason
@@ -64,16 +64,14 @@ def _why_unchecked(store: Store, point: Checkpoint) -> str:
         return store.unsupported
     if not data.originals_of(store):
         return said("No node has it")
-    if store.policy == "query" and all(each.store != store.name for each in data.queries.values()):
+    if store.policy == "query" and not data.has_query(store):
         return said("A stand-in cannot run its query")
     found = compare_store(store, point.baseline, point.observation)
     return next((each.why for each in found if isinstance(each, NotChecked) and each.required), "")
 
 
 def _of_files(store: Store, point: Checkpoint) -> tuple[Coverage, str]:
-    pairs = copies_in_use(store, point.baseline, point.observation)
-    copies = {original.machine: copy.files[original.machine] for original, _, copy in pairs}
-    files = [each for groups in copies.values() for each in groups if each.kind != "directory"]
+    files = files_in_use(store, point.baseline, point.observation)
     compared = [each for each in files if not is_volatile(each)]
     if not files:
         return Coverage.NOT_CHECKED, said("It had no files in the baseline")
@@ -82,6 +80,8 @@ def _of_files(store: Store, point: Checkpoint) -> tuple[Coverage, str]:
     if not any(each.kind == "file" for each in files):
         return Coverage.RESTORED, said("It held only the drill's marker")
     same = count_files(each for each in compared if each.kind == "file")
+    if not same and not point.baseline.data.has_query(store):
+        return Coverage.NOT_CHECKED, said("The application keeps changing all its files. Check them with a query.")
     parts = [said("matching files: {number}", number=same)]
     if volatile := count_files(filter(is_volatile, files)):
         parts.append(said("changing files, present but not compared: {number}", number=volatile))

@@ -26,7 +26,14 @@ def check_data(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChe
     """The data that `data:` lists is intact where its tasks run."""
     for store in baseline.data.stores:
         if store.policy in ("files", "query"):
-            yield from compare_store(store, baseline, now)
+            yield from [*compare_store(store, baseline, now)] or _changing_files(store, baseline, now)
+
+
+def _changing_files(store: Store, baseline: Baseline, now: Observation) -> Iterator[NotChecked]:
+    if store.is_compared and baseline.data.survived is not None and not baseline.data.has_query(store):
+        number = count_files(filter(is_volatile, files_in_use(store, baseline, now)))
+        text = said("The application keeps changing {number} of its files. Check them with a query.", number=number)
+        yield from [NotChecked(str(store), text)] if number else ()
 
 
 def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
@@ -64,16 +71,24 @@ def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterato
             yield original, service, [*intact, *candidates, unread][0]
 
 
+def files_in_use(store: Store, baseline: Baseline, now: Observation) -> list[FileGroup]:
+    """Return the files and markers of a store whose copies were all read."""
+    pairs = copies_in_use(store, baseline, now)
+    copies = {original.machine: copy.files[original.machine] for original, _, copy in pairs}
+    return [each for groups in copies.values() for each in groups if each.kind != "directory"]
+
+
 def is_volatile(group: FileGroup) -> bool:
     """Whether the application writes to these files, so that their content cannot be compared."""
-    return group.kind == "file" and (group.busy or (group.inherited and group.rewritten and group.content == "other"))
+    is_updated = group.inherited and group.rewritten and group.content == "other"
+    return group.kind == "file" and group.content != "same" and (group.busy or is_updated)
 
 
 def fault_of(group: FileGroup) -> Cause | None:
     """Return what is wrong with a group of files, if anything."""
     if group.content == "absent":
         return Cause.DATA_MISSING
-    if group.content == "emptied":
+    if group.content in ("emptied", "shrunk"):
         return Cause.DATA_TRUNCATED
     if group.content != "same" and not is_volatile(group):
         return {"earlier": Cause.DATA_STALE, "shorter": Cause.DATA_TRUNCATED}.get(group.content, Cause.DATA_CHANGED)

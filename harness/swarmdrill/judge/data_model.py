@@ -7,7 +7,7 @@ from typing import Literal
 from swarmdrill.base.stored import Text
 
 MARKER = ".swarmdrill-marker"
-Content = Literal["same", "absent", "earlier", "emptied", "shorter", "other"]
+Content = Literal["same", "absent", "earlier", "emptied", "shrunk", "shorter", "other"]
 
 
 @dataclass(frozen=True)
@@ -40,7 +40,8 @@ class FileGroup:
 
     Args:
         kind: `file`, `directory` or `marker`.
-        content: `earlier` is the content at the previous backup.
+        content: `earlier` is the content at the previous backup. `shrunk` is clearly shorter, although the
+            application was never seen to shorten the file.
         busy: they changed during the backup.
         inherited: they existed before the tasks that mount them were created.
         rewritten: they were modified after that.
@@ -117,3 +118,7 @@ class DataBaseline:
     def originals_of(self, store: Store) -> list[NodeCopy]:
         """Return the copies of a store that must survive."""
         return [each for each in self.originals if each.store == store.name]
+
+    def has_query(self, store: Store) -> bool:
+        """Whether a query ran for this store."""
+        return any(each.store == store.name for each in self.queries.values())

@@ -48,7 +48,7 @@ class Cause(StrEnum):
         "quorum-lost-in-backup",
         Severity.WARNING,
         "Fewer than a majority of the managers ran during the backup.",
-        said("If this management outage is not acceptable, use three or more managers and back up one follower."),
+        said("If this management outage is not acceptable, back up only one follower, of at least three managers."),
     )
     NEWER_STILL_RAN = (
         "newer-state-still-ran",

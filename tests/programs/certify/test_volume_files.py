@@ -11,6 +11,7 @@ from swarmdrill.drill.data.manifests import Reference, compare
 from swarmdrill.judge.data import check_data
 from swarmdrill.judge.data_model import DataBaseline, DataState, NodeCopy, Store
 from swarmdrill.judge.observation import Baseline, Observation
+from swarmdrill.judge.reasons import Reason
 
 
 @pytest.fixture
@@ -46,14 +47,18 @@ def volume(tmp_path, monkeypatch):
         ("rm log", ":", "data-missing"),
         ("rmdir dir", ":", "data-missing"),
         (":", "truncate -s 2 planted", "data-truncated"),
+        ("rm ledger", "date >> ledger", "data-truncated"),
+        ("truncate -s 9K ledger", "date >> ledger", "data-truncated"),
+        (":", "date >> ledger; echo 1 > compacted", None),
         ("truncate -s 0 log", ":", "data-truncated"),
         ("printf first > .swarmdrill-marker", ":", "data-stale"),
         ("chmod 711 log", ":", "data-wrong-owner"),
     ],
 )
 def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, application, cause):
+    volume.run("truncate -s 20K ledger compacted")
     earlier, before = volume.scan("first"), volume.scan("second", ignore=["*.tmp"])
-    volume.run("echo more >> log")
+    volume.run("echo more | tee -a log ledger; truncate -s 19K compacted")
     reference = Reference(before, earlier, (volume.scan(),))
     volume.run(restore)
     created = time.time()
@@ -61,7 +66,7 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     copy = NodeCopy("v", "node", ("db",), files={"node": compare(reference, volume.scan(), created)})
     seen = Observation({}, data=DataState((copy,)))
     baseline = Baseline(seen, data=DataBaseline((Store("volume", "v", "", "files"),), (copy,), survived={}))
-    assert [each.cause for each in check_data(baseline, seen)] == ([cause] if cause else [])
+    assert [each.cause for each in check_data(baseline, seen) if isinstance(each, Reason)] == ([cause] if cause else [])
     assert "planted" not in repr(seen) + before.read_text()
 
 

@@ -56,5 +56,16 @@ def test_without_a_data_section_a_loss_is_only_a_warning():
     assert "volume app_empty" in [each.subject for each in unlisted_losses([point])]
 
 
+def test_a_volume_with_only_changing_files_is_not_called_restored():
+    def without_stable_files(groups):
+        return tuple(each for each in groups if each.kind != "file" or each.busy)
+
+    data = LAST.observation.data
+    copies = [replace(c, files={n: without_stable_files(g) for n, g in c.files.items()}) for c in data.copies]
+    point = replace(LAST, observation=replace(LAST.observation, data=replace(data, copies=copies)))
+    assert "busy" in named(coverage([point]), "not-checked")
+    assert [each.what for each in LAST.assess().not_checked if "keeps changing" in each.why] == ["volume app_busy"]
+
+
 def test_the_recording_has_no_planted_value():
     assert b"planted" not in SAVED

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from difflib import get_close_matches
-from typing import Any, TypeVar
+from typing import Any, TypeVar, get_args
 
 from pydantic import BaseModel, TypeAdapter, ValidationError
 
@@ -66,8 +66,23 @@ def _problem(error: dict[str, Any], where: Where, models: Sequence[type[BaseMode
 
 def _unknown(where: Where, models: Sequence[type[BaseModel]]) -> Message:
     """A field that there is not, with the one that is meant perhaps."""
-    known = [field.alias or name for model in models for name, field in model.model_fields.items()]
+    at_path = models[:1]
+    for key in (each for each in where[:-1] if isinstance(each, str)):
+        at_path = [inner for model in at_path for inner in _models_in(_fields(model).get(key))]
+    known = [name for model in at_path or models for name in _fields(model) if name != where[-1]]
     near = get_close_matches(str(where[-1]), known, 1)
     if near:
         return said("unknown field {name}; did you mean {near}?", name=str(where[-1]), near=near[0])
+    if at_path:
+        return said("unknown field {name}; valid here: {names:,}", name=str(where[-1]), names=sorted({*known}))
     return said("unknown field {name}", name=str(where[-1]))
+
+
+def _fields(model: type[BaseModel]) -> dict[str, object]:
+    return {field.alias or name: field.annotation for name, field in model.model_fields.items()}
+
+
+def _models_in(annotation: object) -> list[type[BaseModel]]:
+    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+        return [annotation]
+    return [model for each in get_args(annotation) for model in _models_in(each)]

@@ -70,7 +70,7 @@ def _cells(costs: Costs) -> Iterator[str]:
     rto, rpo = figures.rto(costs), figures.rpo(costs)
     yield rto.in_words if rto else _NOTHING
     lost = said("{lost} of {changes} changes", lost=costs.changes_lost, changes=costs.changes)
-    yield said("{lost}; RPO {rpo}", lost=lost, rpo=rpo.in_words) if rpo else lost
+    yield said("{lost}; RPO {rpo} (swarm state)", lost=lost, rpo=rpo.in_words) if rpo else lost
     for outage in map(figures.longest, (costs.management, costs.service_outage, costs.services)):
         yield outage.in_words if outage else _NOTHING
     size = costs.backup_bytes

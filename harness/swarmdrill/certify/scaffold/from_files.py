@@ -10,6 +10,7 @@ from swarmdrill.base.documents.yaml_file import read_yaml
 from swarmdrill.base.messages import said
 from swarmdrill.certify.scaffold.discovery import NAMES
 from swarmdrill.certify.scaffold.draft import Draft, data_for, probe_for
+from swarmdrill.drill.data.declared import why_not_a_bind
 from swarmdrill.drill.request.compose_file import read_services
 from swarmdrill.drill.request.variables import Use, interpolate, placeholders, uses
 from swarmdrill.drill.stacks import binds, checks, placement
@@ -37,11 +38,30 @@ def draft(groups: Sequence[Sequence[Path]], environment: Mapping[str, str]) -> D
         external.setdefault(need.kind, []).append(_entry(need, templates))
     found = Draft({**_stacks(stacks), "lab": _lab(stacks, templates), "external": external, "probes": []})
     found.keys["data"] = data_for(stacks)
+    if writers := _bind_writers(stacks):
+        found.notes.append(
+            f"The bind mounts of {', '.join(writers)} are not backed up. "
+            "If they hold data, add them to the steps and to data.binds."
+        )
     external.update({"variables": unset} if unset else {})
     for name, stack in stacks.items():
         found.problems += checks.invalid(name, stack)
         _add_probes(found, stack, templates)
     return found
+
+
+def _bind_writers(stacks: Mapping[str, ResolvedStack]) -> list[str]:
+    """Return services, not paths, because a path can contain the value of a variable."""
+    return sorted(
+        {
+            name
+            for stack in stacks.values()
+            for name, service in stack.services.items()
+            for mount in service.get("volumes") or ()
+            if isinstance(mount, dict) and mount.get("type") == "bind" and not mount.get("read_only")
+            if not why_not_a_bind(str(mount.get("source")))
+        }
+    )
 
 
 class _Templates:

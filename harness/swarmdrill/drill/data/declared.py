@@ -20,6 +20,13 @@ _SYSTEM = re.compile(
     r"usr(/local|/share)?|(boot|dev|proc|sys|(usr/)?(s?bin|lib)|(var/)?run|etc/(docker|ssh|systemd)|"
     r"var/lib/(docker|containerd|swarmdrill))(/.*)?)"
 )
+_SPARE_VOLUMES = {
+    Disaster.STACK_REMOVED,
+    Disaster.SECRETS_REMOVED,
+    Disaster.BAD_UPDATE,
+    Disaster.SWARM_LEFT,
+    Disaster.REGISTRY_LOST,
+}
 
 
 @dataclass(frozen=True)
@@ -102,7 +109,18 @@ class Declared:
             text = said("volumes-lost needs a local volume, or a bind mount listed under data.")
             yield self.drill.file.problem(("disasters", drill.disasters.index(Disaster.VOLUMES_LOST)), text).message
 
+    def warnings(self) -> Iterator[Message]:
+        """Yield the reasons why the drill could pass without having restored any data."""
+        disasters, is_listed = {*self.drill.drill.disasters}, self.data.volumes or self.data.binds or self.data.queries
+        if is_listed and disasters <= _SPARE_VOLUMES:
+            yield said("No disaster in this drill destroys a volume. Add volumes-lost or everything-lost.")
+        if not is_listed and Disaster.VOLUMES_LOST in disasters:
+            yield said("A lost volume fails the drill only if data.volumes lists it.")
+
     def _store_problems(self) -> Iterator[tuple[KeyPath, Message]]:
+        for number, pattern in enumerate(self.data.ignore):
+            if {*pattern.strip("/")} == {"*"}:
+                yield ("ignore", number), said("This ignores every file. To skip a whole volume, use data.exclude.")
         images = {*map(canonical, self.images.values())}
         entries: dict[KeyPath, str] = {("queries", n, "volume"): q.volume for n, q in enumerate(self.data.queries)}
         for key in ("volumes", "binds", "exclude"):
@@ -113,8 +131,11 @@ class Declared:
             is_by_files = where[0] in ("volumes", "binds")
             known = {each.name: each for each in self.mounts if not is_by_files or where[0] == f"{each.kind}s"}
             found = self.stores(entry) & known.keys()
-            if len(found) != 1:
-                yield where, _not_one(entry, found, {*known})
+            if not found and self.stores(entry):
+                other = "binds" if where[0] == "volumes" else "volumes"
+                yield where, said("Move {name} to data.{key}.", name=entry, key=other)
+            elif len(found) != 1:
+                yield where, _not_one(entry, found, {*known, *(self.images.values() if where[0] == "exclude" else ())})
             elif is_by_files and (why := known[min(found)].unsupported):
                 yield where, said("The files of {name} cannot be checked: {why}", name=entry, why=why)
             elif where[0] == "queries" and "{{" in min(found):
@@ -132,4 +153,6 @@ class Declared:
 def _not_one(entry: str, found: set[str], known: set[str]) -> Message:
     if found:
         return said("{name} is ambiguous. Use one of: {names:,}", name=entry, names=sorted(found))
-    return said("The stacks have no {name}. Valid here: {names:,}", name=entry, names=sorted(known) or [said("none")])
+    return said(
+        "The stacks do not use {name}. Valid here: {names:,}", name=entry, names=sorted(known) or [said("none")]
+    )

@@ -10,6 +10,9 @@ from typing import NamedTuple
 
 from swarmdrill.judge.data_model import Content, FileGroup
 
+# PID and status files vary by less.
+_SLACK_BYTES = 4096
+
 
 class _Entry(NamedTuple):
     """A line of a manifest. `key` is a hash of the file's name."""
@@ -62,6 +65,9 @@ def _content(versions: Sequence[_Entry], earlier: _Entry | None, now: _Entry) ->
         return "same"
     if earlier and now.checksum == earlier.checksum:
         return "earlier"
+    sizes = [each.size for each in (earlier, *versions) if each]
+    if sizes == sorted(sizes) and 0 < now.size < versions[0].size - _SLACK_BYTES:
+        return "shrunk"
     if now.size < min(each.size for each in versions):
         return "shorter" if now.size else "emptied"
     return "other"

@@ -22,6 +22,12 @@ def _host(text: str) -> str:
     return text
 
 
+def _bucket(name: str) -> str:
+    if not re.fullmatch("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]", name):
+        raise ValueError("expected 3 to 63 lowercase letters or digits, with dots and hyphens only in between")
+    return name
+
+
 class _Section(BaseModel):
     model_config = ConfigDict(strict=True, extra="forbid", frozen=True)
 
@@ -56,7 +62,7 @@ class S3Server(_Section):
     """An S3-compatible object store."""
 
     endpoint: str
-    buckets: list[Annotated[str, Field(pattern=r"^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$")]] = []
+    buckets: list[Annotated[str, AfterValidator(_bucket)]] = []
 
     @field_validator("endpoint")
     @classmethod

@@ -271,14 +271,17 @@ def test_init_backs_up_the_local_volumes(stack, volumes):
 @pytest.mark.parametrize(
     ("line", "error"),
     [
-        ("volumes: [row]", "no row. Valid here: app_nas, app_rows, app_unused, other"),
+        ("volumes: [row]", "not use row. Valid here: app_nas, app_rows, app_unused, other"),
         ("volumes: rows", "expected a list"),
         ("volums: [rows]", "did you mean volumes"),
         ("volumes: [nas]", "not stored on the node's disk"),
         ("volumes: [named]", "also under data.exclude"),
         ("binds: [/var/run/docker.sock]", "part of the node's system"),
-        ("binds: [rows]", "no rows"),
-        ("queries: [{service: bd, exec: ls, volume: rows}]", "no bd"),
+        ("binds: [rows]", "Move rows to data.volumes"),
+        ("ignore: ['*']", "ignores every file"),
+        ("volume: [rows]", "did you mean volumes"),
+        ("queries: [{service: db, run: ls, volume: rows}]", "run; valid here: exec, service, volume"),
+        ("queries: [{service: bd, exec: ls, volume: rows}]", "not use bd"),
         ("queries: [{service: db, exec: ls}]", "volume is missing"),
         ("seed: [{service: db, on: all, run: ls}]", "not both"),
         ("change: [{on: worker3, run: ls}]", "no worker3"),
@@ -289,3 +292,18 @@ def test_a_mistake_in_data_is_refused_with_its_line(capsys, line, error):
     assert main(["certify", "--check"]) == 2
     (problem,) = [each for each in "".join(capsys.readouterr()).splitlines() if error in each]
     assert "drill.yaml:7:" in problem
+
+
+@pytest.mark.parametrize(
+    ("lines", "warning"),
+    [("data: {volumes: [rows]}", "No disaster in this drill destroys"), ("disasters: [volumes-lost]", "only if data")],
+)
+def test_a_drill_that_cannot_fail_on_data_gets_a_warning(capsys, lines, warning):
+    save({"stack.yml": STATEFUL, "drill.yaml": f"{STEPS}{lines}\n"})
+    assert main(CHECK) == 0
+    assert warning in capsys.readouterr().err
+
+
+def test_init_says_that_it_leaves_out_bind_mounts(capsys):
+    init({"stack.yml": STATEFUL.replace("unused:/data", "/srv/files:/data")})
+    assert "The bind mounts of idle are not backed up" in capsys.readouterr().out
