@@ -143,7 +143,7 @@ def backed_up(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...]
     now = datetime.now(UTC)
     identity = SimpleNamespace(valid_until=now + timedelta(days=days_left))
     backup: Any = SimpleNamespace(
-        name="m1.tar", node="m1", fatal=fatal, state="read", written=now - timedelta(hours=hours)
+        name="m1.tar", node="m1", fatal=fatal, locked=False, state="read", written=now - timedelta(hours=hours)
     )
     backup.identity = identity
     return replace(SwarmFacts(**GOOD), backups=[backup])
@@ -231,3 +231,8 @@ def test_the_advice_for_a_single_replica_protects_local_data() -> None:
     (advice,) = (each.advice for each in checks(facts) if each.id == "replicas")
     assert "drain" not in advice
     assert "pin the service to its current node" in advice
+
+
+@pytest.mark.parametrize(("target", "result"), [("26.1.4", "warning"), ("26", None), ("26.1.5", None), ("28", None)])
+def test_a_downgrade_is_pointed_out(target, result):
+    assert results(SwarmFacts(**GOOD), target).get("downgrade") == result

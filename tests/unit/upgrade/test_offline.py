@@ -23,6 +23,10 @@ FILES = {
     "own.toml": EXAMPLE,
     "replace.toml": EXAMPLE.replace("old-log-agent", "traefik-api"),
     "covers.toml": 'covers = "=99.0"',
+    "off.toml": '[[rule]]\nid = "traefik-api"\nwhen = false',
+    "hub.yaml": STACK % "docker.io/library/log-agent:4.1",
+    "hub.toml": EXAMPLE.replace("*/", ""),
+    "wrong-key": "SWMKEY-1-" + "B" * 42 + "A",
     "key": UNLOCK_KEY,
     "pytest.ini": "[pytest]",
 }
@@ -58,6 +62,8 @@ def upgrade(tmp_path, monkeypatch, capsys):
         ("--to=29.2.1 --api-client=ci=1.41", 1, "rejects ci=1.41"),
         ("--to=29.3.0 --api-client=ci=1.41", 3, "? clients"),
         ("--to=29.0.0 --api-client=ci=1.24 --daemon-json=api.json", 3, "? clients"),
+        ("--to=29.0.0 --stack=old.yaml --rules=off.toml", 0, "disabled rules: traefik-api"),
+        ("--to=29.0.0 --stack=hub.yaml --rules=hub.toml", 1, "✗ old-log-agent"),
         ("--to=latest --stack=old.yaml", 2, "expected a version"),
         ("--to=29.0.0 --stack=old.yaml --rules=none.toml", 2, "none.toml"),
         ("--to=29.0.0 --stack=old.yaml --depth=full", 2, "require --from"),
@@ -75,7 +81,9 @@ def test_variables_come_from_the_environment(upgrade, monkeypatch):
 
 def test_a_locked_backup_needs_its_key_and_a_damaged_one_never_passes(upgrade):
     backup, words = WrittenBackup(locked=True, days=36500).put(Path("swarm")), "--to=29.3.0 --backup=swarm"
-    assert upgrade(words)[0] == 2
+    code, output = upgrade(words)
+    assert (code, "--unlock-key-file" in output) == (2, True)
+    assert "Check the unlock key" in upgrade(f"{words} --unlock-key-file=wrong-key")[1]
     assert "✓ known-risks, backup" in upgrade(f"{words} --unlock-key-file=key")[1]
     next(backup.rglob("*.wal")).unlink()
     code, output = upgrade(f"{words} --unlock-key-file=key")
@@ -86,6 +94,8 @@ def test_a_locked_backup_needs_its_key_and_a_damaged_one_never_passes(upgrade):
     ("old", "new", "error"),
     [
         ("image =", "imgae =", "rule old-log-agent: when: unknown key imgae"),
+        ('">=29"', '">=29, <28"', "no version is >=29, <28"),
+        ("docker_socket = true", 'mode = "replicas"', "mode: expected replicated | global"),
         ("unless", "except", "unknown key except"),
         ("[[rule]]", "[rule]", "expected [[rule]]"),
         ('">=29"', '"29"', "versions: expected a version range"),
@@ -107,6 +117,8 @@ def test_an_invalid_rule_is_rejected(upgrade, old, new, error):
 @pytest.mark.parametrize(
     ("text", "error"),
     [
+        ("{include: [old.yaml], services: {a: {}}}", "does not support include"),
+        ("services: {a: {extends: b}}", "does not support extends"),
         ("[]", "at least one service"),
         ("services: {a: 1}", "services.a: expected a mapping"),
         ("services: {a: {volumes: x}}", "volumes: expected a list"),

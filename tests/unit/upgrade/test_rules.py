@@ -28,6 +28,13 @@ CASES = {
         "deploy: {mode: global}",
         "deploy: {placement: {constraints: [node.labels.n == 0]}}",
     ),
+    "anonymous-volume": (
+        "warning",
+        "to: 28.5.2, volumes: [/d], nodes: [26.1.5]",
+        "volumes: ['data:/d']",
+        "volumes: [{type: tmpfs, target: /d}]",
+    ),
+    "logentries-default": ("error", "to: 25.0.0, daemon: {log-driver: logentries}", "to: 24.0.9", "daemon: {}"),
     "restart-policy": (
         "warning",
         "to: 28.5.2, restart: on-failure",
@@ -219,7 +226,7 @@ def test_version_ranges(value, pattern, expected):
 
 def test_a_warning_describes_what_is_unknown(tmp_path):
     file = tmp_path / "compose.yaml"
-    file.write_text("services: {proxy: {image: 'traefik:v2.11'}}")
+    file.write_text("services: {proxy: {image: 'traefik:v2.11'}, db: {}}")
     found = {each.id: each.found for each in check_risks(RULES, "29.0.0", [read_stack(file, {})])}
     assert "proxy (cannot determine: the image's exact version)" in found["traefik-api"]
-    assert "proxy (cannot determine: the current Docker version)" in found["open-files-limit"]
+    assert "db, proxy (cannot determine: the current Docker version)" in found["open-files-limit"]

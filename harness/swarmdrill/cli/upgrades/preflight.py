@@ -114,11 +114,18 @@ def _read_sources(arguments: argparse.Namespace) -> Iterator[SwarmFacts]:
 
 
 def _check_with_engine(target: str, config: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
+    from swarmdrill.cli import progress
     from swarmdrill.machines import registry
     from swarmdrill.machines.containers.provider import Containers
     from swarmdrill.upgrade.preflight import engine
 
-    return engine.checks(releases.release(target), Containers(registry.asked_for(settings).host), config, clients)
+    containers = Containers(registry.asked_for(settings).host)
+    # Building the node image can take minutes.
+    unsubscribe = progress.announce()
+    try:
+        yield from engine.checks(releases.release(target), containers, config, clients)
+    finally:
+        unsubscribe()
 
 
 def validate_inputs(arguments: argparse.Namespace) -> None:

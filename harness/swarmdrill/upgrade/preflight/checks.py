@@ -77,7 +77,8 @@ def checks(facts: SwarmFacts, *wanted: str) -> Iterator[Check]:
     if facts.asked is not None:
         found += [_live_restore(facts.asked), _certificates()]
     if wanted:
-        found.append(_supported(facts, min(wanted, key=as_numbers)))
+        oldest = min(wanted, key=as_numbers)
+        found += [*_downgrade(facts, oldest), _supported(facts, oldest)]
     return (replace(each, of=facts.of) for each in found)
 
 
@@ -102,7 +103,10 @@ def no_backup() -> Check:
 
 def _backups(facts: SwarmFacts) -> Check:
     if bad := [said("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in facts.backups if each.fatal]:
-        return Check("backup", CheckResult.ERROR, in_turn(bad), said("take a new backup: a rollback depends on it"))
+        advice = said("take a new backup: a rollback depends on it")
+        if any(each.locked and each.fatal for each in facts.backups):
+            advice = said("Check the unlock key. If it is right, take a new backup: a rollback depends on it.")
+        return Check("backup", CheckResult.ERROR, in_turn(bad), advice)
     if not facts.agree:
         found = said("the backups are from different times or swarms")
         return Check(
@@ -132,6 +136,13 @@ def _certificates_of(facts: SwarmFacts) -> Check:
         return Check("certificates", CheckResult.PASSING, said("{found}, in {days} days", found=found, days=left.days))
     advice = said("a manager cannot start with an expired certificate: renew it, then take a new backup")
     return Check("certificates", CheckResult.WARNING if left > timedelta(0) else CheckResult.ERROR, found, advice)
+
+
+def _downgrade(facts: SwarmFacts, wanted: str) -> Iterator[Check]:
+    current, target = max(map(engine_version, facts.nodes), key=as_numbers, default=""), as_numbers(wanted)
+    if as_numbers(current)[: len(target)] > target:
+        found = said("{version} is older than Docker {current} on your nodes", version=wanted, current=current)
+        yield Check("downgrade", CheckResult.WARNING, found, said("Rehearse it: the rules describe upgrades."))
 
 
 def _supported(facts: SwarmFacts, wanted: str) -> Check:

@@ -44,9 +44,9 @@ def lines(
     if is_full:
         parts.append((said("test interrupted upgrades"), _INTERRUPTIONS))
     way = reduce(lambda old, new: said("{old} to {new}", old=old, new=new), request.versions)
-    swarm = said("{managers} managers, {workers} workers", managers=roster.managers, workers=roster.workers)
+    swarm = said("managers: {managers}, workers: {workers}", managers=roster.managers, workers=roster.workers)
     yield said(
-        "Docker {way}: {swarm}, {order}, seed {seed}",
+        "Docker {way} ({swarm}), {order}, seed {seed}",
         way=way,
         swarm=swarm,
         order=str(request.order),

@@ -27,6 +27,7 @@ from swarmdrill.verify.restore import force_new_cluster, put_backup
 
 _NOT_IN_A_BACKUP = said("volume data, plugins, standalone containers and updates in progress")
 _OWN_PROCEDURE = said("your backup scripts (the rollback restores a cold copy of the lab's managers)")
+_OWN_TRAFFIC = said("requests to your services (failed requests and service outages are those of swarmdrill_probe)")
 
 
 def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
@@ -60,7 +61,7 @@ def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
     with trace.phase("adapt the services to the lab"):
         omitted = start_services(cluster, copy)
     course.cast, course.procedure = Cast.now(cluster, course.client), _ThenStart(course.procedure, installer)
-    return [*omitted, *copy.not_covered(), _NOT_IN_A_BACKUP, _OWN_PROCEDURE]
+    return [*omitted, *copy.not_covered(), _NOT_IN_A_BACKUP, _OWN_PROCEDURE, _OWN_TRAFFIC]
 
 
 def require_overlay(baseline: Observation) -> None:

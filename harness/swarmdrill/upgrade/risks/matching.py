@@ -58,6 +58,8 @@ def check_risks(
     if all(each.is_unreadable for each in swarms):
         text = said("services and networks were not checked; add a readable --backup, --check-context or --stack")
         yield Check(KNOWN_RISKS, CheckResult.UNKNOWN, text, of=engine)
+    if disabled := [name for name, rule in rule_set.rules.items() if not rule.when]:
+        yield Check(KNOWN_RISKS, CheckResult.UNKNOWN, said("disabled rules: {names:,}", names=disabled), of=engine)
     if not matches(target, rule_set.covers):
         text = said(
             "the rules cover only Docker {ranges:;}, so this version may have other risks", ranges=rule_set.covers
@@ -87,7 +89,7 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
     if (in_range := matches(target, rule.versions)) is False:
         return
     certain: list[str] = []
-    possible: list[str] = []
+    possible: dict[tuple[str, ...], list[str]] = {}
     for subject in sorted((each for each in subjects if each.kind == rule.kind), key=lambda each: each.name):
         applies, exempt = _holds(rule.when, subject), _holds(rule.unless, subject)
         if applies is False or exempt:
@@ -95,7 +97,7 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
         if in_range and applies and exempt is False and _holds(rule.certain, subject):
             certain.append(subject.name)
         else:
-            possible.append(_with_unknowns(rule, subject))
+            possible.setdefault(_unknowns(rule, subject), []).append(subject.name)
     if certain:
         text = said(
             "Docker {version} affects {names:,}. {symptom}", version=target, names=certain, symptom=rule.symptom
@@ -103,9 +105,9 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
         yield Check(rule.id, CheckResult.ERROR, text, _advice(rule), source)
     if possible:
         text = said(
-            "Upgrading to {version} may affect {names:,}. {symptom}",
+            "Upgrading to {version} may affect {names:;}. {symptom}",
             version=target,
-            names=possible,
+            names=[_with_unknowns(names, unknown) for unknown, names in possible.items()],
             symptom=rule.symptom,
         )
         yield Check(rule.id, CheckResult.WARNING, text, _advice(rule), source)
@@ -118,15 +120,15 @@ def _holds(condition: Condition, subject: Subject) -> bool | None:
     )
 
 
-def _with_unknowns(rule: Rule, subject: Subject) -> str:
+def _unknowns(rule: Rule, subject: Subject) -> tuple[str, ...]:
     tests = (test for each in (*rule.when, *rule.unless, *rule.certain) for test in each.items())
     names = {name for name, patterns in tests if _holds([{name: patterns}], subject) is None}
-    unknown = [_DESCRIPTIONS.get(name, name) for name in sorted(names)]
-    return (
-        said("{name} (cannot determine: {attributes:,})", name=subject.name, attributes=unknown)
-        if unknown
-        else subject.name
-    )
+    return tuple(_DESCRIPTIONS.get(name, name) for name in sorted(names))
+
+
+def _with_unknowns(names: Sequence[str], unknown: Sequence[str]) -> Message:
+    listed = said("{names:,}", names=names)
+    return said("{name} (cannot determine: {attributes:,})", name=listed, attributes=unknown) if unknown else listed
 
 
 def _advice(rule: Rule) -> Message:

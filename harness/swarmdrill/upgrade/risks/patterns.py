@@ -32,6 +32,14 @@ def is_range(pattern: str) -> bool:
     return all(map(_BOUND.fullmatch, pattern.split(",")))
 
 
+def is_empty_range(pattern: str) -> bool:
+    """Whether the bounds contradict each other, as in `>=29, <28`."""
+    bounds = [as_numbers(bound) for _, bound in _BOUND.findall(pattern)]
+    # The lowest version in a range is zero, a bound, or the next one after a bound.
+    lowest = [(0,), *bounds, *((*each[:-1], each[-1] + 1) for each in bounds)]
+    return not any(_in_range(".".join(map(str, (*each, 0, 0))), pattern) for each in lowest)
+
+
 def as_text(value: object) -> str:
     """Format a scalar, with booleans spelled as in JSON and TOML."""
     return str(value).lower() if isinstance(value, bool) else str(value)

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from pathlib import Path
 from typing import Any
 
@@ -11,8 +11,8 @@ from swarmdrill.base.documents.text_file import load_toml
 from swarmdrill.base.errors import UsageProblem
 from swarmdrill.base.messages import said
 from swarmdrill.host.tools import as_numbers
-from swarmdrill.upgrade.risks.patterns import as_text, is_range
-from swarmdrill.upgrade.risks.subjects import ATTRIBUTES, BOOLEAN_ATTRIBUTES, COMMON_ATTRIBUTES, CONFIG
+from swarmdrill.upgrade.risks.patterns import as_text, is_empty_range, is_range, matches
+from swarmdrill.upgrade.risks.subjects import ATTRIBUTES, BOOLEAN_ATTRIBUTES, CHOICES, COMMON_ATTRIBUTES, CONFIG
 
 BUILT_IN = Path(__file__).with_name("rules.toml")
 # Alternatives, each of which maps attributes to patterns. `[{}]` always holds and `[]` never does.
@@ -58,19 +58,20 @@ def load_rules(files: Sequence[Path] = ()) -> RuleSet:
             _require_known(content, ("rule", "covers", "min_api"))
             if not content:
                 raise UsageProblem(said("{field} is missing", field="[[rule]]"))
-            loaded.rules.update(_rules(content.get("rule", [])))
+            loaded.rules.update(_rules(content.get("rule", []), loaded.rules))
             loaded.covers.extend(_ranges("covers", content["covers"]) if "covers" in content else ())
             loaded.min_api.update(_min_api(content.get("min_api", {})))
     return loaded
 
 
-def _rules(tables: object) -> dict[str, Rule]:
+def _rules(tables: object, earlier: Mapping[str, Rule]) -> dict[str, Rule]:
     if not isinstance(tables, list) or not all(isinstance(each, dict) for each in tables):
         raise _expected("rule", "[[rule]]")
     rules = {}
     for number, table in enumerate(tables, 1):
         with _located(f"rule {table.get('id', number)}"):
-            rule = _rule(table)
+            disabled = (each for name, each in earlier.items() if table == {"id": name, "when": False})
+            rule = next((replace(each, when=[]) for each in disabled), None) or _rule(table)
             if rule.id in rules:
                 raise _expected("id", said("a unique name"))
             rules[rule.id] = rule
@@ -128,6 +129,8 @@ def _patterns(field: str, value: object) -> list[str]:
     patterns = [as_text(each) for each in _as_list(value)]
     if ranges := [each for each in patterns if each.lstrip().startswith(tuple("<=>!~^"))]:
         _ranges(field, ranges)
+    if field in CHOICES and not all(matches(CHOICES[field], [each]) for each in patterns):
+        raise _expected(field, " | ".join(CHOICES[field]))
     return patterns
 
 
@@ -135,6 +138,8 @@ def _ranges(field: str, value: object) -> list[str]:
     ranges = _as_list(value)
     if not ranges or not all(isinstance(each, str) and (each == "*" or is_range(each)) for each in ranges):
         raise _expected(field, said("a version range such as '>=27, <28.1' or '=28.0.0'"))
+    if empty := next(filter(is_empty_range, ranges), None):
+        raise UsageProblem(said("{field}: no version is {range}; put alternatives in a list", field=field, range=empty))
     return ranges
 
 

@@ -13,7 +13,7 @@ COMMON_ATTRIBUTES = ("name", "current_version", "min_api", "multi_node")
 ATTRIBUTES = {
     "service": (
         *("image", "tag", "mode", "scaled_to_zero", "restart", "pinned", "publish_mode", "log_driver", "ulimits"),
-        *("docker_socket", "api_too_old", "local_volume", "writable_bind", "volume_type"),
+        *("docker_socket", "api_too_old", "local_volume", "anonymous_volume", "writable_bind", "volume_type"),
     ),
     "network": ("driver", "subnet", "encrypted", "config_from", "used"),
     "daemon": ("storage_driver",),
@@ -21,8 +21,13 @@ ATTRIBUTES = {
 }
 BOOLEAN_ATTRIBUTES = (
     *("multi_node", "scaled_to_zero", "pinned", "docker_socket", "api_too_old", "local_volume", "writable_bind"),
-    *("encrypted", "config_from", "used"),
+    *("anonymous_volume", "encrypted", "config_from", "used"),
 )
+CHOICES = {
+    "mode": ("replicated", "global", "replicated-job", "global-job"),
+    "restart": ("any", "on-failure", "none"),
+    "publish_mode": ("ingress", "host"),
+}
 _SHARED_FILESYSTEMS = ("nfs", "nfs4", "cifs", "smb3", "ceph", "glusterfs")
 _SYSTEM_PATHS = ("/dev/", "/proc/", "/sys/", "/run/", "/var/run/", "/etc/localtime/", "/etc/timezone/")
 
@@ -74,8 +79,10 @@ def _service(spec: Document, min_api: str) -> dict[str, Value]:
     mounts = [each for each in container.get("Mounts") or () if each.get("Source")]
     binds = [each for each in mounts if each.get("Type") == "bind"]
     volumes = [each for each in mounts if each.get("Type") == "volume"]
+    unnamed = [each for each in container.get("Mounts") or () if not each.get("Source")]
+    image = directory + slash + name
     return {
-        "image": directory + slash + name,
+        "image": [image, image.removeprefix("docker.io/").removeprefix("library/")],
         "tag": tag or "latest",
         "mode": next(iter(spec["Mode"])).replace("Job", "-job").lower(),
         "scaled_to_zero": lookup(spec, "Mode.Replicated.Replicas") == 0,
@@ -86,6 +93,7 @@ def _service(spec: Document, min_api: str) -> dict[str, Value]:
         "docker_socket": any(map(_exposes_socket, binds)),
         "api_too_old": matches(api or (), [f"<{min_api}"]),
         "local_volume": any(map(_is_local, volumes)),
+        "anonymous_volume": any(each.get("Type") == "volume" and _is_local(each) for each in unnamed),
         "writable_bind": any(
             not (each.get("ReadOnly") or f"{each['Source']}/".startswith(_SYSTEM_PATHS)) for each in binds
         ),

@@ -138,6 +138,8 @@ def unreadable_backups(backups: Sequence[Inspection]) -> SwarmFacts:
     """Return empty facts if a backup is damaged, which is a failed check. Otherwise raise UsageProblem."""
     if any(each.fatal for each in backups):
         return SwarmFacts((), (), (), of=said("backup"), backups=backups)
+    if any(each.locked for each in backups):
+        raise UsageProblem(said("the swarm is locked: give its unlock key (--unlock-key-file, --ask-unlock-key)"))
     why = [said("{backup}: {why:,}", backup=each.name, why=[one.what for one in each.findings]) for each in backups]
     raise UsageProblem(said("the backup cannot be read: {why:;}", why=why))
 

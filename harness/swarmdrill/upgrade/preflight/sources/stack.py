@@ -81,6 +81,10 @@ def read_stack(path: Path, variables: Mapping[str, str]) -> SwarmFacts:
     """Read a Compose file, interpolating `variables`. Raises UsageProblem with the position of an invalid value."""
     file = read_yaml(path)
     root = _Setting(ComposeFile(file, variables), file.data if isinstance(file.data, dict) else None, set())
+    for setting in (root["include"], *(each["extends"] for each in root["services"].mapping().values())):
+        if setting.value is not None:
+            text = said("Swarm does not support {key}. Pass the merged file that you deploy.", key=setting.path[-1])
+            raise file.problem(setting.path, text)
     services = [_service(name, each, root["volumes"]) for name, each in root["services"].mapping().items()]
     if not services:
         raise root["services"].invalid(said("at least one service"))
