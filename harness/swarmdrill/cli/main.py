@@ -7,7 +7,6 @@ import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from importlib import import_module
-from io import TextIOWrapper
 from types import ModuleType
 
 import swarmdrill
@@ -15,6 +14,7 @@ from swarmdrill.base import places
 from swarmdrill.base.errors import ConditionNotMet, ExitStatus, HarnessError, LabBroken, Told, UsageProblem
 from swarmdrill.base.languages import localized, speaking, spoken
 from swarmdrill.base.messages import UNSAID, Message, of_error, said
+from swarmdrill.base.output import tolerate_any_encoding
 from swarmdrill.base.redaction import redact
 from swarmdrill.base.settings import Settings, ini_file
 from swarmdrill.cli import attempted, shared_options, usage
@@ -112,10 +112,7 @@ NO_SUCH_PLACE = frozenset(
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command; errors become one message. Returns one of `errors.ExitStatus`."""
-    for stream in (sys.stdout, sys.stderr):
-        # Marks like ✓ are in no old encoding, and nobody wants a report to end for that.
-        if isinstance(stream, TextIOWrapper):
-            stream.reconfigure(errors="replace")
+    tolerate_any_encoding()
     return attempted.noted(sys.argv[1:] if arguments is None else arguments, _in_its_language)
 
 

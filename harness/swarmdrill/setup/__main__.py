@@ -4,7 +4,6 @@
 from __future__ import annotations
 
 import argparse
-import io
 import sys
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
@@ -31,9 +30,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(prog="python3 -m swarmdrill.setup", description=__doc__)
     parser.add_argument("--check", action="store_true", help="change nothing; exit 1 when something is missing")
     parsed = parser.parse_args(arguments)
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        # A terminal that cannot show a tick must not stop the set-up.
-        sys.stdout.reconfigure(errors="replace")
+    from swarmdrill.base.output import tolerate_any_encoding
+
+    tolerate_any_encoding()
     from swarmdrill.base.directories import claim_state
     from swarmdrill.base.errors import ExitStatus, UsageProblem
     from swarmdrill.base.languages import localized

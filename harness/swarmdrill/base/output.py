@@ -1,0 +1,23 @@
+"""Keeps output readable on a terminal whose encoding lacks some characters."""
+
+import codecs
+import sys
+from io import TextIOWrapper
+
+_HANDLER = "swarmdrill-marks"
+# Python would print `?` for both, which is the mark for "unknown".
+_MARKS = {"✓": "+", "✗": "x"}
+
+
+def tolerate_any_encoding() -> None:
+    """Make standard output and standard error replace what they cannot encode."""
+    codecs.register_error(_HANDLER, _replace)
+    for stream in (sys.stdout, sys.stderr):
+        if isinstance(stream, TextIOWrapper):
+            stream.reconfigure(errors=_HANDLER)
+
+
+def _replace(error: UnicodeError) -> tuple[str | bytes, int]:
+    if not isinstance(error, UnicodeEncodeError):
+        return codecs.replace_errors(error)
+    return "".join(_MARKS.get(each, "?") for each in error.object[error.start : error.end]), error.end

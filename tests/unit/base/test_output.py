@@ -1,0 +1,13 @@
+"""Output on a terminal without Unicode."""
+
+import io
+
+from swarmdrill.base.output import tolerate_any_encoding
+
+
+def test_passed_failed_and_unknown_stay_distinct(monkeypatch):
+    raw = io.BytesIO()
+    monkeypatch.setattr("sys.stdout", io.TextIOWrapper(raw, encoding="ascii"))
+    tolerate_any_encoding()
+    print("✓✗? é", flush=True)
+    assert raw.getvalue() == b"+x? ?\n"
