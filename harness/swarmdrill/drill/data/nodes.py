@@ -14,6 +14,7 @@ from uuid import uuid4
 
 from swarmdrill.base.errors import ConditionNotMet, LabBroken
 from swarmdrill.base.messages import first_line_of, said
+from swarmdrill.base.waiting import Answer, Clock, Done, NotYet, wait_until
 from swarmdrill.judge.data_model import MARKER, NodeCopy, Store
 from swarmdrill.observe.engine_state import processes
 from swarmdrill.swarm.api.lists import CONTAINERS, Document
@@ -21,6 +22,7 @@ from swarmdrill.swarm.machine import Machine
 from swarmdrill.swarm.replies import EngineError
 
 READ_SECONDS = 1800
+_KILL_SECONDS = 30
 CACHE = "/var/lib/swarmdrill/checksums"
 _SERVICE = "com.docker.swarm.service.name"
 
@@ -80,7 +82,7 @@ class Scanner:
                 min((self._created.get(each["Id"], math.inf) for each in users), default=math.inf),
             )
 
-    def wipe(self, machine: Machine, stores: Sequence[Store]) -> list[str]:
+    def wipe(self, machine: Machine, stores: Sequence[Store], clock: Clock) -> list[str]:
         """Empty the stores and kill the tasks that mount them. Return those that could not be emptied."""
         why = said("the disaster")
         tasks = [each["Id"] for each in _tasks(machine) if any(_mounts(each, store) for store in stores)]
@@ -90,8 +92,7 @@ class Scanner:
         listed = run_on_files(machine, [each.path for each in stores], self.directory, wipe=True)
         if tasks:
             machine.engine.docker("kill", *tasks, why=why)
-            if {*tasks} & {each["Id"] for each in _tasks(machine)}:
-                raise LabBroken(said("The tasks on {machine} could not be killed", machine=machine))
+            _wait_killed(machine, tasks, clock)
         return [each.name for each in stores if listed[each.path][0] not in ("ok", "absent")]
 
 
@@ -124,6 +125,19 @@ def run_on_files(
     for _, path in found:
         path.touch()
     return dict(zip(paths, found, strict=True))
+
+
+def _wait_killed(machine: Machine, containers: Collection[str], clock: Clock) -> None:
+    """Docker can still list a container for a moment after `docker kill` has returned. Raises LabBroken."""
+    problem = said("The tasks on {machine} could not be killed", machine=machine)
+
+    def are_gone() -> Answer[None]:
+        return NotYet(problem) if any(each["Id"] in containers for each in _tasks(machine)) else Done(None)
+
+    try:
+        wait_until(said("the killed tasks have stopped"), are_gone, timeout=_KILL_SECONDS, clock=clock)
+    except ConditionNotMet:
+        raise LabBroken(problem) from None
 
 
 def _tasks(machine: Machine) -> list[Document]:

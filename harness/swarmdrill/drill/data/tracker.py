@@ -90,7 +90,7 @@ class DataTracker:
         local = (each for each in self.baseline.stores if not each.unsupported)
         stores = [each for each in local if each.kind == "volume" or each.policy in ("files", "query")]
         with trace.private():
-            failed = cluster.on_each(lambda machine: self._scanner.wipe(machine, stores), cluster.machines)
+            failed = cluster.on_each(lambda each: self._scanner.wipe(each, stores, cluster.clock), cluster.machines)
         if names := sorted({name for several in failed.values() for name in several}):
             raise LabBroken(said("These volumes could not be emptied: {names:,}", names=names))
         self._wiped = {(store.name, machine) for store in stores for machine in failed}
