@@ -8,6 +8,7 @@ import sys
 import uuid
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 import asyncssh
@@ -78,8 +79,16 @@ async def _run_here(process: "asyncssh.SSHServerProcess[bytes]") -> None:
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
     )
-    await process.redirect(stdin=local.stdin, stdout=local.stdout, stderr=local.stderr)
-    status = await asyncio.get_running_loop().run_in_executor(None, local.wait)
+    await process.redirect(stdout=local.stdout, stderr=local.stderr)
+    # Not redirected: asyncio's pipe transport drops its buffer if it is closed from resume_writing.
+    data = await process.stdin.read()
+
+    def feed_and_wait():
+        with suppress(BrokenPipeError), local.stdin:
+            local.stdin.write(data)
+        return local.wait()
+
+    status = await asyncio.to_thread(feed_and_wait)
     if status < 0:
         process.exit_with_signal(signal.Signals(-status).name.removeprefix("SIG"))
     else:
