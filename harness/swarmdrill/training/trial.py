@@ -49,7 +49,7 @@ def tried(cluster: Cluster, begun: Begun) -> Iterator[Tried]:
                 cluster, begun, said("a partial repair is rejected: {deed}", deed=deed.run.strip()), Outlook.WRONG
             )
         stage.do(cluster, challenge.solve)
-        stage.free_networks(cluster)
+    stage.free_networks(cluster)
     yield _expect(cluster, begun, said("the solution repairs the swarm"), Outlook.SOLVED)
     yield from _wrong_solutions(cluster, begun)
 
