@@ -43,7 +43,9 @@ def examine(module: str) -> ToolFinding:
     """Report the module for `doctor`, without loading it."""
     if is_loaded(module):
         return ToolFinding(said("loaded"))
-    return ToolFinding(problem=why_no_modules() or said("the kernel module {module} is not loaded", module=module))
+    if why_no_modules():
+        return ToolFinding(problem=said("the kernel module {module} is not available", module=module))
+    return ToolFinding(problem=said("the kernel module {module} is not loaded", module=module))
 
 
 def cannot_load(module: str) -> Message:

@@ -55,7 +55,7 @@ def test_only_br_netfilter_is_required(
 
 def test_a_kernel_without_modules_is_not_tried(capsys: pytest.CaptureFixture[str]) -> None:
     (kernel.PROC / "modules").unlink()
-    with pytest.raises(UserMustAct, match="not supported: the kernel module br_netfilter"):
+    with pytest.raises(UserMustAct, match="not supported: the kernel module br_netfilter is not available"):
         set_up("Vagrant")
     kernel.proc_file(kernel.BR_NETFILTER).touch()
     set_up()
