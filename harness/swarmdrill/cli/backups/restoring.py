@@ -51,8 +51,11 @@ def restore(
 
 def image_archives(arguments: argparse.Namespace) -> tuple[Path, ...]:
     """Return the archives in --images. Raises UsageProblem if it has none, or a damaged one."""
-    images = tuple(sorted(Path(arguments.images).glob("*.t*"))) if arguments.images else ()
-    if arguments.images and not images:
+    if not arguments.images:
+        return ()
+    path = Path(arguments.images)
+    images = (path,) if path.is_file() else tuple(sorted(path.glob("*.t*")))
+    if not images:
         raise UsageProblem(said("--images {directory}: no image archives found", directory=arguments.images))
     require_loadable(images)
     return images

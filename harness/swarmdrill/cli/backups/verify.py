@@ -45,7 +45,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_latest_option(parser)
     unlock.add_arguments(parser)
     parser.add_argument("--offline", action="store_true", help=said("check the files only, without starting a lab"))
-    parser.add_argument("--images", metavar="DIR", type=places.at_home, help=said("archives of the services' images"))
+    parser.add_argument("--images", metavar="PATH", type=places.at_home, help=said("archives of the services' images"))
     parser.add_argument("--max-age", metavar="TIME", help=said("fail if a backup is older than this: 26h, 7d"))
     parser.add_argument(
         "--expect",

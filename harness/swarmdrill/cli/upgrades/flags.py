@@ -63,7 +63,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         type=places.at_home,
         help=said("rehearse on an isolated copy of this backup's swarm; may be repeated"),
     )
-    add("--images", metavar="DIR", type=places.at_home, help=said("archives of the services' images"))
+    add("--images", metavar="PATH", type=places.at_home, help=said("archives of the services' images"))
     reading.add_latest_option(parser)
     add = parser.add_argument_group(said("the plan")).add_argument
     add(
