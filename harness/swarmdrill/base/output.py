@@ -6,7 +6,7 @@ from io import TextIOWrapper
 
 _HANDLER = "swarmdrill-marks"
 # Python would print `?` for both, which is the mark for "unknown".
-_MARKS = {"✓": "+", "✗": "x"}
+ASCII_MARKS = {"✓": "+", "✗": "x"}
 
 
 def tolerate_any_encoding() -> None:
@@ -20,4 +20,4 @@ def tolerate_any_encoding() -> None:
 def _replace(error: UnicodeError) -> tuple[str | bytes, int]:
     if not isinstance(error, UnicodeEncodeError):
         return codecs.replace_errors(error)
-    return "".join(_MARKS.get(each, "?") for each in error.object[error.start : error.end]), error.end
+    return "".join(ASCII_MARKS.get(each, "?") for each in error.object[error.start : error.end]), error.end

@@ -19,6 +19,7 @@ from swarmdrill.base.events import (
 )
 from swarmdrill.base.languages import spoken, translated
 from swarmdrill.base.messages import UNSAID, Message, said
+from swarmdrill.base.output import ASCII_MARKS
 from swarmdrill.base.settings import variables
 from swarmdrill.base.text import columns, cut
 from swarmdrill.report import timeline
@@ -32,7 +33,7 @@ LONGEST_REASON = 120
 CLEAR_LINE = "\r\x1b[K"
 _GREEN, _RED, _YELLOW = "32", "31", "33"
 _SYMBOLS = {StepStatus.OK: "✓", StepStatus.REFUSED: "✓", StepStatus.FAILED: "✗", StepStatus.BROKEN: "!"}
-_ASCII_SYMBOLS = {StepStatus.OK: "+", StepStatus.REFUSED: "+", StepStatus.FAILED: "x", StepStatus.BROKEN: "!"}
+_ASCII_SYMBOLS = {status: ASCII_MARKS.get(mark, mark) for status, mark in _SYMBOLS.items()}
 _STATUS_COLOURS = {
     StepStatus.OK: _GREEN,
     StepStatus.REFUSED: _GREEN,

@@ -8,7 +8,7 @@ import pytest
 
 from swarmdrill.drill.data import nodes
 from swarmdrill.drill.data.manifests import Reference, compare
-from swarmdrill.judge.data import check_data
+from swarmdrill.judge.data import check_data, fault_of
 from swarmdrill.judge.data_model import DataBaseline, DataState, NodeCopy, Store
 from swarmdrill.judge.observation import Baseline, Observation
 from swarmdrill.judge.reasons import Reason
@@ -68,6 +68,16 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     baseline = Baseline(seen, data=DataBaseline((Store("volume", "v", "", "files"),), (copy,), survived={}))
     assert [each.cause for each in check_data(baseline, seen) if isinstance(each, Reason)] == ([cause] if cause else [])
     assert "planted" not in repr(seen) + before.read_text()
+
+
+def test_a_growing_file_from_the_earlier_backup_is_a_fault(volume):
+    scans = []
+    for size in ("10K", "20K", "30K", "10K"):
+        volume.run(f"truncate -s {size} ledger")
+        scans.append(volume.scan())
+    earlier, before, during, restored = scans
+    groups = compare(Reference(before, earlier, (during,)), restored, time.time())
+    assert [*filter(None, map(fault_of, groups))] == ["data-truncated"]
 
 
 def test_marking_and_wiping_follow_no_link(volume, tmp_path):

@@ -48,7 +48,7 @@ def compare(reference: Reference, manifest: Path, tasks_created: float) -> tuple
             group = FileGroup(
                 was.kind,
                 _content(versions, earlier, now),
-                busy=any((each.checksum, each.modified) != (was.checksum, was.modified) for each in versions),
+                busy=_is_busy(versions),
                 inherited=now.born < tasks_created,
                 rewritten=now.modified >= tasks_created,
                 access=None if any(now.access == each.access for each in versions) else (was.access, now.access),
@@ -58,15 +58,21 @@ def compare(reference: Reference, manifest: Path, tasks_created: float) -> tuple
     return tuple(replace(group, count=count, size=sizes[group]) for group, count in counts.items())
 
 
+def _is_busy(versions: Sequence[_Entry]) -> bool:
+    return len({(each.checksum, each.modified) for each in versions}) > 1
+
+
 def _content(versions: Sequence[_Entry], earlier: _Entry | None, now: _Entry) -> Content:
     if now.kind != versions[0].kind:
         return "absent"
     if now.checksum == versions[0].checksum:
         return "same"
-    if earlier and now.checksum == earlier.checksum:
-        return "earlier"
     sizes = [each.size for each in (earlier, *versions) if each]
-    if sizes == sorted(sizes) and 0 < now.size < versions[0].size - _SLACK_BYTES:
+    has_shrunk = sizes == sorted(sizes) and 0 < now.size < versions[0].size - _SLACK_BYTES
+    # Earlier content is tolerated in a busy file, so it must not hide the loss.
+    if earlier and now.checksum == earlier.checksum and not (has_shrunk and _is_busy(versions)):
+        return "earlier"
+    if has_shrunk:
         return "shrunk"
     if now.size < min(each.size for each in versions):
         return "shorter" if now.size else "emptied"
