@@ -5,6 +5,8 @@ from typing import Any
 import pytest
 
 from fakes.cluster import cluster, machine
+from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.events import StepFinished, StepStatus
 from swarmdrill._internal.base.messages import NO_MESSAGE
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.pipeline.execution import steps
@@ -83,3 +85,19 @@ def test_failure_skips_later_steps_only_on_its_machine(
 ) -> None:
     StepRunner({}).run("backup", [Step(run="fail", allow_failure=allowed), Step(run="b", order="one-by-one")], ROLES)
     assert events[3:] == later_events
+
+
+@pytest.mark.usefixtures("events")
+@pytest.mark.parametrize(
+    ("step", "status", "error"),
+    [
+        (Step(run="fail"), StepStatus.FAILED, "manager2: exit 1"),
+        (Step(run="fail", allow_failure=True), StepStatus.OK, ""),
+        (Step(run="a"), StepStatus.OK, ""),
+    ],
+)
+def test_progress_shows_a_failed_step_as_failed(step, status, error, request) -> None:
+    emitted = []
+    request.addfinalizer(trace.TRACE.subscribe(emitted.append))
+    StepRunner({}).run("backup", [step], ROLES)
+    assert [(each.status, str(each.error)) for each in emitted if isinstance(each, StepFinished)] == [(status, error)]

@@ -79,10 +79,14 @@ class StepRunner:
                 continue
             with trace.phase("{machines:,}: {line}", machines=machines, line=title_of(step)):
                 runs = self._run_step(phase, step, machines, roles)
+                failed = [each for each in runs if not each.succeeded and not step.allow_failure]
+                for each in failed:
+                    why = each.result.interruption or message("exit {status}", status=str(each.result.exit_code))
+                    trace.fail_step(message("{machine}: {line}", machine=each.machine, line=why))
             self.runs += runs
             if any(each.machine in roles.replacement_names and _lacks_a_tool(each.result) for each in runs):
                 self.add_remark(_MISSING_TOOL)
-            failed_machines |= {each.machine for each in runs if not each.succeeded and not step.allow_failure}
+            failed_machines |= {each.machine for each in failed}
         return tuple(self.runs[first_run:])
 
     def add_remark(self, remark: Message) -> None:
