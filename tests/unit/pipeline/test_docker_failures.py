@@ -103,3 +103,19 @@ def test_lasting_inactive_swarm_explains_only_restore_steps(
     logs = {name: EngineLog(text, READ_AT) for name, text in log(SWARM_INACTIVE_ERROR, *times).items()}
     bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in phases])]
     assert is_explained_by_docker({Cause.STEP_FAILED, Cause.NOT_SERVING}, bugs) is explains
+
+
+@pytest.mark.parametrize(
+    ("phases", "cause", "explains"),
+    [
+        (["restore"], Cause.NODES_LOST, True),
+        (["restore"], Cause.QUERY_MISMATCH, True),
+        (["restore"], Cause.DATA_EMPTY, True),
+        (["restore"], Cause.DATA_TRUNCATED, False),
+        ([], Cause.DATA_EMPTY, False),
+    ],
+)
+def test_inactive_swarm_explains_what_an_aborted_restore_left_undone(phases, cause, explains) -> None:
+    logs = {name: EngineLog(text, READ_AT) for name, text in log(SWARM_INACTIVE_ERROR, 700, 825).items()}
+    bugs = [*find_bugs_in_logs(logs, [failed_step_run(each, "no running task") for each in phases])]
+    assert is_explained_by_docker({Cause.NOT_SERVING, cause}, bugs) is explains

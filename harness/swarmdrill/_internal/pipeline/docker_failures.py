@@ -24,8 +24,15 @@ LOST_LEADERSHIP = "node lost leader status"
 NETWORK_RECOVERY_SECONDS = 30
 # The failures that an engine can cause if it cannot create its networks.
 _NETWORK_CAUSES = frozenset({Cause.NOT_SERVING, Cause.SERVICE_DEGRADED, Cause.DISCOVERY_SPLIT, Cause.NETWORK_BROKEN})
-# The failures that follow when a restore stops at a refused command.
-_ABORTED_RESTORE_CAUSES = _NETWORK_CAUSES | {Cause.STEP_FAILED, Cause.NODES_LOST, Cause.OBJECTS_LOST}
+# The failures that follow when a restore stops at a refused command, and so skips its later steps.
+_NOT_RESTORED_CAUSES = {
+    Cause.NODES_LOST,
+    Cause.OBJECTS_LOST,
+    Cause.DATA_EMPTY,
+    Cause.DATA_MISSING,
+    Cause.QUERY_MISMATCH,
+}
+_ABORTED_RESTORE_CAUSES = _NETWORK_CAUSES | _NOT_RESTORED_CAUSES | {Cause.STEP_FAILED}
 
 
 @dataclass(frozen=True)
@@ -54,7 +61,7 @@ def find_bugs_in_logs(logs: Mapping[str, EngineLog], runs: Sequence[StepRun] = (
     An engine that stays broken also explains failed `runs` of the restore, which may have waited for a task.
     """
     failed_phases = {run.phase for run in runs if not run.succeeded and not run.step.allow_failure}
-    step_causes = {Cause.STEP_FAILED, Cause.STEP_TIMED_OUT} if failed_phases == {"restore"} else set()
+    step_causes = _ABORTED_RESTORE_CAUSES | {Cause.STEP_TIMED_OUT} if failed_phases == {"restore"} else frozenset()
     for name, log in logs.items():
         # A leftover interface conflicts with a new one. It is soon removed, so only a recent error explains a failure.
         if conflicts := [line for line in log.text.splitlines() if STALE_INTERFACE_ERROR in line]:
