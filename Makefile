@@ -9,8 +9,10 @@ unexport PYTHONDONTWRITEBYTECODE
 # Used only to create .venv.
 PYTHON ?= python3
 # With one --quiet, tox ends with each environment's result and duration.
-TOX_WITH_SUMMARY := .venv/bin/tox run --quiet --current-env --workdir .swarmdrill/tox
-TOX := $(TOX_WITH_SUMMARY) --quiet
+TOX_OPTIONS := --quiet --current-env --workdir .swarmdrill/tox
+TOX := .venv/bin/tox run $(TOX_OPTIONS) --quiet
+# Starts each environment as soon as those that it depends on have ended, whether they passed or failed.
+TOX_PARALLEL := .venv/bin/tox run-parallel $(TOX_OPTIONS) --parallel all --parallel-live
 # For pytest: make scenarios ARGS="-k quorum --keep=failed"
 ARGS =
 PASS = $(if $(strip $(MORE) $(ARGS)),-- $(strip $(MORE) $(ARGS)))
@@ -55,14 +57,16 @@ drill-vm: setup  ## run the full flow and the restore of one manager on virtual 
 
 .PHONY: check
 check: setup  ## lint, types and unit tests: the quick check between commits
-	@$(TOX_WITH_SUMMARY) -e lint,types,unit
+	@$(TOX_PARALLEL) -e lint,types,unit
 
 # One tox call continues after a failure, so a single run shows every problem.
+# `judge` and `chosen` run side by side, with two labs each: alone, `judge` would end with minutes of a single small lab.
 .PHONY: test
 test: export SWARMDRILL_PROVIDER := docker
-test: export SWARMDRILL_N := $(or $(strip $(N)),4)
+test: export SWARMDRILL_N := $(or $(strip $(N)),2)
+test: export JUDGE_WORKERS := 2
 test: setup  ## everything that is checked before a change lands: lint, types, tests, some scenarios
-	@$(TOX_WITH_SUMMARY) -e lint,types,unit,sessions,package,programs,lab,judge,chosen
+	@$(TOX_PARALLEL) -e lint,types,images,unit,sessions,package,programs,lab,judge,chosen
 
 .PHONY: lint types unit sessions package programs browser lab judge scenarios bench report claims catalogue
 lint: setup  ## check style and format with ruff

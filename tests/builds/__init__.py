@@ -35,6 +35,14 @@ def build(what: str, source: Path, target: Path) -> Path:
     return target / run_checked(sys.executable, "-c", call, cwd=source).splitlines()[-1]
 
 
+def prepare_metadata(source: Path, target: Path) -> str:
+    """Return the METADATA that a wheel of `source` would have, as pip gets it without building the wheel."""
+    target.mkdir(parents=True, exist_ok=True)
+    call = f"from setuptools import build_meta; print(build_meta.prepare_metadata_for_build_wheel({str(target)!r}))"
+    dist_info = run_checked(sys.executable, "-c", call, cwd=source).splitlines()[-1]
+    return (target / dist_info / "METADATA").read_text(encoding="utf-8")
+
+
 def wheel_files(wheel: Path) -> dict[str, int]:
     """Return the permissions of a wheel's files by name, without the .dist-info directory."""
     with zipfile.ZipFile(wheel) as file:
@@ -68,3 +76,9 @@ class Installed:
 
     def swarmdrill(self, *arguments: str) -> "subprocess.CompletedProcess[str]":
         return run(self.python.with_name("swarmdrill"), *arguments, cwd=self.empty, COLUMNS="160")
+
+    def mypy(self, file: Path, *, cached: bool = True) -> "subprocess.CompletedProcess[str]":
+        """Check a user's file against the wheel's types. Calls share a cache, unless `cached` is false."""
+        cache = self.python.parents[2] / "mypy-cache" if cached else os.devnull
+        options = ("--strict", f"--python-executable={self.python}", "--config-file=", f"--cache-dir={cache}")
+        return run(sys.executable, "-m", "mypy", *options, file.name, cwd=file.parent)

@@ -16,8 +16,10 @@ from product.running import Product
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Mark the tests in `procedures` for `make judge`, and put the tests that use `whole_checkout` on one worker.
 
-    Those tests exclude each other, so on several workers they would only wait for the lock.
+    Those tests exclude each other, so on several workers they would only wait for the lock. The tests of refusals
+    are short, so they run last and let the workers finish together.
     """
+    items.sort(key=lambda item: item.path.stem.endswith("refusals"))
     for item in items:
         if item.path.is_relative_to(Path(__file__).with_name("procedures")):
             item.add_marker(pytest.mark.judge)

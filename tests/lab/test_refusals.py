@@ -18,17 +18,13 @@ from swarmdrill._internal.lab.machines.lab import Lab
     ("arguments", "message"),
     [
         (["--provider=cloud"], "--provider 'cloud': choose one of"),
-        (["--engine=19.03"], "'19.03' is not in the catalogue; choose one of"),
-        (["--managers=0"], "--managers '0': a lab has 1, 3, 5 or 7 managers"),
-        (["--managers=2"], "or set --even-managers"),
-        (["--managers=many"], "--managers 'many': expected a number"),
         (["--reports-dir=/dev/null/reports"], "--reports-dir /dev/null/reports"),
         (["--subnet=192.0.2.0/30"], "must be a private /24"),
-        (["--reuse", "-n", "2"], "--reuse uses a single lab"),
     ],
     ids=lambda value: " ".join(value) if isinstance(value, list) else "",
 )
 def test_bad_option_is_rejected(product: Product, arguments: list[str], message: str) -> None:
+    """tests/unit/base/test_settings_of_commands.py has the other options."""
     assert_refused(product, message, *arguments)
 
 

@@ -11,6 +11,14 @@ from builds import Installed, build, commit, run_checked
 from fakes import ROOT
 
 
+@pytest.hookimpl(tryfirst=True)  # before xdist reads the groups
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Put the tests of the installed wheel on one worker, so that it is installed and type-checked only once."""
+    for item in items:
+        if isinstance(item, pytest.Function) and "installed" in item.fixturenames:
+            item.add_marker(pytest.mark.xdist_group("installed"))
+
+
 @pytest.fixture(scope="session")
 def clone(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A clone without tags, in a path with a space, with this checkout's uncommitted changes committed."""

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from builds import build, commit, metadata, run_checked, wheel_files
+from builds import build, commit, metadata, prepare_metadata, run_checked, wheel_files
 
 VERSION = re.compile(r"^Version: (\S+)$", re.MULTILINE)
 PROVIDERS = ("containers", "libvirt", "virtualbox")
@@ -32,8 +32,8 @@ def expected_files(source: Path) -> dict[str, bool]:
     }
 
 
-def version(wheel: Path) -> str:
-    found = VERSION.search(metadata(wheel))
+def version(wheel_metadata: str) -> str:
+    found = VERSION.search(wheel_metadata)
     assert found
     return found.group(1)
 
@@ -101,18 +101,18 @@ def test_the_sdist_builds_the_same_wheel_without_git(clone: Path, wheel: Path, t
 
 
 def test_untagged_version_contains_the_commit(clone: Path, wheel: Path) -> None:
-    assert UNTAGGED.fullmatch(version(wheel))
-    assert run_checked("git", "rev-parse", "HEAD", cwd=clone).startswith(version(wheel).partition("+g")[2])
+    assert UNTAGGED.fullmatch(version(metadata(wheel)))
+    assert run_checked("git", "rev-parse", "HEAD", cwd=clone).startswith(version(metadata(wheel)).partition("+g")[2])
 
 
 def test_version_follows_the_tag_and_later_commits(clone: Path, tmp_path: Path) -> None:
     tagged = copy_clone(clone, tmp_path / "tagged", git=True)
     run_checked("git", "tag", "v0.3", cwd=tagged)
-    assert version(build("wheel", tagged, tmp_path / "at")) == "0.3"
+    assert version(prepare_metadata(tagged, tmp_path / "at")) == "0.3"
     commit(tagged, "one more")
-    assert re.fullmatch(r"0\.4\.dev1\+g[0-9a-f]{7,}", version(build("wheel", tagged, tmp_path / "after")))
+    assert re.fullmatch(r"0\.4\.dev1\+g[0-9a-f]{7,}", version(prepare_metadata(tagged, tmp_path / "after")))
     (tagged / "README.md").write_text("changed", encoding="utf-8")
-    assert re.fullmatch(r"0\.4\.dev1\+g[0-9a-f]{7,}\.d\d{8}", version(build("wheel", tagged, tmp_path / "dirty")))
+    assert re.fullmatch(r"0\.4\.dev1\+g[0-9a-f]{7,}\.d\d{8}", version(prepare_metadata(tagged, tmp_path / "dirty")))
 
 
 def test_git_archive_of_a_tag_gets_its_version(clone: Path, tmp_path: Path) -> None:
@@ -121,9 +121,9 @@ def test_git_archive_of_a_tag_gets_its_version(clone: Path, tmp_path: Path) -> N
     run_checked("git", "archive", "--prefix=archive/", f"--output={tmp_path / 'archive.tar'}", "HEAD", cwd=tagged)
     with tarfile.open(tmp_path / "archive.tar") as file:
         file.extractall(tmp_path, filter="data")
-    assert version(build("wheel", tmp_path / "archive", tmp_path / "dist")) == "0.3"
+    assert version(prepare_metadata(tmp_path / "archive", tmp_path / "dist")) == "0.3"
 
 
 def test_copy_without_git_gets_the_fallback_version(clone: Path, tmp_path: Path) -> None:
     source = copy_clone(clone, tmp_path / "source", git=False)
-    assert version(build("wheel", source, tmp_path / "dist")) == "0.1.dev0"
+    assert version(prepare_metadata(source, tmp_path / "dist")) == "0.1.dev0"

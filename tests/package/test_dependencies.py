@@ -2,10 +2,12 @@
 
 import ast
 import re
+import subprocess
 import sys
 import venv
 import zipfile
 from collections.abc import Iterator
+from functools import cache
 from importlib.metadata import packages_distributions
 from pathlib import Path
 
@@ -50,12 +52,17 @@ def install(wheel: Path, place: Path) -> Installed:
     pinned = re.findall(r"^([\w.-]+==[^\\\n]+?) *\\?$", LOCK, re.MULTILINE)
     (place / "lock.txt").write_text("\n".join(pinned), encoding="utf-8")
     run_checked(
-        *(sys.executable, "-m", "pip", "--python", str(python), "install", "--quiet"),
+        *(sys.executable, "-m", "pip", "--python", str(python), "install", "--quiet", "--no-compile"),
         *("--constraint", place / "lock.txt", wheel),
         cwd=place,
     )
     (place / "empty").mkdir()
     return Installed(python, place / "empty")
+
+
+def import_every_module(wheel: Path, installed: Installed) -> "subprocess.CompletedProcess[str]":
+    """Import the wheel's modules, and the packages that they import only when needed."""
+    return run(installed.python, "-c", EVERY_MODULE, *sorted(imported_packages(wheel)), cwd=installed.empty)
 
 
 def find_failures(wheel: Path, installed: Installed) -> list[str]:
@@ -69,10 +76,7 @@ def find_failures(wheel: Path, installed: Installed) -> list[str]:
         "status": (0, installed.swarmdrill("status")),
         "doctor": (1, installed.swarmdrill("doctor")),  # 1 if this host lacks a requirement
         "drill": (0, installed.swarmdrill("drill", "--collect-only", "-q")),
-        "modules": (
-            0,
-            run(installed.python, "-c", EVERY_MODULE, *sorted(imported_packages(wheel)), cwd=installed.empty),
-        ),
+        "modules": (0, import_every_module(wheel, installed)),
         "pytest": (0, run(installed.python, "-m", "pytest", "-p", "no:cacheprovider", cwd=plain)),
     }
     failed = {
@@ -84,18 +88,16 @@ def find_failures(wheel: Path, installed: Installed) -> list[str]:
 
 
 def remove_dependency(wheel: Path, dependency: str, target: Path) -> Path:
-    """Return a copy of the wheel that does not declare the dependency."""
+    """Return a wheel with only this wheel's metadata, which no longer declares the dependency."""
     target.mkdir()
-    with zipfile.ZipFile(wheel) as old, zipfile.ZipFile(target / wheel.name, "w") as new:
-        for each in old.infolist():
-            content = old.read(each)
-            if each.filename.endswith(".dist-info/METADATA"):
-                content, times = re.subn(rb"(?m)^Requires-Dist: " + dependency.encode() + rb">[^\n;]*\n", b"", content)
-                assert times == 1
-            new.writestr(each, content)
+    content, times = re.subn(rf"(?m)^Requires-Dist: {dependency}>[^\n;]*\n", "", metadata(wheel))
+    assert times == 1
+    with zipfile.ZipFile(target / wheel.name, "w") as new:
+        new.writestr("swarmdrill.dist-info/METADATA", content)
     return target / wheel.name
 
 
+@cache
 def imported_packages(wheel: Path) -> set[str]:
     """Return the third-party packages that the wheel's modules import, including inside functions."""
     names: set[str] = set()
@@ -106,6 +108,7 @@ def imported_packages(wheel: Path) -> set[str]:
     return names - sys.stdlib_module_names - IN_A_CHECKOUT - IN_AN_EXTRA - {"swarmdrill", "scenarios"}
 
 
+@cache
 def imported_distributions(wheel: Path) -> set[str]:
     """Return the names of the distributions that provide those packages."""
     providers = packages_distributions()
@@ -137,7 +140,9 @@ def test_wheel_works_with_only_its_declared_dependencies(wheel: Path, tmp_path: 
     run_checked(
         sys.executable, "-m", "pip", "--python", str(installed.python), "uninstall", "--yes", "asyncssh", cwd=tmp_path
     )
-    assert "modules: ModuleNotFoundError: No module named 'asyncssh'" in find_failures(wheel, installed)
+    imported = import_every_module(wheel, installed)
+    assert imported.returncode == 1
+    assert imported.stderr.endswith("ModuleNotFoundError: No module named 'asyncssh'\n")
 
 
 def test_declared_dependencies_match_the_imports(wheel: Path) -> None:

@@ -82,17 +82,16 @@ def test_commands_exit_with_the_documented_status(
     assert done.returncode == status, done.stdout + done.stderr
 
 
-def mypy(installed: Installed, directory: Path, text: str) -> "tuple[int, str]":
+def mypy(installed: Installed, file: Path, text: str, *, cached: bool = True) -> "tuple[int, str]":
     """Run mypy on a user's file against the installed wheel. Return the exit status and output."""
-    (directory / "user.py").write_text(text, encoding="utf-8")
-    options = ("--strict", f"--python-executable={installed.python}", "--config-file=", "--cache-dir=cache")
-    done = run(sys.executable, "-m", "mypy", *options, "user.py", cwd=directory)
+    file.write_text(text, encoding="utf-8")
+    done = installed.mypy(file, cached=cached)
     return done.returncode, done.stdout
 
 
 def test_mypy_checks_user_code_against_the_wheels_types(installed: Installed, tmp_path: Path) -> None:
-    assert mypy(installed, tmp_path, USER) == (0, "Success: no issues found in 1 source file\n")
-    status, output = mypy(installed, tmp_path, USER.replace("managers: int", "managers: str"))
+    assert mypy(installed, tmp_path / "right.py", USER) == (0, "Success: no issues found in 1 source file\n")
+    status, output = mypy(installed, tmp_path / "wrong.py", USER.replace("managers: int", "managers: str"))
     assert (status, 'expression has type "int", variable has type "str"' in output) == (1, True)
 
 
@@ -100,7 +99,7 @@ def test_mypy_ignores_the_types_without_py_typed(installed: Installed, tmp_path:
     marker = next((installed.python.parents[1] / "lib").glob("python*/site-packages/swarmdrill/py.typed"))
     shutil.move(marker, tmp_path / "mark")
     try:
-        status, output = mypy(installed, tmp_path, USER)
+        status, output = mypy(installed, tmp_path / "user.py", USER, cached=False)
     finally:
         shutil.move(tmp_path / "mark", marker)
     assert (status, "missing library stubs or py.typed marker" in output) == (1, True)

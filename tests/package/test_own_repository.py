@@ -4,7 +4,6 @@ A claim is a statement that scenarios test. `Installed.empty` is the directory i
 user's repository.
 """
 
-import sys
 from pathlib import Path
 
 import pytest
@@ -67,8 +66,7 @@ def pytest_(user_repository: Installed, *words: str) -> tuple[int, str]:
 def test_contributing_scenario_is_collected_and_type_checks(user_repository: Installed) -> None:
     status, output = pytest_(user_repository, "drills", "--collect-only", "-q")
     assert (status, "drills/test_later_config.py::test_later_config_is_gone" in output) == (0, True), output
-    options = ("--strict", f"--python-executable={user_repository.python}", "--config-file=", "--cache-dir=cache")
-    typed = run(sys.executable, "-m", "mypy", *options, "drills/test_later_config.py", cwd=user_repository.empty)
+    typed = user_repository.mypy(user_repository.empty / "drills" / "test_later_config.py")
     assert typed.returncode == 0, typed.stdout
 
 

@@ -37,8 +37,8 @@ class Run:
 
     def wait_for(self, event: str, worker: str = "", **fields: object) -> None:
         """Wait until its event stream, or that of `worker`, has an event with these fields."""
-        what = f"{event} {fields}"
-        self.wait_until(lambda: any(_matches(line, event, fields) for line in self._events(worker)), what)
+        stream = _GrowingFile(self.reports / (f"events-{worker}.jsonl" if worker else "events.jsonl"))
+        self.wait_until(lambda: any(_matches(line, event, fields) for line in stream.new_lines()), f"{event} {fields}")
 
     def children(self) -> list[int]:
         """Return the PIDs of its direct children."""
@@ -54,10 +54,6 @@ class Run:
     def wait_for_machine(self) -> None:
         """Wait until its lab has a first machine."""
         self.wait_until(lambda: bool(machines(self.lab)), "a machine")
-
-    def _events(self, worker: str) -> list[str]:
-        path = self.reports / (f"events-{worker}.jsonl" if worker else "events.jsonl")
-        return path.read_text().splitlines() if path.exists() else []
 
     def wait_until(self, condition: Callable[[], bool], what: str) -> None:
         """Wait until the condition holds. Fail if the process exits first."""
@@ -76,6 +72,24 @@ class Run:
             self.process.send_signal(number)
 
 
+@dataclass
+class _GrowingFile:
+    """A file that another process will create and append to."""
+
+    path: Path
+    offset: int = 0
+
+    def new_lines(self) -> list[bytes]:
+        """Return the lines that were completed since the last call."""
+        if not self.path.exists():
+            return []
+        with self.path.open("rb") as file:
+            file.seek(self.offset)
+            *lines, _unfinished = file.read().split(b"\n")
+        self.offset += sum(len(line) + 1 for line in lines)
+        return lines
+
+
 def _children(pid: int) -> list[int]:
     # Each thread has its own list of children.
     threads = Path(f"/proc/{pid}/task").glob("*/children")
@@ -83,18 +97,21 @@ def _children(pid: int) -> list[int]:
 
 
 def wait_until(condition: Callable[[], bool], what: str, said: Callable[[], str] = str) -> None:
-    """Wait until the condition holds. On timeout, fail with the output that `said` returns."""
+    """Wait until the condition holds. On timeout, fail with the output that `said` returns.
+
+    A costly condition, such as one that runs `docker ps`, is checked less often, so that it does not slow the labs.
+    """
     deadline = time.monotonic() + SECONDS
-    while not condition():
+    while True:
+        started = time.monotonic()
+        if condition():
+            return
         assert time.monotonic() < deadline, f"no {what} within {SECONDS} s:\n{said()}"
-        time.sleep(0.02)
+        time.sleep(min(0.02 + 5 * (time.monotonic() - started), 0.5))
 
 
-def _matches(line: str, event: str, fields: dict[str, object]) -> bool:
-    try:
-        found = json.loads(line)
-    except json.JSONDecodeError:  # the last line, half written
-        return False
+def _matches(line: bytes, event: str, fields: dict[str, object]) -> bool:
+    found = json.loads(line)
     return found["event"] == event and all(str(value) in str(found.get(key)) for key, value in fields.items())
 
 

@@ -5,7 +5,7 @@ from base64 import b64decode
 
 import pytest
 
-from product.checkout import PROVIDER, ROOT
+from product.checkout import NEWER_ENGINE, PROVIDER, ROOT
 from swarmdrill._internal.judge.recording import OBSERVATIONS_FILE, read_recordings
 
 pytestmark = pytest.mark.skipif(PROVIDER != "docker", reason="too slow on virtual machines")
@@ -14,7 +14,7 @@ PASSWORD = "planted-password"
 
 def test_upgrade_of_one_manager_and_one_worker_is_a_go(product):
     reports, drill = product.tmp_path / "reports", ROOT / "examples" / "procedures" / "document" / "drill.yaml"
-    options = ("--from=26.1.5", "--to=28.5.2", "--managers=1", "--workers=1", f"--drill={drill}")
+    options = ("--from=26.1.5", f"--to={NEWER_ENGINE}", "--managers=1", "--workers=1", f"--drill={drill}")
     process = product.swarmdrill("upgrade", *options, f"--reports-dir={reports}", seconds=1200)
     assert process.returncode == 0, process.stdout + process.stderr
     report = json.loads((reports / "upgrade.json").read_bytes())

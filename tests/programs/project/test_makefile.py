@@ -1,5 +1,6 @@
 """`make` and `.ci/run` propagate failures, pass settings on, and always clean up."""
 
+import configparser
 import os
 import re
 import shutil
@@ -12,6 +13,7 @@ from builds import commit, run_checked
 from fakes import ROOT
 from swarmdrill._internal.base.settings import OPTIONS
 
+ALL_SUITES = "lint,types,images,unit,sessions,package,programs,lab,judge,chosen"
 # A fake tox that logs its arguments and settings, and fails for the environments in $FAIL.
 TOX = """#!/bin/sh
 while [ "$1" != -e ]; do shift; done
@@ -144,10 +146,21 @@ def test_make_drill_fails_if_setup_or_scenarios_fail(checkout: Path, fail: str, 
 def test_make_test_always_uses_containers(checkout: Path) -> None:
     status, calls, _ = run(checkout, "make", "test", SWARMDRILL_PROVIDER="libvirt")
     assert status == 0
-    assert (
-        calls[-1]
-        == "tox lint,types,unit,sessions,package,programs,lab,judge,chosen  SWARMDRILL_N=4 SWARMDRILL_PROVIDER=docker"
-    )
+    assert calls[-1] == f"tox {ALL_SUITES}  SWARMDRILL_N=2 SWARMDRILL_PROVIDER=docker"
+
+
+def test_only_judge_and_chosen_run_beside_another_suite_with_labs() -> None:
+    """Any other overlap would boot too many labs, or starve them of processor time."""
+    tox = configparser.ConfigParser(interpolation=None)
+    tox.read(ROOT / "tox.ini", encoding="utf-8")
+
+    def predecessors(suite: str) -> set[str]:
+        direct = re.findall(r"\w+", tox[f"testenv:{suite}"].get("depends", ""))
+        return set(direct).union(*map(predecessors, direct))
+
+    before_labs = set(ALL_SUITES.split(",")) - {"lab", "judge", "chosen"}
+    assert predecessors("lab") == before_labs
+    assert predecessors("judge") == predecessors("chosen") == before_labs | {"lab"}
 
 
 def test_make_clean_leaves_state_directory_removal_to_swarmdrill(checkout: Path) -> None:
@@ -183,7 +196,6 @@ def test_the_makefile_itself_removes_nothing() -> None:
     assert not re.search(r"\brm\b|\brmdir\b|-delete\b", (ROOT / "Makefile").read_text(encoding="utf-8"))
 
 
-ALL_SUITES = "lint,types,unit,sessions,package,programs,lab,judge,chosen"
 CLEANUP = ["python -m fresh --remove", "swarmdrill clean"]
 SUITES = re.search(r"^suites=\((.*)\)$", (ROOT / ".ci" / "run").read_text(encoding="utf-8"), re.MULTILINE)[1].split()
 RESULT = '<testsuite time="9000"><testcase name="a"/></testsuite>'

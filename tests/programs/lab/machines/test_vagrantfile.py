@@ -9,6 +9,7 @@ import pytest
 
 from fakes import ROOT
 from fakes.vagrant import has_vagrant
+from swarmdrill._internal.lab.machines.vagrant import LARGE_HEAP
 
 # Loads the Vagrantfile for the command line in ARGV, and prints each machine's providers.
 PRINT_PROVIDERS = """
@@ -76,6 +77,7 @@ def load_vagrantfile(
         check=False,
         env={
             **clean,
+            **LARGE_HEAP,
             "SWARMDRILL_LAB": str(lab),
             "SWARMDRILL_COMMAND": str(lab / "swarmdrill"),
             "VAGRANT_HOME": str(lab / "home"),
