@@ -28,12 +28,6 @@ _OBJECT_SECONDS = 5
 MISNAMED_NODE_BUG = "moby#46167"
 
 
-def _report_unread(what: Message, now: Observation, section: str) -> NotChecked:
-    """Report `what` as not checked, because a `section` of the observation was not read."""
-    why = now.unread.get(section) or message("The swarm had not recovered enough for this check")
-    return NotChecked(what, why, required=True)
-
-
 def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:
     """A manager names a leader."""
     if now.leader:
@@ -64,7 +58,7 @@ def check_engines(_: Baseline, now: Observation) -> Findings:
 def check_nodes(baseline: Baseline, now: Observation) -> Findings:
     """Every machine is listed once, is ready, and has the availability that it had."""
     if now.members is None:
-        yield _report_unread(message("Nodes"), now, "members")
+        yield now.report_unread(message("Nodes"), "members")
         return
     availability = {each.hostname: each.availability for each in baseline.seen.members or ()}
     misnamed = _find_misnamed_nodes(baseline, now)
@@ -112,7 +106,7 @@ def _find_misnamed_nodes(baseline: Baseline, now: Observation) -> dict[str, str]
 def check_services(baseline: Baseline, now: Observation) -> Findings:
     """Every service has as many running, healthy and stable tasks as it had."""
     if now.services is None or baseline.seen.services is None:
-        yield _report_unread(message("Services"), now, "services")
+        yield now.report_unread(message("Services"), "services")
         return
     for name, was in baseline.seen.services.items():
         if name not in now.services:
@@ -146,7 +140,7 @@ def check_containers(_: Baseline, now: Observation) -> Findings:
 def check_probes(baseline: Baseline, now: Observation) -> Findings:
     """The user's probes get as many good answers as they did."""
     if now.probes is None:
-        yield _report_unread(message("Probes"), now, "probes")
+        yield now.report_unread(message("Probes"), "probes")
         return
     causes = assess(baseline, now, (check_leader, check_services)).failures
     lost = {each.machine for each in assess(baseline, now, (check_engines, check_nodes)).failures if each.final_after}
@@ -168,7 +162,7 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
 def check_discovery(_: Baseline, now: Observation) -> Findings:
     """Every eligible node resolves the tasks on all the others."""
     if now.discovery is None:
-        yield _report_unread(message("Service discovery"), now, "discovery")
+        yield now.report_unread(message("Service discovery"), "discovery")
     elif now.discovery:
         yield Reason(Cause.DISCOVERY_SPLIT, message("Service discovery fails: {why}", why=now.discovery))
 
@@ -178,7 +172,7 @@ def check_traffic(baseline: Baseline, now: Observation) -> Findings:
     if not now.has_ipvs:
         yield NotChecked(message("Service VIPs and ingress"), message("The lab's kernel has no IPVS"))
     if now.paths is None or baseline.seen.paths is None:
-        yield _report_unread(message("Overlay traffic"), now, "paths")
+        yield now.report_unread(message("Overlay traffic"), "paths")
         return
     broken, unproven = defaultdict[str, list[NetworkPath]](list), defaultdict[str, list[NetworkPath]](list)
     for path in now.paths:
@@ -203,9 +197,8 @@ def _worked_in_baseline(network_path: NetworkPath, baseline: Baseline) -> bool:
     if same:
         return all(each.works for each in same)
     # Traffic within a node proves nothing about traffic between nodes.
-    same_distance = [
-        each for each in alike if (each.source == each.target) == (network_path.source == network_path.target)
-    ]
+    is_local = network_path.source == network_path.target
+    same_distance = [each for each in alike if (each.source == each.target) == is_local]
     to_service = [each for each in alike if each.service == network_path.service]
     return bool(same_distance) and all(each.works for each in (*same_distance, *to_service))
 
@@ -220,7 +213,7 @@ def _describe_paths(paths: Sequence[NetworkPath]) -> tuple[str, ...]:
 def check_usable(_: Baseline, now: Observation) -> Findings:
     """The swarm accepts a new service and runs its task."""
     if now.scheduling is None:
-        yield _report_unread(message("Scheduling a new task"), now, "scheduling")
+        yield now.report_unread(message("Scheduling a new task"), "scheduling")
     elif now.scheduling:
         yield Reason(Cause.SWARM_UNUSABLE, message("The swarm cannot run a new task: {why}", why=now.scheduling))
 
@@ -228,7 +221,7 @@ def check_usable(_: Baseline, now: Observation) -> Findings:
 def check_raft(_: Baseline, now: Observation) -> Findings:
     """Every manager holds the leader's Raft log."""
     if now.raft is None:
-        yield _report_unread(message("Raft logs"), now, "raft")
+        yield now.report_unread(message("Raft logs"), "raft")
     elif now.raft:
         # A manager that knows no leader yet ("") may still catch up, so the difference is not final.
         leaders = {host.leader for host in now.hosts.values() if host.manager and not host.is_outside_swarm}
@@ -240,7 +233,7 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
     """The swarm, its objects and every acknowledged write are as they were."""
     was = baseline.seen.state
     if now.state is None or now.marks is None or was is None:
-        yield _report_unread(message("Swarm objects"), now, "state" if now.state is None else "marks")
+        yield now.report_unread(message("Swarm objects"), "state" if now.state is None else "marks")
         return
     if baseline.same_ids and now.state.cluster_id != was.cluster_id:
         text = message("The swarm id changed from {old} to {new}", new=now.state.cluster_id, old=was.cluster_id)
@@ -258,7 +251,7 @@ def check_secrets(baseline: Baseline, now: Observation) -> Findings:
     """Tasks read the same secret contents. Managers never reveal them, so only mounted secrets can be compared."""
     was = baseline.seen.contents
     if now.contents is None or was is None:
-        yield _report_unread(message("Secret contents"), now, "contents")
+        yield now.report_unread(message("Secret contents"), "contents")
         return
     secrets = {str(each): each for each in now.state.beginning("secret/")} if now.state else {}
     for name in sorted({*was, *secrets}):
@@ -274,9 +267,7 @@ def check_secrets(baseline: Baseline, now: Observation) -> Findings:
 
 
 def check_identities(baseline: Baseline, now: Observation) -> Findings:
-    """No manager has another manager's state. This is not checked if only one manager was restored, as with
-    --force-new-cluster.
-    """
+    """No manager has another's state. This is skipped if only one was restored, as with --force-new-cluster."""
     owners = {host.node_id: name for name, host in baseline.seen.hosts.items() if host.node_id}
     state_owners = {name: owners[host.node_id] for name, host in now.hosts.items() if host.node_id in owners}
     if sum(now.hosts[name].manager for name in state_owners) > 1:
@@ -357,9 +348,7 @@ class Assessment:
 
     @property
     def problems(self) -> list[Message]:
-        """The messages that explain why the checks did not pass. They describe the failures or, if there are none, the
-        required checks that could not be made.
-        """
+        """The messages of the failures or, if there are none, of the required checks that could not be made."""
         return [each.text for each in self.failures] or [each.describe() for each in self.not_checked if each.required]
 
     def only_conclusive(self) -> "Assessment":

@@ -90,9 +90,8 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
         return Coverage.NOT_EXERCISED, in_place
     # Judge only the copies that the disaster destroyed.
     checkpoint = replace(last, baseline=replace(last.baseline, data=replace(data, originals=tuple(destroyed))))
-    status, detail = (
-        _status_by_files(store, checkpoint) if store.compares_files else _status_by_queries(store, checkpoint)
-    )
+    find_status = _status_by_files if store.compares_files else _status_by_queries
+    status, detail = find_status(store, checkpoint)
     if status is Coverage.RESTORED and survivors:
         restored = message("It was restored on {machines:,}", machines=[each.machine for each in destroyed])
         return Coverage.NOT_EXERCISED, join_messages([in_place, restored])
@@ -114,9 +113,7 @@ def _unchecked_reason(store: Store, checkpoint: Checkpoint) -> str:
 
 
 def _status_by_queries(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, str]:
-    """Return RESTORED if queries confirm the store's data, else NOT_CHECKED. Call this only if `_find_losses` found
-    nothing.
-    """
+    """For a store without losses, return RESTORED if queries confirm its data, else NOT_CHECKED."""
     data = checkpoint.baseline.data
     queries = [each for each in data.queries.values() if each.covers(store)]
     # A copy that only other services mount, such as a backup agent on every node, is not the one that is queried.
@@ -139,9 +136,7 @@ def _is_read_by_application(store: Store, original: NodeCopy, checkpoint: Checkp
 
 
 def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, str]:
-    """Return RESTORED if the store's files prove a restore, else NOT_CHECKED. Call this only if `_find_losses` found
-    nothing.
-    """
+    """For a store without losses, return RESTORED if its files prove a restore, else NOT_CHECKED."""
     files = files_in_use(store, checkpoint.baseline, checkpoint.observation)
     compared = [each for each in files if not is_volatile(each)]
     if not files:
@@ -155,16 +150,13 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
         return Coverage.NOT_CHECKED, why
     if not any(each.kind == "file" for each in files):
         return Coverage.RESTORED, message("It held only the drill's marker")
-    late = [
-        copy.machine
-        for original, _, copy in copies
-        if copy.late and not _is_read_by_application(store, original, checkpoint)
-    ]
+    late_copies = ((original, copy) for original, _, copy in copies if copy.late)
+    late = {copy.machine for original, copy in late_copies if not _is_read_by_application(store, original, checkpoint)}
     if late:
         return Coverage.NOT_CHECKED, message(
             "Its files match, but they arrived on {machines:,} after the task had started. No query or content probe "
             "shows that the application has read them.",
-            machines=sorted({*late}),
+            machines=sorted(late),
         )
     matching = count_files(each for each in compared if each.kind == "file")
     if not matching and not all(

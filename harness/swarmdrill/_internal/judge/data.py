@@ -51,8 +51,7 @@ def _report_volatile_files(store: Store, baseline: Baseline, now: Observation) -
 def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """Compare a store's queries and files with the baseline. Yield the failures and what could not be checked."""
     if now.data is None:
-        why = now.unread.get("data") or message("The swarm had not recovered enough for this check")
-        yield NotChecked(str(store), why, required=True)
+        yield now.report_unread(str(store), "data")
         return
     yield from compare_queries(store, baseline, now)
     originals = baseline.data.original_copies(store)

@@ -21,9 +21,7 @@ from swarmdrill._internal.judge.services import SCHEDULE_SECONDS, SETTLE_SECONDS
 
 
 def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Check that the swarm has the services of the drill's stacks, and that they run. A service that needs something
-    that the lab cannot provide is reported as not checked.
-    """
+    """Check that the swarm runs the stacks' services. One that needs what the lab lacks is "not checked"."""
     if now.services is None or now.expectations is None:
         yield _report_unread(message("Services"), now)
         return
@@ -40,9 +38,7 @@ def check_expected_services(baseline: Baseline, now: Observation) -> Iterator[Re
 def _check_tasks(
     name: str, expected: ExpectedService, service: Service, stable_seconds: float
 ) -> Iterator[Reason | NotChecked]:
-    """Report a service with too few stable tasks as a failure. Report it as "not checked" instead if it is a job, or if
-    the lab has no room for the missing tasks.
-    """
+    """Fail a service with too few stable tasks. A job, or a service too large for the lab, is "not checked"."""
     what = message("service {service}", service=name)
     stable = len(stable_tasks(service, stable_seconds))
     if stable >= max(service.wanted, 1):

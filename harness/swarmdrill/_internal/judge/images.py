@@ -12,8 +12,7 @@ from swarmdrill._internal.judge.services import SETTLE_SECONDS
 def check_registry(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """The registry serves every image that it served in the baseline, with the same id."""
     if baseline.seen.registry is None or (baseline.seen.registry and now.registry is None):
-        why = now.unread.get("registry") or message("The swarm had not recovered enough for this check")
-        yield NotChecked(message("Registry"), why, required=True)
+        yield now.report_unread(message("Registry"), "registry")
         return
     for image, old_id in baseline.seen.registry.items():
         new_id = (now.registry or {}).get(image, "")

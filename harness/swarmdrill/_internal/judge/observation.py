@@ -4,9 +4,11 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
+from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import Text
 from swarmdrill._internal.judge.data_model import DataBaseline, DataState
 from swarmdrill._internal.judge.expectation_model import Expectations
+from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.state import ClusterState
 
 # The prefix of the objects that swarmdrill creates for its own checks.
@@ -70,7 +72,7 @@ class Service:
     Args:
         wanted: the replica count, or the number of scheduled tasks of a global service.
         always_restarts: whether the restart condition is `any`, without a limit on attempts.
-        scheduled: how many tasks the managers still intend to run.
+        scheduled: how many tasks the managers still intend to run. It drops when a task ends and is not restarted.
         running: the healthy tasks, confirmed by the engines that run them.
         completed: tasks that exited 0 without being stopped, at any time in the drill.
         crashed: tasks that were created since the action (a backup, restore or upgrade) began, and failed without
@@ -174,11 +176,15 @@ class Observation:
         ids = {each.id for each in self.members or () if each.state == "ready" and each.availability == "active"}
         return [name for name, host in self.hosts.items() if host.running and host.node_id in ids]
 
+    def report_unread(self, what: str, section: str) -> NotChecked:
+        """Report `what` as not checked, because a `section` of this observation was not read."""
+        why = self.unread.get(section) or message("The swarm had not recovered enough for this check")
+        return NotChecked(what, why, required=True)
+
 
 @dataclass(frozen=True)
 class Baseline:
     """The observation before the disaster or upgrade (`seen`), and the rules for comparing later observations with it.
-    `former` maps each replacement machine to its old name.
 
     Args:
         same_ids: whether objects must keep their ids. False if the procedure recreates them.

@@ -59,9 +59,7 @@ def is_confirmed_by_query(store: Store, original: NodeCopy, baseline: Baseline, 
 
 
 def compare_queries(store: Store | None, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Compare with the baseline the queries that read `store`. If `store` is None, compare those that read no known
-    store.
-    """
+    """Compare the queries that read `store` with the baseline. None selects those that read no known store."""
     for key, was in baseline.data.queries.items():
         is_selected = was.covers(store) if store else not was.store
         if is_selected:
@@ -69,9 +67,7 @@ def compare_queries(store: Store | None, baseline: Baseline, now: Observation) -
 
 
 def _compare(key: str, store: Store | None, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """Compare one query's result with the baseline. If they match, yield a `NotChecked` for anything that the match
-    does not prove, such as the age of the data.
-    """
+    """Compare a query's result with the baseline. Report what a match does not prove, such as the data's age."""
     data, was = baseline.data, baseline.data.queries[key]
     subject = str(store or f"service {was.service}")
     name = message("{query} ({subject})", query=_describe_query_run(key, was), subject=subject)

@@ -12,7 +12,7 @@ from swarmdrill._internal.base.messages import Message, message
 
 
 class DrillVerdict(StrEnum):
-    """The verdicts, best first. UNKNOWN means that the lab broke or the run cannot decide."""
+    """The verdict on a restore. UNKNOWN means that the lab broke or the run cannot decide."""
 
     RESTORES = "restores"
     WITH_LOSSES = "restores-with-losses"

@@ -1,12 +1,7 @@
 """Decide whether a service runs as well as it did in the baseline, before the disaster or upgrade.
 
 A slot is the place of one replica, which successive tasks fill. A periodic service is one whose tasks exit 0 and are
-always restarted. These fields of `Service` decide the result:
-
-- `wanted`: the replica count, or the number of scheduled tasks of a global service.
-- `scheduled`: how many tasks the managers still intend to run. It drops when a task ends and is not restarted.
-- `completed`: the tasks that exited 0 without being stopped.
-- `rerun`: the completed tasks that started after the backup, restore or upgrade had ended.
+always restarted. The docstring of `Service` explains the counts that decide the result.
 """
 
 from collections import Counter
@@ -86,9 +81,8 @@ def compare_service(
         yield NotChecked(f"service/{name}", message("It had no stable task in the baseline"))
     stable = stable_tasks(service, baseline.stable_seconds)
     if shortfall := _find_shortfall(baseline_service, expected, stable, baseline, observation):
-        yield _describe_shortfall(
-            name, service, shortfall, quit_early=bool(service.completed) and not finished_normally
-        )
+        quit_early = bool(service.completed) and not finished_normally
+        yield _describe_shortfall(name, service, shortfall, quit_early=quit_early)
 
 
 def _normally_finished_tasks(baseline_service: Service, service: Service) -> list[TaskRun]:
@@ -146,10 +140,8 @@ def _find_shortfall(
 
 def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, quit_early: bool) -> Reason:
     """Return the failure for a shortfall. It is final if Swarm will not start the missing tasks."""
-    count = shortfall.expected_count
-    parts = [
-        message("{service} has {now} of {count} stable tasks", service=name, now=shortfall.stable_count, count=count)
-    ]
+    count, now = shortfall.expected_count, shortfall.stable_count
+    parts = [message("{service} has {now} of {count} stable tasks", service=name, now=now, count=count)]
     if shortfall.missing_on:
         parts.append(message("missing on {machines:,}", machines=shortfall.missing_on))
     if quit_early:

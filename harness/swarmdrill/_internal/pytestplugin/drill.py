@@ -118,10 +118,8 @@ def _rejecting_drill_on_error(config: pytest.Config) -> Iterator[None]:
         raise session.usage_error(message_from_error(problem)) from None
     except (LabBroken, OSError) as problem:
         last_junit.preserve(config)
-        pytest.exit(
-            localized(message("nothing was drilled: {problem}", problem=problem)),
-            returncode=pytest.ExitCode.INTERNAL_ERROR,
-        )
+        reason = message("nothing was drilled: {problem}", problem=problem)
+        pytest.exit(localized(reason), returncode=pytest.ExitCode.INTERNAL_ERROR)
 
 
 @contextmanager
@@ -185,12 +183,7 @@ class ScenarioWrapper:
         """Store the next item, which decides whether the lab needs a reset. With `--pause`, wait after a failure."""
         item.stash[session.NEXT_ITEM] = nextitem
         lab_manager = getattr(item, "funcargs", {}).get(LAB_MANAGER_FIXTURE)
-        if (
-            self._settings.pause
-            and lab_manager is not None
-            and lab_manager.lab
-            and item.stash.get(session.FAILED, False)
-        ):
+        if self._settings.pause and item.stash.get(session.FAILED, False) and lab_manager and lab_manager.lab:
             wait_for_user(item.config, lab_manager.lab, self._settings.pause.minutes)
 
     @pytest.hookimpl(wrapper=True)
@@ -199,9 +192,8 @@ class ScenarioWrapper:
         cluster = getattr(item, "funcargs", {}).get("cluster")
         judgement = Judgement(self._settings.engine)
         if info := scenario_info_of(item):
-            judgement = Judgement(
-                engine_label_of(item, self._settings), declared_claims=info.claims, claims_to_check=claims_of(item)
-            )
+            engine = engine_label_of(item, self._settings)
+            judgement = Judgement(engine, declared_claims=info.claims, claims_to_check=claims_of(item))
         if cluster is not None:
             judgement = lab_guard.with_health_checks(cluster, judgement)
         try:

@@ -136,10 +136,9 @@ def _skip_if_lab_unsuitable(item: pytest.Item, settings: Settings) -> None:
         item.add_marker(pytest.mark.skip(reason=f"provider {provider.name} has no {lacking}{suggestion}"))
     lab_settings = settings_for(item, settings)
     if settings.reuse and lab_settings != settings:
-        needed = (
-            f"{lab_settings.managers} managers and {lab_settings.workers} workers with engine {lab_settings.engine}"
-        )
-        item.add_marker(pytest.mark.skip(reason=f"needs {needed}, which the reused lab lacks"))
+        machines = f"{lab_settings.managers} managers and {lab_settings.workers} workers"
+        reason = f"needs {machines} with engine {lab_settings.engine}, which the reused lab lacks"
+        item.add_marker(pytest.mark.skip(reason=reason))
     elif settings.reuse and capabilities.ENGINE_CHANGE in needs:
         item.add_marker(pytest.mark.skip(reason="changes the Docker version, so it cannot run in a reused lab"))
 

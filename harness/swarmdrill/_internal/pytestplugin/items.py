@@ -154,9 +154,8 @@ def settings_for(item: pytest.Item, settings: Settings) -> Settings:
     info, case_info = scenario_info_of(item), _case_metadata(item)
     shapes = [each.shape.given() for each in (info, case_info) if each and each.shape]
     overrides = {name: value for shape in shapes for name, value in shape.items()}
-    return dataclasses.replace(
-        settings, **{name: value(settings.engine) if callable(value) else value for name, value in overrides.items()}
-    )
+    values = {name: value(settings.engine) if callable(value) else value for name, value in overrides.items()}
+    return dataclasses.replace(settings, **values)
 
 
 def engines_of(item: pytest.Item, settings: Settings) -> tuple[str, ...]:
@@ -166,9 +165,8 @@ def engines_of(item: pytest.Item, settings: Settings) -> tuple[str, ...]:
     """
     initial = settings_for(item, settings).engine
     info, case_info = scenario_info_of(item), _case_metadata(item)
-    later_engines = [
-        each.shape.engine_after for each in (case_info, info) if each and each.shape and each.shape.engine_after
-    ]
+    shapes = [each.shape for each in (case_info, info) if each and each.shape]
+    later_engines = [shape.engine_after for shape in shapes if shape.engine_after]
     return (initial, *(after(settings.engine) if callable(after) else after for after in later_engines[:1]))
 
 

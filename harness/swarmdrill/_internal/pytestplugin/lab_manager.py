@@ -53,9 +53,8 @@ class LabManager:
 
     def _next_lab(self) -> Lab:
         self._lab_count += 1
-        suffix = "".join(
-            f"-{part}" for part in (self._worker_id, str(self._lab_count) if self._lab_count > 1 else "") if part
-        )
+        number = str(self._lab_count) if self._lab_count > 1 else ""
+        suffix = "".join(f"-{part}" for part in (self._worker_id, number) if part)
         return Lab(labs_dir() / f"run-{os.getpid()}-{self._random_suffix}{suffix}")
 
     def take_back(self, *, failed: bool, last: bool, since: LogMark, following: Settings | None = None) -> None:
@@ -82,10 +81,8 @@ class LabManager:
             self.close(broken=self._settings.keep != "always")
             return
         if not last and current.lab.other_engines:
-            trace.observe(
-                message("replacing the lab because its Docker version was changed"),
-                message("{machines:,}", machines=current.lab.other_engines),
-            )
+            machines = message("{machines:,}", machines=current.lab.other_engines)
+            trace.observe(message("replacing the lab because its Docker version was changed"), machines)
             self.close(broken=True)
             return
         needs_other_shape = following not in (None, current.shape)

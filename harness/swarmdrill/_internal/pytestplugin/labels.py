@@ -36,9 +36,8 @@ class AllureLabels:
         finally:
             trial = items.trial_of(item)
             title = items.title_of(item)
-            allure.dynamic.title(
-                localized(message("{title}, trial {trial}", title=title, trial=trial) if trial else title)
-            )
+            title = message("{title}, trial {trial}", title=title, trial=trial) if trial else title
+            allure.dynamic.title(localized(title))
             allure.dynamic.description(_description(item, checked_claims))
             _set_history_id(info.id, item)
 

@@ -45,15 +45,12 @@ class Lease:
         """Keep the lab for the user to inspect, report how to log in, and release the lock."""
         with self._lock:
             self.lab.keep()
-            note = message("lab kept")
-            trace.observe(
-                note,
-                message(
-                    "{directory}: ssh -F {config} manager1; remove it with `swarmdrill down`",
-                    directory=self.lab.directory,
-                    config=self.lab.ssh_config,
-                ),
+            how_to = message(
+                "{directory}: ssh -F {config} manager1; remove it with `swarmdrill down`",
+                directory=self.lab.directory,
+                config=self.lab.ssh_config,
             )
+            trace.observe(message("lab kept"), how_to)
             self.cluster.close()
 
 

@@ -7,7 +7,7 @@ later still, so an unprefixed name is added only if the command line uses it.
 """
 
 import argparse
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Generator, Sequence
 from itertools import pairwise
 from pathlib import Path
 from typing import Any
@@ -24,10 +24,7 @@ SCENARIO_DEST = "swarmdrill_scenario"
 _ORIGINS = "swarmdrill_origins"
 # The ini keys by which `swarmdrill certify` configures the scenario for a user's procedure.
 DRILL_FILE, AS_HOST = "swarmdrill_drill_file", "swarmdrill_publish_as_host"
-CERTIFY_INI_KEYS = {
-    DRILL_FILE: "the user's drill",
-    AS_HOST: "publish ports only on the node that runs the task",
-}
+CERTIFY_INI_KEYS = {DRILL_FILE: "the user's drill", AS_HOST: "publish ports only on the node that runs the task"}
 SCENARIO_FLAGS = ("--scenario", "--swarmdrill-scenario")
 _UNPREFIXED_NAMES = {SCENARIO_DEST: SCENARIO_FLAGS[0], **{each.dest: each.flag for each in OPTIONS}}
 # The options whose value may follow as a separate argument.
@@ -141,7 +138,8 @@ def _exclude_option_values_from_paths(config: pytest.Config, args: Sequence[str]
     Pytest takes `26.1.5` in `--engine 26.1.5` for a path. A value that exists on disk stays, because the option may be
     another plugin's flag.
     """
-    if not (values := list(_option_values(args))):
+    values = [value for name, value in pairwise(args) if name in _OPTIONS_WITH_VALUE and not value.startswith("-")]
+    if not values:
         return
     paths = config.known_args_namespace.file_or_dir
     real_paths = list(paths)
@@ -153,9 +151,3 @@ def _exclude_option_values_from_paths(config: pytest.Config, args: Sequence[str]
         # The user may have named no path at all, so also search where pytest does by default.
         real_paths = config.getini("testpaths") or [str(config.invocation_params.dir)]
     paths[:] = [*real_paths, *existing]
-
-
-def _option_values(args: Sequence[str]) -> Iterator[str]:
-    for name, value in pairwise(args):
-        if name in _OPTIONS_WITH_VALUE and not value.startswith("-"):
-            yield value

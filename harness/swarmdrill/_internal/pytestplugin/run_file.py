@@ -64,9 +64,8 @@ class RunFile:
         """
         self._last_write, self._has_saved_failure = time.monotonic(), _any_failed(records)
         try:
-            self._checkpoint_path = _write(
-                StoredRun(self._describe_run(), tuple(records)), self._settings.stored_runs / CHECKPOINTS_DIR
-            )
+            stored = StoredRun(self._describe_run(), tuple(records))
+            self._checkpoint_path = _write(stored, self._settings.stored_runs / CHECKPOINTS_DIR)
         except OSError as problem:
             return message("cannot store the results: {problem}", problem=problem)
         return message("results so far: {checkpoint}", checkpoint=self._checkpoint_path)
@@ -95,9 +94,7 @@ class RunFile:
         remote = remote_workers_of(self._config)
         remote_hosts = remote.places if remote else {}
         # With several hosts, describe the first: they all have the same packages.
-        host_facts = (
-            next(iter(remote_hosts.values())) if remote_hosts else host_info.describe_lab_host(self._provider())
-        )
+        host_facts = next(iter(remote_hosts.values()), None) or host_info.describe_lab_host(self._provider())
         return RunRecord(
             id=self._id,
             started=f"{self._started_at:%Y-%m-%dT%H:%M:%SZ}",

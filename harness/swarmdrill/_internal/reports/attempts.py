@@ -69,9 +69,7 @@ def read_last_attempt(reports: Path) -> CommandAttempt | None:
 
 
 def remove_junit(reports: Path) -> None:
-    """Remove the previous command's JUnit file, so that CI does not show it as this command's result. A JUnit file that
-    another program wrote is kept.
-    """
+    """Remove the previous command's JUnit file, which CI would show as this one's result. Other programs' stay."""
     with suppress(UsageProblem, OSError):
         owned_files.junit_file_path(reports).unlink()
 

@@ -61,7 +61,9 @@ class Console:
         self._use_colour = terminal and not environ.get("NO_COLOR")
         self._language = current_language(environ)
         # The width of these symbols is unpredictable in Japanese terminals.
-        self._use_unicode = _can_encode(stream, "✓✗…") and self._language == "en"
+        use_unicode = _can_encode(stream, "✓✗…") and self._language == "en"
+        self._symbols = _SYMBOLS if use_unicode else _ASCII_SYMBOLS
+        self._ellipsis = "…" if use_unicode else "..."
         self._open_steps: dict[int, events.StepStarted] = {}
         self._current_wait: events.Waiting | None = None
         self._wait_printed_at = 0.0
@@ -113,9 +115,8 @@ class Console:
 
     def _on_timing(self, event: events.Timed) -> None:
         indent = "  " * max(1, self._depth(event.step))
-        self._print_line(
-            f"{indent}{self._render(message('{title}: {seconds:.1f} s', title=event.title, seconds=event.seconds))}"
-        )
+        total = message("{title}: {seconds:.1f} s", title=event.title, seconds=event.seconds)
+        self._print_line(f"{indent}{self._render(total)}")
         for row in timing_chart.format_timing_table(event, self._translated):
             self._print_line(f"{indent}  {row}")
 
@@ -125,9 +126,8 @@ class Console:
         if event.at - self._wait_printed_at >= PLAIN_WAIT_SECONDS:
             self._wait_printed_at = event.at
             # The full reason can fill a page if it covers every machine. The transcript has all of it.
-            event = replace(
-                event, why=message("{text}", text=self._truncate(self._render(event.why), MAX_REASON_COLUMNS))
-            )
+            why = self._truncate(self._render(event.why), MAX_REASON_COLUMNS)
+            event = replace(event, why=message("{text}", text=why))
             self._print_line(f"{'  ' * max(1, self._depth(event.step))}{self._ellipsis} {self._render(event.message)}")
 
     def _redraw(self) -> None:
@@ -141,9 +141,8 @@ class Console:
         phase = phases[-1]
         # Step ids increase, so an open step with a higher id than the phase is inside it.
         inner = [step for step in self._open_steps.values() if step.id > phase.id and not step.phase]
-        activity = self._render(
-            self._current_wait.message if self._current_wait else inner[-1].title if inner else NO_MESSAGE
-        )
+        current_step = inner[-1].title if inner else NO_MESSAGE
+        activity = self._render(self._current_wait.message if self._current_wait else current_step)
         text = f"{'  ' * self._depth(phase.step)}  {self._render(phase.title)} {self._ellipsis} {activity}".rstrip()
         # Leave the last column free: some terminals wrap there, and the line could then not be cleared.
         self._stream.write(CLEAR_LINE + self._truncate(text, terminal_width(self._stream) - 1))
@@ -181,14 +180,6 @@ class Console:
 
     def _colourize(self, text: str, colour: str) -> str:
         return f"\x1b[{colour}m{text}\x1b[0m" if self._use_colour else text
-
-    @property
-    def _symbols(self) -> Mapping[events.StepStatus, str]:
-        return _SYMBOLS if self._use_unicode else _ASCII_SYMBOLS
-
-    @property
-    def _ellipsis(self) -> str:
-        return "…" if self._use_unicode else "..."
 
 
 def _colour(event: events.VerdictGiven) -> str:

@@ -13,23 +13,19 @@ _DESCRIPTION = "Printed by `swarmdrill {}`, without anything secret. Members may
 
 
 def schemas() -> Mapping[Path, dict[str, Any]]:
+    inspection = _schema(json_format.INSPECTION_ADAPTER, "Inspection of Docker Swarm manager backups", "inspect")
+    history = _schema(json_format.HISTORIES_ADAPTER, "Changes recorded in the managers' logs", "inspect --history")
+    difference = _schema(json_format.DIFFERENCE_ADAPTER, "Differences between two backups", "diff")
     return {
-        json_format.SCHEMA_FILE: _schema(
-            json_format.INSPECTION_ADAPTER, "Inspection of Docker Swarm manager backups", "inspect"
-        ),
-        json_format.HISTORY_SCHEMA_FILE: _schema(
-            json_format.HISTORIES_ADAPTER, "Changes recorded in the managers' logs", "inspect --history"
-        ),
-        json_format.DIFFERENCE_SCHEMA_FILE: _schema(
-            json_format.DIFFERENCE_ADAPTER, "Differences between two backups", "diff"
-        ),
+        json_format.SCHEMA_FILE: inspection,
+        json_format.HISTORY_SCHEMA_FILE: history,
+        json_format.DIFFERENCE_SCHEMA_FILE: difference,
     }
 
 
 def _schema(adapter: TypeAdapter[Any], title: str, command: str) -> dict[str, Any]:
-    return build_schema(
-        adapter, json_format.SCHEMA_VERSION, title=title, description=_DESCRIPTION.format(f"{command} --json")
-    )
+    description = _DESCRIPTION.format(f"{command} --json")
+    return build_schema(adapter, json_format.SCHEMA_VERSION, title=title, description=description)
 
 
 if __name__ == "__main__":

@@ -42,9 +42,8 @@ class SpanRecorder:
         match event:
             case events.ScenarioStarted():
                 trial = {} if event.trial is None else {"swarmdrill.trial": event.trial}
-                self._open_spans[_SCENARIO_STEP_ID] = self._start_span(
-                    event, event.at, {"test.case.name": event.name, **trial}
-                )
+                attributes: Attributes = {"test.case.name": event.name, **trial}
+                self._open_spans[_SCENARIO_STEP_ID] = self._start_span(event, event.at, attributes)
             case events.ScenarioFinished():
                 self._end_span(_SCENARIO_STEP_ID, event.at, event.status, "")
             case events.StepStarted():
@@ -54,9 +53,8 @@ class SpanRecorder:
             case events.CommandFinished():
                 self._record_command(event)
             case events.VerdictGiven():
-                self._add_event(
-                    event, "verdict", {"swarmdrill.claims": event.claims, "swarmdrill.outcome": event.outcome.value}
-                )
+                attributes = {"swarmdrill.claims": event.claims, "swarmdrill.outcome": event.outcome.value}
+                self._add_event(event, "verdict", attributes)
             case events.TrialObserved():
                 self._add_event(event, "trial", {})
             case events.Observation():

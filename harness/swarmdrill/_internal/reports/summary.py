@@ -29,16 +29,9 @@ def as_text(records: Sequence[ScenarioRecord], report: Path | str | None) -> str
     width = max((display_width(_title(scenario)) for scenario in scenarios), default=0)
     for scenario in scenarios:
         lines.append(f"  {_trials_line(scenario, width)}")
-        lines += [
-            f"      {text}"
-            for text in [
-                *scenario.describe_outcomes(),
-                *scenario.describe_timings(),
-                *scenario.factor_table(),
-                *scenario.describe_verdicts(),
-                *scenario.skip_reason_lines(),
-            ]
-        ]
+        measured = (*scenario.describe_outcomes(), *scenario.describe_timings(), *scenario.factor_table())
+        details = (*measured, *scenario.describe_verdicts(), *scenario.skip_reason_lines())
+        lines += [f"      {text}" for text in details]
     lines.append(f"  {_totals_line(records)}")
     if text := _overhead_line(records):
         lines.append(f"  {text}")
@@ -49,10 +42,8 @@ def as_brief_text(records: Sequence[ScenarioRecord], width: int) -> str:
     """Return a one-screen summary, `width` columns wide: failed, broken and repeated scenarios, then the counts."""
     scenarios = group_by_scenario(records)
     unsuccessful = [scenario for status in ("failed", "broken") for scenario in scenarios if scenario.status == status]
-    listed = [
-        *unsuccessful,
-        *(scenario for scenario in scenarios if scenario.status == "passed" and scenario.is_repeated),
-    ]
+    repeated = [scenario for scenario in scenarios if scenario.status == "passed" and scenario.is_repeated]
+    listed = [*unsuccessful, *repeated]
     lines = ["swarmdrill"]
     for scenario in listed[:MAX_LISTED_SCENARIOS]:
         reasons = [each.reason for each in scenario.records if each.status == scenario.status and each.reason]
@@ -66,9 +57,8 @@ def as_brief_text(records: Sequence[ScenarioRecord], width: int) -> str:
         lines.append("  " + localized(message("and {number} more, listed above", number=remaining)))
     lines.append(f"  {_totals_line(records)}")
     if unsuccessful:
-        lines.append(
-            "  " + localized(message("The report has the evidence. Add -v to print every step and traceback."))
-        )
+        hint = message("The report has the evidence. Add -v to print every step and traceback.")
+        lines.append(f"  {localized(hint)}")
     return "\n".join(lines) + "\n"
 
 

@@ -38,30 +38,17 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import TextIO
 
-from swarmdrill._internal.base.events import (
-    CommandFinished,
-    Event,
-    Observation,
-    ScenarioFinished,
-    ScenarioStarted,
-    StepFinished,
-    StepStarted,
-    StepStatus,
-    Timed,
-    TrialObserved,
-    VerdictGiven,
-    Waiting,
-)
+from swarmdrill._internal.base import events
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.reports import timing_chart
 from swarmdrill._internal.reports.results.claims import describe_verdict
 from swarmdrill._internal.reports.results.names import trial_label
 
 _SYMBOLS = {
-    StepStatus.OK: "✓",
-    StepStatus.REFUSED: "✓ refused, as expected,",
-    StepStatus.FAILED: "✗ failed",
-    StepStatus.BROKEN: "! broken",
+    events.StepStatus.OK: "✓",
+    events.StepStatus.REFUSED: "✓ refused, as expected,",
+    events.StepStatus.FAILED: "✗ failed",
+    events.StepStatus.BROKEN: "! broken",
 }
 
 
@@ -77,7 +64,7 @@ class TranscriptWriter:
         # Use UTC, because transcripts are read alongside the machines' own logs.
         self._write_line(f"Times are UTC. Began {time.strftime('%Y-%m-%d %H:%M:%S', time.gmtime(started_at))}.")
 
-    def __call__(self, event: Event) -> None:
+    def __call__(self, event: events.Event) -> None:
         record = {"event": type(event).__name__, **asdict(event), **event.message.record()}
         json.dump(record, self._events, ensure_ascii=False)
         self._events.write("\n")
@@ -89,47 +76,45 @@ class TranscriptWriter:
         self._events.close()
         self._text.close()
 
-    def _write_text(self, event: Event) -> None:
+    def _write_text(self, event: events.Event) -> None:
         indent = "  " * self._depth(event.step)
+        prefix = f"{_format_time(event.at)} {indent}"
         match event:
-            case ScenarioStarted():
+            case events.ScenarioStarted():
                 self._write_line(f"\n{_format_time(event.at)} {event.title} ({trial_label(event.name, event.trial)})")
-            case ScenarioFinished():
+            case events.ScenarioFinished():
                 self._write_line(f"{_format_time(event.at)} {event.message}")
-            case StepStarted():
+            case events.StepStarted():
                 self._open_steps[event.id] = event.step
-                self._write_line(f"{_format_time(event.at)} {indent}▸ {event.title}")
-            case StepFinished():
+                self._write_line(f"{prefix}▸ {event.title}")
+            case events.StepFinished():
                 self._open_steps.pop(event.id, None)
                 error = f": {event.error}" if event.error else ""
                 symbol = _SYMBOLS[event.status]
-                ended = f"{_format_time(event.at)} {indent}{symbol} {event.title}"
-                self._write_line(f"{ended}   ({event.duration:.2f} s){error}")
-            case CommandFinished():
+                self._write_line(f"{prefix}{symbol} {event.title}   ({event.duration:.2f} s){error}")
+            case events.CommandFinished():
                 self._write_command(event, indent)
-            case Observation():
+            case events.Observation():
                 machine = f"{event.machine}: " if event.machine else ""
-                self._write_line(f"{_format_time(event.at)} {indent}{machine}{event.title}")
+                self._write_line(f"{prefix}{machine}{event.title}")
                 self._write_block(event.text, f"{indent}    ")
-            case Waiting():
-                self._write_wait(event, indent)
-            case VerdictGiven():
-                self._write_line(f"{_format_time(event.at)} {indent}{describe_verdict(event.claims, event.outcome)}")
+            case events.Waiting():
+                self._write_wait(event, prefix)
+            case events.VerdictGiven():
+                self._write_line(f"{prefix}{describe_verdict(event.claims, event.outcome)}")
                 text = message(
                     "expected: {expected}\nobserved: {observed}", expected=event.expected, observed=event.observed
                 )
                 self._write_block(text, f"{indent}    ")
-            case TrialObserved():
-                self._write_line(
-                    f"{_format_time(event.at)} {indent}{message('trial: {outcome}', outcome=event.outcome)}"
-                )
+            case events.TrialObserved():
+                self._write_line(f"{prefix}{message('trial: {outcome}', outcome=event.outcome)}")
                 factors = "\n".join(f"{name}: {value}" for name, value in event.factors.items())
                 self._write_block(factors, f"{indent}    ")
-            case Timed():
-                self._write_line(f"{_format_time(event.at)} {indent}{event.title}")
+            case events.Timed():
+                self._write_line(f"{prefix}{event.title}")
                 self._write_block("\n".join(timing_chart.format_timing_table(event)), f"{indent}    ")
 
-    def _write_command(self, event: CommandFinished, indent: str) -> None:
+    def _write_command(self, event: events.CommandFinished, indent: str) -> None:
         """Write a command with its start time, like a shell prompt. Commands appear in order of completion."""
         status = message("no exit status")
         if event.exit_status is not None:
@@ -142,7 +127,7 @@ class TranscriptWriter:
         self._write_block(event.stdout, f"{indent}    ")
         self._write_block(event.stderr, f"{indent}    stderr: ")
 
-    def _write_wait(self, event: Waiting, indent: str) -> None:
+    def _write_wait(self, event: events.Waiting, prefix: str) -> None:
         """Write a wait's reason only when it changes, since a wait polls twice a second."""
         wait = (event.step, event.what, event.why)
         if wait != self._last_wait:
@@ -150,7 +135,7 @@ class TranscriptWriter:
             text = message(
                 "waiting until {what}: {why}, {seconds:.1f} s", what=event.what, why=event.why, seconds=event.elapsed
             )
-            self._write_line(f"{_format_time(event.at)} {indent}… {text}")
+            self._write_line(f"{prefix}… {text}")
 
     def _depth(self, step: int) -> int:
         depth = 0

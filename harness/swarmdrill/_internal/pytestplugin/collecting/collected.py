@@ -11,13 +11,7 @@ from pydantic.dataclasses import dataclass
 
 from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.pytestplugin.items import (
-    describe_shape,
-    engines_of,
-    estimated_seconds,
-    settings_for,
-    stored_name_of,
-)
+from swarmdrill._internal.pytestplugin import items
 from swarmdrill._internal.reports.results.run_plan import ShardRecord
 
 
@@ -51,12 +45,11 @@ _STORED: TypeAdapter[Collection] = TypeAdapter(Collection)
 def describe_item(item: pytest.Item, settings: Settings) -> CollectedScenario:
     """Describe a pytest item. A skipped one needs no particular lab."""
     if item.get_closest_marker("skip"):
-        return CollectedScenario(stored_name_of(item), "", settings.machines, 0.0)
-    lab_settings = settings_for(item, settings)
-    machines, engines = lab_settings.managers + lab_settings.workers, engines_of(item, settings)
-    return CollectedScenario(
-        stored_name_of(item), describe_shape(item, settings), machines, estimated_seconds(item), engines
-    )
+        return CollectedScenario(items.stored_name_of(item), "", settings.machines, 0.0)
+    lab_settings = items.settings_for(item, settings)
+    machines, engines = lab_settings.managers + lab_settings.workers, items.engines_of(item, settings)
+    shape = items.describe_shape(item, settings)
+    return CollectedScenario(items.stored_name_of(item), shape, machines, items.estimated_seconds(item), engines)
 
 
 def write(collection: Collection, path: Path) -> None:

@@ -31,10 +31,8 @@ def pytest_pycollect_makeitem(collector: pytest.Collector, name: str, obj: objec
     definition = (collector.nodeid, name)
     if definitions.setdefault(info.id, definition) != definition:
         other = "::".join(definitions[info.id])
-        raise markers.collection_error(
-            info.location,
-            message("scenario id {id!r} is already used by {other}: choose another", id=info.id, other=other),
-        )
+        problem = message("scenario id {id!r} is already used by {other}: choose another", id=info.id, other=other)
+        raise markers.collection_error(info.location, problem)
     for case in _cases(marks):
         if undeclared := [claim for claim in case.claims or () if claim not in info.claims]:
             problem = message("claim {strange:,} is not declared by scenario {id!r}", strange=undeclared, id=info.id)
@@ -63,19 +61,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     requested = set(config.getoption(SCENARIO_DEST))
     if not requested:
         return
-    selected: list[pytest.Item] = []
-    deselected: list[pytest.Item] = []
-    matched: set[str] = set()
-    for item in items:
-        info = scenario_info_of(item)
-        names = {info.id, stored_name_of(item)} & requested if info else set()
-        matched |= names
-        (selected if names else deselected).append(item)
-    if missing := sorted(requested - matched):
+    names = {item: {info.id, stored_name_of(item)} for item in items if (info := scenario_info_of(item))}
+    if missing := sorted(requested.difference(*names.values())):
         # Clear the items, or pytest would start a drill with them despite the error.
         items.clear()
         option = option_display_name(config, SCENARIO_DEST)
         error = message("{option} {id!r}: no collected scenario has that id", option=option, id=missing[0])
         raise usage_error(error)
-    config.hook.pytest_deselected(items=deselected)
-    items[:] = selected
+    selected = {item for item in names if names[item] & requested}
+    config.hook.pytest_deselected(items=[item for item in items if item not in selected])
+    items[:] = [item for item in items if item in selected]

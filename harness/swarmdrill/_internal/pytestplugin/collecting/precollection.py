@@ -49,9 +49,8 @@ def will_run_scenarios(config: pytest.Config) -> bool:
     with_scenarios = [file for file in files if defines_scenario(file)]
     if not with_scenarios:
         return False
-    if locations.user_claims_file() is not None:
-        _require_valid_claims()
-    _require_unreserved_ids(with_scenarios)
+    with converting_usage_problems():
+        _require_importable(with_scenarios)
     if len(with_scenarios) == len(files) and not _deselects_tests(config) and _has_requested_scenarios(files, config):
         return True
     scenarios = precollect_once(config)
@@ -92,19 +91,14 @@ def collect_in_subprocess(arguments: Sequence[str], directory: Path) -> "list[Co
         return list(collected.read(output).scenarios.values()) if output.exists() else None
 
 
-def _require_valid_claims() -> None:
-    """Reject a bad claims file here, because a worker that cannot import its test files would just die."""
-    from swarmdrill._internal.reports.results.claims import all_claims  # noqa: PLC0415  (it loads pydantic)
+def _require_importable(files: Iterable[Path]) -> None:
+    """Reject a bad claims file or a built-in scenario's id in the controller. A worker would just die of the error."""
+    if locations.user_claims_file() is not None:
+        from swarmdrill._internal.reports.results.claims import all_claims  # noqa: PLC0415  (it loads pydantic)
 
-    with converting_usage_problems():
         all_claims()
-
-
-def _require_unreserved_ids(files: Iterable[Path]) -> None:
-    """Reject the reuse of a built-in scenario id in the controller, because the error would crash a worker."""
-    with converting_usage_problems():
-        for file in files:
-            builtin_ids.require_unreserved_ids(file)
+    for file in files:
+        builtin_ids.require_unreserved_ids(file)
 
 
 def defines_scenario(file: Path) -> bool:
@@ -180,11 +174,9 @@ def _has_requested_scenarios(files: Sequence[Path], config: pytest.Config) -> bo
 
 def _deselects_tests(config: pytest.Config) -> bool:
     """Whether the command line deselects tests by any means other than `--scenario`."""
-    option = config.option
     selecting_options = ("keyword", "markexpr", "deselect", "lf", "ignore", "ignore_glob")
-    if any("::" in argument for argument in config.args) or any(
-        getattr(option, name, None) for name in selecting_options
-    ):
+    has_node_ids = any("::" in argument for argument in config.args)
+    if has_node_ids or any(getattr(config.option, name, None) for name in selecting_options):
         return True
     settings = settings_of(config)
     return settings.shard is not None or settings.profile is not None

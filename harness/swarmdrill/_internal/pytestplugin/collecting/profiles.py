@@ -20,11 +20,9 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if missing := [id_ for id_ in required_ids if id_ not in collected_ids]:
         # Clear the items, or pytest would start a drill with them despite the error.
         items.clear()
+        origin = settings_of(config).origin["profile"]
         error = message(
-            "{origin} {file}: scenario {missing:,} was not collected",
-            origin=settings_of(config).origin["profile"],
-            file=file,
-            missing=missing,
+            "{origin} {file}: scenario {missing:,} was not collected", origin=origin, file=file, missing=missing
         )
         raise usage_error(error)
     selected = [item for item in items if (info := scenario_info_of(item)) and info.id in required_ids]

@@ -67,13 +67,11 @@ def _with_lab_notes(outcome: DrillOutcome, drill_request: DrillRequest, cluster:
         blocked = network.describe_blocked_connections(cluster.lab, drill_request.stacks)
     except LabBroken as problem:
         return replace(outcome, verdict=DrillVerdict.UNKNOWN, unknown_causes=(*outcome.unknown_causes, problem.message))
+    unchecked_probes = probes.list_unchecked_probes(drill_request.drill.drill.probes, drill_request.stacks)
     return replace(
         outcome,
         remarks=(*outcome.remarks, *blocked),
-        not_checked=(
-            *outcome.not_checked,
-            *probes.list_unchecked_probes(drill_request.drill.drill.probes, drill_request.stacks),
-        ),
+        not_checked=(*outcome.not_checked, *unchecked_probes),
         bad_request=outcome.bad_request and "\n".join([outcome.bad_request, *blocked]),
     )
 

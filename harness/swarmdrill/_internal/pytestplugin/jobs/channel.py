@@ -60,12 +60,8 @@ class _Channel:
         """Record any error except a failing verdict. In a worker, attach the job's new data to the report."""
         report = yield
         job = self._job
-        if (
-            call.excinfo
-            and not isinstance(call.excinfo.value, ClaimRefuted)
-            and not (job.is_refused and report.skipped)
-        ):
-            problem = call.excinfo.value
+        problem = call.excinfo.value if call.excinfo else None
+        if problem is not None and not isinstance(problem, ClaimRefuted) and not (job.is_refused and report.skipped):
             if call.when == "call" and isinstance(problem, UsageProblem):
                 job.errors.append(JobError(item.nodeid, message_from_error(problem).redacted(), bad_request=True))
             else:

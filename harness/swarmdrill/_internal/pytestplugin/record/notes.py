@@ -165,10 +165,8 @@ def _read_notes(report: Any, stored_name_of: Callable[[str], str | None]) -> Map
 
 def _status(phases: Mapping[str, Any]) -> ScenarioStatus:
     """Return the scenario's status. A passed setup or teardown alone proves nothing, and counts as broken."""
-    statuses: list[ScenarioStatus] = [
-        _status_of_phase(report) for when, report in phases.items() if when == "call" or not report.passed
-    ]
-    return worst_status(statuses or ["broken"])
+    decisive = [report for when, report in phases.items() if when == "call" or not report.passed]
+    return worst_status(map(_status_of_phase, decisive)) if decisive else "broken"
 
 
 def _status_of_phase(report: Any) -> ScenarioStatus:

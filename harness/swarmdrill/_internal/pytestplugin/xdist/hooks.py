@@ -88,12 +88,10 @@ def pytest_collection_finish(session: pytest.Session) -> None:
         # The process that asked writes the JUnit file.
         last_junit.preserve(config)
         settings = settings_of(config)
-        scenarios = {
-            item.nodeid: collected.describe_item(item, settings) for item in session.items if needs_cluster(item)
-        }
-        collected.write(
-            collected.Collection(scenarios, config.stash.get(SHARD, None), selected_labels(config)), Path(path)
-        )
+        items = filter(needs_cluster, session.items)
+        scenarios = {item.nodeid: collected.describe_item(item, settings) for item in items}
+        collection = collected.Collection(scenarios, config.stash.get(SHARD, None), selected_labels(config))
+        collected.write(collection, Path(path))
 
 
 @pytest.hookimpl(optionalhook=True)
@@ -123,9 +121,8 @@ def _read_collection(config: pytest.Config) -> "Collection":
     """Return the collection that the workers wrote for this controller; empty in any other process."""
     from swarmdrill._internal.pytestplugin.collecting import collected  # noqa: PLC0415  (it loads pydantic)
 
-    return (
-        collected.read(config.stash[_COLLECTION_PATH]) if _COLLECTION_PATH in config.stash else collected.Collection({})
-    )
+    path = config.stash.get(_COLLECTION_PATH, None)
+    return collected.read(path) if path else collected.Collection({})
 
 
 def prepare_engines(config: pytest.Config) -> None:

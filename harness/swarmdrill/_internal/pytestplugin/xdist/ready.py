@@ -43,12 +43,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
         preflight.check_host(settings, lab_count=clusters)
         host_facts = host_info.describe_lab_host(registry.selected_provider(settings))
         print(json.dumps({"clusters": clusters, "place": host_facts}))
-    except UsageProblem as problem:
+    except (UsageProblem, LabBroken) as problem:
         print(problem, file=sys.stderr)
-        return ExitStatus.BAD_REQUEST
-    except LabBroken as problem:
-        print(problem, file=sys.stderr)
-        return ExitStatus.LAB_BROKE
+        return ExitStatus.BAD_REQUEST if isinstance(problem, UsageProblem) else ExitStatus.LAB_BROKE
     return ExitStatus.GOOD
 
 

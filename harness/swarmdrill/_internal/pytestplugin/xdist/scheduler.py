@@ -123,10 +123,8 @@ class UnitScheduling(LoadScheduling):
             has_started = node in self._shape_by_worker
             return next(iter(longest[2 * later_spares :] if has_started else longest), None)
         seconds_by_group = cache(self._seconds_by_group)
-        return next(
-            (index for index in self._items_by_preference(node) if self._is_faster_here(node, index, seconds_by_group)),
-            None,
-        )
+        candidates = self._items_by_preference(node)
+        return next((index for index in candidates if self._is_faster_here(node, index, seconds_by_group)), None)
 
     def _count_waiting_spares(self, node: WorkerController) -> int:
         """Count the spare workers other than `node` that have yet to ask for their first item. They can be relied on,

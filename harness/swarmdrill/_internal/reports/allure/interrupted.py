@@ -40,6 +40,11 @@ def mark_interrupted(config: pytest.Config) -> None:
     """Register `InterruptedTestMarker` until pytest exits."""
     plugin = InterruptedTestMarker()
     config.pluginmanager.register(plugin, "swarmdrill-interrupted")
+    register_with_allure(config, plugin)
+
+
+def register_with_allure(config: pytest.Config, plugin: object) -> None:
+    """Register an allure-commons plugin until pytest exits."""
     allure_commons.plugin_manager.register(plugin)
     config.add_cleanup(lambda: allure_commons.plugin_manager.unregister(plugin))
 

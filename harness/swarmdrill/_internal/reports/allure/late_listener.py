@@ -3,12 +3,11 @@
 allure-pytest 2.16 enables itself in `pytest_configure` if `--alluredir` is set. This module repeats that code.
 """
 
-from typing import Any
-
-import allure_commons
 import pytest
 from allure_commons.logger import AllureFileLogger
 from allure_pytest.listener import AllureListener  # type: ignore[import-untyped]
+
+from swarmdrill._internal.reports.allure.interrupted import register_with_allure
 
 ALLURE_LISTENER_NAME = "allure_listener"
 
@@ -21,9 +20,4 @@ def enable_allure(config: pytest.Config) -> None:
     config.pluginmanager.register(listener, ALLURE_LISTENER_NAME)
     logger = AllureFileLogger(config.option.allure_report_dir, config.option.clean_alluredir)
     for plugin in (listener, logger):
-        _register(config, plugin)
-
-
-def _register(config: pytest.Config, plugin: Any) -> None:
-    allure_commons.plugin_manager.register(plugin)
-    config.add_cleanup(lambda: allure_commons.plugin_manager.unregister(plugin))
+        register_with_allure(config, plugin)

@@ -8,6 +8,8 @@ import allure_commons
 import pytest
 from allure_commons.model2 import Status
 
+from swarmdrill._internal.reports.allure.interrupted import register_with_allure
+
 
 @dataclass
 class PendingStep:
@@ -30,8 +32,7 @@ class PollingFilter:
         self._reports: list[pytest.TestReport] = []
         self._failed_tests: set[str] = set()
         config.pluginmanager.register(self, "swarmdrill-polling")
-        allure_commons.plugin_manager.register(self)
-        config.add_cleanup(lambda: allure_commons.plugin_manager.unregister(self))
+        register_with_allure(config, self)
 
     def defer(self, step: PendingStep) -> PendingStep:
         """Register `step` to be kept or omitted when its test or fixture is written. `optional` may still change."""

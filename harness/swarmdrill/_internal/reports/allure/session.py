@@ -100,11 +100,10 @@ def write_session(results: Path, environment: Mapping[str, str], environ: Mappin
     `environment` has the values that the report shows (engine, provider, managers). `environ` has the CI's variables
     and defaults to those of this process.
     """
-    results.mkdir(parents=True, exist_ok=True)
+    mark_results_dir(results)
     lines = [f"{_escape_property(name, key=True)}={_escape_property(value)}" for name, value in environment.items()]
     (results / "environment.properties").write_text("".join(f"{line}\n" for line in lines), encoding="latin-1")
     _write_json(results / "executor.json", detect_executor(process_environment() if environ is None else environ))
-    _write_json(results / "categories.json", build_categories())
 
 
 def mark_results_dir(results: Path) -> None:

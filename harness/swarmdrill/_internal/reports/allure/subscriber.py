@@ -21,7 +21,7 @@ from swarmdrill._internal.base.languages import current_language, localized
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.text import pad_to_width
 from swarmdrill._internal.reports import timing_chart
-from swarmdrill._internal.reports.allure.interrupted import mark_interrupted
+from swarmdrill._internal.reports.allure.interrupted import mark_interrupted, register_with_allure
 from swarmdrill._internal.reports.allure.polling import PendingStep, PollingFilter
 from swarmdrill._internal.reports.results.claims import describe_verdict, is_expected_outcome
 
@@ -99,9 +99,8 @@ class AllureReport:
         if result is not None:
             enclosing = self._open_steps.get(event.step)
             pending = self._filter.defer(PendingStep(result, optional=False))
-            self._open_steps[event.id] = _OpenStep(
-                result, enclosing.root_id if enclosing else event.id, pending, event.phase
-            )
+            root_id = enclosing.root_id if enclosing else event.id
+            self._open_steps[event.id] = _OpenStep(result, root_id, pending, event.phase)
 
     def _on_retry(self, event: events.Waiting) -> None:
         """Mark a wait's commands so far as optional, because its next attempt supersedes them."""
@@ -121,9 +120,8 @@ class AllureReport:
             for command in open_step.commands:
                 command.result.status = AllureStatus.PASSED
             # If all commands of a plain step are omitted as polling, omit the step too. Phases and waits always stay.
-            open_step.pending.optional = bool(open_step.result.steps) and not (
-                open_step.is_phase or open_step.has_waited
-            )
+            is_plain = not (open_step.is_phase or open_step.has_waited)
+            open_step.pending.optional = is_plain and bool(open_step.result.steps)
         if event.error:
             open_step.result.statusDetails = model2.StatusDetails(message=_printable(event.error))
         # Commands of parallel threads arrive in the order in which they ended.
@@ -221,9 +219,7 @@ class EmptyFixtureFilter:
 
 
 def hide_empty_fixtures(config: pytest.Config) -> None:
-    plugin = EmptyFixtureFilter()
-    plugin_manager.register(plugin)
-    config.add_cleanup(lambda: plugin_manager.unregister(plugin))
+    register_with_allure(config, EmptyFixtureFilter())
 
 
 def _has_content(fixture: Any) -> bool:
@@ -296,11 +292,10 @@ def _command_name(event: events.CommandFinished, repeat_count: int) -> str:
     name = _printable(f"{event.machine} $ {' ⏎ '.join(event.command.strip().splitlines())}")
     name = name if len(name) <= MAX_STEP_NAME_LENGTH else name[: MAX_STEP_NAME_LENGTH - 1] + localized("…")
     notes = []
-    if event.exit_status != 0:
-        exit_note = message("no exit status")
-        if event.exit_status is not None:
-            exit_note = message("exit {status}", status=event.exit_status)
-        notes.append(exit_note)
+    if event.exit_status is None:
+        notes.append(message("no exit status"))
+    elif event.exit_status != 0:
+        notes.append(message("exit {status}", status=event.exit_status))
     if repeat_count > 1:
         notes.append(message("{number} times", number=repeat_count))
     return f"{name} ({', '.join(map(localized, notes))})" if notes else name

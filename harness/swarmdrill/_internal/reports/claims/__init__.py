@@ -1,4 +1,1 @@
-"""Report which claims held in the stored runs, as HTML, JSON and Markdown.
-
-A claim is a public statement about Swarm.
-"""
+"""Report which claims (public statements about Swarm) held in the stored runs, as HTML, JSON and Markdown."""

@@ -70,21 +70,16 @@ def changes_section(matrix: Matrix, snapshot: ClaimsSnapshot) -> list[str]:
 
 def _row(row: ClaimRow, earlier: SnapshotClaim | None) -> list[str]:
     changed = (_describe_change(row, earlier), "**unexpected**" if row.unexpected else "", counterexample_links(row))
-    reworded = (
-        f"reworded from: {escape_prose(earlier.text)}"
-        if earlier and row.claim.text != current_wording(earlier.text)
-        else ""
-    )
+    reworded = ""
+    if earlier and row.claim.text != current_wording(earlier.text):
+        reworded = f"reworded from: {escape_prose(earlier.text)}"
     change = "; ".join(filter(None, (*changed, reworded)))
     before = _describe_earlier(earlier) if earlier else _EMPTY_CELL
     return [claim_link(row.claim.id), before, _describe_current(row), change]
 
 
 def counterexample_links(row: ClaimRow) -> str:
-    """Return links to the claims that cover this claim's counterexamples.
-
-    Return "" unless this claim was narrowed to exclude counterexamples.
-    """
+    """If the claim was narrowed to exclude counterexamples, link to the claims that cover them. Else return ""."""
     links = ", ".join(map(claim_link, row.claim.written.narrowed))
     return f"**narrowed after the observation**: see {links}" if links else ""
 
@@ -98,9 +93,7 @@ def _describe_change(row: ClaimRow, earlier: SnapshotClaim | None) -> str:
 
 
 def _describe_current(row: ClaimRow) -> str:
-    """Describe the claim's current result as one total. If the lab setup alone determines the result, give a line per
-    setup instead.
-    """
+    """Describe the current result as one total, or per lab setup if the setup alone determines the result."""
     kind = row.claim.kind
     checked = [cell for cell in row.cells if cell.counts.seen]
     if row.finding is CellFinding.VARIED and all(cell.counts.is_unanimous for cell in checked):
@@ -114,9 +107,8 @@ def _describe_current(row: ClaimRow) -> str:
 
 
 def _describe_earlier(earlier: SnapshotClaim) -> str:
-    return _describe_finding(
-        earlier.kind, earlier.finding, TrialCounts(held=earlier.held, refuted=earlier.trials - earlier.held)
-    )
+    counts = TrialCounts(held=earlier.held, refuted=earlier.trials - earlier.held)
+    return _describe_finding(earlier.kind, earlier.finding, counts)
 
 
 def _describe_finding(kind: str, finding: CellFinding, counts: TrialCounts) -> str:

@@ -1,7 +1,4 @@
-"""Render the claims matrix as one HTML page that also works without scripts.
-
-The matrix has each claim's results by engine version.
-"""
+"""Render the claims matrix (each claim's results by engine version) as one HTML page that works without scripts."""
 
 import base64
 import hashlib
@@ -111,10 +108,8 @@ def _filter_buttons() -> list[FilterButton]:
                 text = labels.finding_sign(kind, finding).text
                 buttons.append(FilterButton(f"{kind}-{finding.value}", text, f"{kind} {finding.value}"))
     not_checked = slug(CellFinding.NOT_CHECKED.value)
-    return [
-        *buttons,
-        FilterButton(not_checked, labels.finding_sign("claim", CellFinding.NOT_CHECKED).text, not_checked),
-    ]
+    text = labels.finding_sign("claim", CellFinding.NOT_CHECKED).text
+    return [*buttons, FilterButton(not_checked, text, not_checked)]
 
 
 def cell_anchor(row: ClaimRow, cell: Cell) -> str:

@@ -25,11 +25,8 @@ CLAIMS_ADAPTER: TypeAdapter[json_models.ClaimsDocument] = TypeAdapter(json_model
 
 
 def as_json(matrix: Matrix) -> str:
-    document = {
-        "schema": SCHEMA,
-        **CLAIMS_ADAPTER.dump_python(build_claims_document(matrix), mode="json", by_alias=True),
-    }
-    return json.dumps(document, indent=1, ensure_ascii=True) + "\n"
+    document = CLAIMS_ADAPTER.dump_python(build_claims_document(matrix), mode="json", by_alias=True)
+    return json.dumps({"schema": SCHEMA, **document}, indent=1, ensure_ascii=True) + "\n"
 
 
 def build_claims_document(matrix: Matrix) -> json_models.ClaimsDocument:

@@ -158,9 +158,8 @@ def _count_failures(runs: Iterable[StoredRun]) -> Message:
 
 def describe_uncompared(matrix: Matrix) -> str:
     """Say how many cells that are expected to vary cannot be compared with earlier results; "" if there are none."""
-    varying = [
-        cell for row in matrix.rows for cell in row.cells if cell.expected is Outcome.VARIED and cell.counts.seen
-    ]
+    all_cells = (cell for row in matrix.rows for cell in row.cells)
+    varying = [cell for cell in all_cells if cell.expected is Outcome.VARIED and cell.counts.seen]
     number = sum(cell.has_too_few_to_compare for cell in varying)
     if not number:
         return ""
@@ -227,11 +226,10 @@ def describe_provenance(row: ClaimRow) -> str:
     if provenance.since:
         since, commit = provenance.since, provenance.commit
         day = message("{since} (commit {commit})", since=since, commit=commit) if commit else since
-        parts.append(
-            message("Written on {day}, after the outcome had been observed.", day=day)
-            if provenance.hindsight
-            else message("Written on {day}.", day=day)
-        )
+        if provenance.hindsight:
+            parts.append(message("Written on {day}, after the outcome had been observed.", day=day))
+        else:
+            parts.append(message("Written on {day}.", day=day))
     if provenance.runs:
         parts.append(message("It is based on {runs:,}.", runs=provenance.runs))
     elif provenance.hindsight:

@@ -129,12 +129,9 @@ def _describe_cell(row: ClaimRow, cell: Cell) -> str:
         text += f" ({escape_text(reason)})"
     if spread := labels.describe_interval(cell):
         text += f" ({spread})"
-    for note in (
-        labels.workarounds(cell.workarounds),
-        labels.describe_unknown(cell.counts),
-        labels.outdated(row.claim.kind, cell),
-    ):
-        text += f"; {escape_text(note)}" if note else ""
+    notes = labels.workarounds(cell.workarounds), labels.describe_unknown(cell.counts)
+    for note in filter(None, (*notes, labels.outdated(row.claim.kind, cell))):
+        text += f"; {escape_text(note)}"
     return text + (" **unexpected**" if cell.unexpected else "")
 
 
@@ -153,18 +150,15 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
         where = escape_text("; ".join(uncompared))
         lines += ["", f"Not compared on {where}: the trials are too few, or are the reference for later ones."]
     evidence = [(cell, scenario) for cell in row.cells for scenario in cell.scenarios if scenario.counts.seen]
+    head = ["on", "scenario", "found", "observed, newest first"]
     if evidence:
-        rows = [_evidence_row(row, cell, scenario) for cell, scenario in evidence]
-        lines += ["", *table(["on", "scenario", "found", "observed, newest first"], rows)]
+        lines += ["", *table(head, [_evidence_row(row, cell, scenario) for cell, scenario in evidence])]
         # The candidates are best first, so in reverse each scenario's best command overwrites its others.
         best_commands = {each.name: " ".join(each.command.split()) for each in reversed(row.rerun_candidates)}
         commands = {scenario.name: best_commands[scenario.name] for _, scenario in evidence}
         lines += ["", "Repeat it:", "", "```sh", *commands.values(), "```"]
-    if outdated := [
-        (cell, scenario) for cell in row.cells for scenario in cell.outdated_scenarios if scenario.counts.seen
-    ]:
-        rows = [_evidence_row(row, cell, scenario) for cell, scenario in outdated]
-        head = ["on", "scenario", "found", "observed, newest first"]
+    outdated = ((cell, scenario) for cell in row.cells for scenario in cell.outdated_scenarios)
+    if rows := [_evidence_row(row, cell, scenario) for cell, scenario in outdated if scenario.counts.seen]:
         lines += ["", "Outdated, from an earlier revision:", "", *table(head, rows)]
     reasons: dict[str, list[str]] = {}
     for cell in row.cells:

@@ -121,13 +121,10 @@ def export(
     selected = {(record.name, record.trial): record for record in stored.scenarios if record.status in statuses}
     if not selected:
         return []
-    sections = {
-        section.scenario: section
-        for section in read_scenario_events(reports, stored.run.id, selected.keys())
-        if stored.run.start_timestamp - CLOCK_TOLERANCE_SECONDS
-        <= section.started_at
-        <= stored.run.end_timestamp + CLOCK_TOLERANCE_SECONDS
-    }
+    earliest = stored.run.start_timestamp - CLOCK_TOLERANCE_SECONDS
+    latest = stored.run.end_timestamp + CLOCK_TOLERANCE_SECONDS
+    found = read_scenario_events(reports, stored.run.id, selected.keys())
+    sections = {section.scenario: section for section in found if earliest <= section.started_at <= latest}
     out.mkdir(parents=True, exist_ok=True)
     return [
         _write(record, stored.run, sections.get(scenario), out / _archive_name(number, scenario), max_bytes)

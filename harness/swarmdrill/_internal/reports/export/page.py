@@ -60,9 +60,8 @@ def as_html(
 
 def _messages_by_text(events: Sequence[Event]) -> dict[str, Message]:
     """Return the translatable verdicts and errors, keyed by their English text, which is all that a record stores."""
-    messages = [
-        each for event in events if isinstance(event, VerdictGiven) for each in (event.expected, event.observed)
-    ]
+    verdicts = (event for event in events if isinstance(event, VerdictGiven))
+    messages = [each for event in verdicts for each in (event.expected, event.observed)]
     messages += [event.error for event in events if isinstance(event, StepFinished)]
     return {str(each): each for each in messages}
 

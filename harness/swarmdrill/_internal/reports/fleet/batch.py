@@ -152,10 +152,8 @@ def record_expected_drills(record: BatchRecord, jobs: Iterable[str], reports: Pa
     if record.drills:
         known = {**read_expected_drills(reports), **dict(record.drills)}
         drills = {job: known.get(job, job) for job in (*jobs, *sorted(set(record.profile) - set(record.requests)))}
-        _store(
-            reports / _EXPECTED_DRILLS_FILE,
-            _DRILLS_ADAPTER.dump_json(_ExpectedDrills("swarmdrill.expected-drills/1", drills)),
-        )
+        expected = _ExpectedDrills("swarmdrill.expected-drills/1", drills)
+        _store(reports / _EXPECTED_DRILLS_FILE, _DRILLS_ADAPTER.dump_json(expected))
 
 
 def read_expected_drills(reports: Path) -> Mapping[str, str]:

@@ -104,10 +104,8 @@ def read_fresh_records(
             )
         else:
             fresh.append((shard_dir, record))
-            is_good = not record.unmet_requirements and all(
-                job.status == ExitStatus.GOOD for job in record.ended.values()
-            )
-            if is_good and attempt and attempt.status:
+            all_passed = all(job.status == ExitStatus.GOOD for job in record.ended.values())
+            if all_passed and not record.unmet_requirements and attempt and attempt.status:
                 problems.append(describe_exit_status(shard_dir, attempt.status))
     if not fresh:
         raise UsageProblem(problems[0])
@@ -177,9 +175,8 @@ def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
         for job_dir, job in merged.jobs.items()
         if job.status not in (ExitStatus.GOOD, ExitStatus.FAILED)
     ]
-    results = merged_files.write(
-        merging.MergedRun(tuple(parts), (*merged.missing_jobs, *undecided), tuple(merged.unmet_requirements)), reports
-    )
+    run = merging.MergedRun(tuple(parts), (*merged.missing_jobs, *undecided), tuple(merged.unmet_requirements))
+    results = merged_files.write(run, reports)
     for part in parts:
         for path in (part.directory / merged_files.ALLURE_RESULTS_DIR).glob("*-result.json"):
             _prefix_with_job(results / path.name, part.directory.name)
@@ -188,9 +185,8 @@ def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
             # A damaged run must not remove its job's verdict from the certificate history.
             shutil.copytree(job_dir / "certificates", reports / "certificates", dirs_exist_ok=True)
         if job.status is ExitStatus.FAILED and not (job.runs and merged_files.has_failure(job_dir)):
-            merged_files.add_failure(
-                merged.failure_reasons.get(job_dir, batch.job_status_line(job_dir.name, job.status)), reports
-            )
+            reason = merged.failure_reasons.get(job_dir, batch.job_status_line(job_dir.name, job.status))
+            merged_files.add_failure(reason, reports)
     return results
 
 

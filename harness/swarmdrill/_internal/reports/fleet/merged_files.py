@@ -20,6 +20,9 @@ _ENVIRONMENT_FIELDS = ("provider", "engine", "managers", "workers")
 # The documents of `certify` and `upgrade`. They may have several suffixes: certificate.dsse.json.
 _DOCUMENT = re.compile(r"(certificate|upgrade)\.[a-z.]+")
 _MERGED_DOCUMENT = re.compile(rf"(certificate|upgrade)-{owned_files.RUN_ID_PATTERN}\.[a-z.]+")
+_MERGED_SUITE = re.compile(rf"{owned_files.JUNIT_SUITE_NAME}( \d+)+")
+# Shards are numbered from 1, so suite 0 holds the problems that belong to no scenario.
+_PROBLEMS_SUITE = f"{owned_files.JUNIT_SUITE_NAME} 0"
 
 
 def write(merged: MergedRun, reports: Path) -> Path:
@@ -32,15 +35,13 @@ def write(merged: MergedRun, reports: Path) -> Path:
     require_separate_target([part.directory for part in merged.shards], reports)
     owned_files.require_no_foreign_files(reports, results)
     for path in sorted((reports / "junit").glob("*.xml")):
-        _require_junit(path)
+        if not read_junit_suites(path):
+            raise UsageProblem(message("{path} is not a JUnit file and would be overwritten: move it", path=path))
     file_names = [path.name for path in reports.iterdir()] if reports.is_dir() else []
     owned_files.remove_documents(reports, filter(_MERGED_DOCUMENT.fullmatch, file_names))
     owned_files.remove_last_run(reports, results)
     for path in (reports / "junit").glob("*.xml"):
-        if all(
-            re.fullmatch(rf"{owned_files.JUNIT_SUITE_NAME}( \d+)+", suite.get("name", ""))
-            for suite in read_junit_suites(path)
-        ):
+        if all(_MERGED_SUITE.fullmatch(suite.get("name", "")) for suite in read_junit_suites(path)):
             path.unlink()  # left by the previous merge
     session.mark_results_dir(results)
     (reports / "results").mkdir(exist_ok=True)
@@ -105,11 +106,8 @@ def _write_missing_verdicts(problems: Sequence[Message], reports: Path) -> None:
     """Add a JUnit error and a broken Allure result for each missing verdict, so that neither report looks green."""
     if not problems:
         return
-    # Shards are numbered from 1, so suite 0 holds the problems that belong to no scenario.
     count = str(len(problems))
-    suite = ElementTree.Element(
-        "testsuite", name=f"{owned_files.JUNIT_SUITE_NAME} 0", tests=count, errors=count, failures="0"
-    )
+    suite = ElementTree.Element("testsuite", name=_PROBLEMS_SUITE, tests=count, errors=count, failures="0")
     for problem in problems:
         case = ElementTree.SubElement(suite, "testcase", classname="merge", name=problem)
         ElementTree.SubElement(case, "error", message=problem)
@@ -122,9 +120,7 @@ def add_failure(problem: Message, reports: Path) -> None:
     """Add a failure that belongs to no scenario to the JUnit file and the Allure results."""
     path, suites = owned_files.junit_file_path(reports), ElementTree.Element("testsuites")
     suites.extend(read_junit_suites(path))
-    suite = ElementTree.SubElement(
-        suites, "testsuite", name=f"{owned_files.JUNIT_SUITE_NAME} 0", tests="1", errors="0", failures="1"
-    )
+    suite = ElementTree.SubElement(suites, "testsuite", name=_PROBLEMS_SUITE, tests="1", errors="0", failures="1")
     case = ElementTree.SubElement(suite, "testcase", classname="verdict", name=problem)
     ElementTree.SubElement(case, "failure", message=problem)
     path.parent.mkdir(exist_ok=True)
@@ -136,15 +132,9 @@ def add_failure(problem: Message, reports: Path) -> None:
 def has_failure(reports: Path) -> bool:
     """Whether the JUnit file of a reports directory is readable and has a failed test."""
     with suppress(UsageProblem):
-        return any(
-            suite.findall("testcase/failure") for suite in read_junit_suites(owned_files.junit_file_path(reports))
-        )
+        suites = read_junit_suites(owned_files.junit_file_path(reports))
+        return any(suite.findall("testcase/failure") for suite in suites)
     return False
-
-
-def _require_junit(path: Path) -> None:
-    if not read_junit_suites(path):
-        raise UsageProblem(message("{path} is not a JUnit file and would be overwritten: move it", path=path))
 
 
 def _environment(shards: Sequence[ShardRun]) -> dict[str, str]:

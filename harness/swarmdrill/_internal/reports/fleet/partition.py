@@ -50,9 +50,8 @@ def split_jobs(seconds_by_job: Mapping[str, int], shard_count: int) -> tuple[tup
     A batch has no short jobs to fill the gaps, so longest-first alone can take a fifth longer than necessary.
     """
     names = sorted(seconds_by_job)
-    assignment = split_scenarios(
-        names, [ScenarioEstimate(seconds=seconds_by_job[name]) for name in names], shard_count, boot_seconds=0
-    )
+    estimates = [ScenarioEstimate(seconds=seconds_by_job[name]) for name in names]
+    assignment = split_scenarios(names, estimates, shard_count, boot_seconds=0)
     parts = [{names[index]: seconds_by_job[names[index]] for index in part} for part in assignment]
     # Try every pair of shards, until a whole round makes no swap.
     while sum(_swap_jobs(one, other) for one, other in combinations(parts, 2)):
@@ -81,9 +80,6 @@ def _swap_candidates(shard: Mapping[str, int]) -> dict[int, tuple[str, ...]]:
 
 def partition_digest(planned: Sequence[Sequence[str]]) -> str:
     """Return a digest of the assignment, 12 hexadecimal digits, so that shards can check that they agree."""
-    lines = (f"{number} {times} {name}" for number, part in enumerate(planned) for name, times in _count_names(part))
+    counts = (sorted(Counter(part).items()) for part in planned)
+    lines = (f"{number} {times} {name}" for number, part in enumerate(counts) for name, times in part)
     return sha256("\n".join(lines).encode()).hexdigest()[:_DIGEST_DIGITS]
-
-
-def _count_names(shard: Sequence[str]) -> list[tuple[str, int]]:
-    return sorted(Counter(shard).items())

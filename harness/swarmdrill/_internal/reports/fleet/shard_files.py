@@ -50,9 +50,8 @@ def read_shard_runs(directory: Path) -> Sequence[ShardRun | Message]:
         )
         return [problem]
     try:
-        parts = [
-            ShardRun(directory, read_run(directory / "results" / f"{id_}.json")) for id_ in _last_run_ids(directory)
-        ]
+        files = (directory / "results" / f"{id_}.json" for id_ in _last_run_ids(directory))
+        parts = [ShardRun(directory, read_run(file)) for file in files]
     except UsageProblem as error:
         return [error.message]
     # Start times are stored in whole seconds, so the run may have ended up to a second later.

@@ -195,9 +195,8 @@ class ClaimRow:
     @property
     def varying_counts(self) -> TrialCounts:
         """The counts of all trials, current or outdated, in the columns where the claim is expected to vary."""
-        return sum(
-            (cell.counts + cell.outdated for cell in self.cells if cell.expected is Outcome.VARIED), TrialCounts()
-        )
+        varying = (cell for cell in self.cells if cell.expected is Outcome.VARIED)
+        return sum((cell.counts + cell.outdated for cell in varying), TrialCounts())
 
     @property
     def never_varied(self) -> bool:

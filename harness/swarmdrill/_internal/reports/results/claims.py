@@ -130,22 +130,18 @@ def _all_claims(user_file: Path | None) -> dict[str, Claim]:
         return built_in
     user_path = str(user_file)
     user_sources, user_entries = _load_tables(user_file)
-    for kind, duplicates in (
-        ("source", sources.keys() & user_sources.keys()),
-        ("claim", built_in.keys() & user_entries.keys()),
-    ):
+    taken = {"source": sources.keys() & user_sources.keys(), "claim": built_in.keys() & user_entries.keys()}
+    for kind, duplicates in taken.items():
         if duplicates:
-            raise UsageProblem(
-                message(
-                    "{kind} {taken:,} in {registry}: that name is built in; choose another",
-                    kind=kind,
-                    taken=sorted(duplicates),
-                    registry=user_path,
-                )
+            problem = message(
+                "{kind} {taken:,} in {registry}: that name is built in; choose another",
+                kind=kind,
+                taken=sorted(duplicates),
+                registry=user_path,
             )
-    return built_in | {
-        id_: read_claim(id_, entry, {**sources, **user_sources}, user_path) for id_, entry in user_entries.items()
-    }
+            raise UsageProblem(problem)
+    all_sources = {**sources, **user_sources}
+    return built_in | {id_: read_claim(id_, entry, all_sources, user_path) for id_, entry in user_entries.items()}
 
 
 def _load_tables(registry: Path) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
@@ -153,9 +149,8 @@ def _load_tables(registry: Path) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
     try:
         file = _File(**load_toml(registry))
     except ValidationError as error:
-        raise UsageProblem(
-            message("{registry}: {problem}", registry=registry, problem=describe_validation_error(error))
-        ) from None
+        problem = describe_validation_error(error)
+        raise UsageProblem(message("{registry}: {problem}", registry=registry, problem=problem)) from None
     return file.source, file.claim
 
 
@@ -213,9 +208,8 @@ def describe_verdict(claims: Sequence[str], outcome: Outcome) -> Message:
         by_word.setdefault(outcome_word(id_, outcome), []).append(id_)
     if not by_word:
         return message("check {outcome}", outcome=outcome)
-    return message(
-        "{verdicts:;}", verdicts=[message("{claims:,} {word}", claims=ids, word=word) for word, ids in by_word.items()]
-    )
+    verdicts = [message("{claims:,} {word}", claims=ids, word=word) for word, ids in by_word.items()]
+    return message("{verdicts:;}", verdicts=verdicts)
 
 
 def is_expected_outcome(claims: Sequence[str], outcome: Outcome, engine: str = "") -> bool:

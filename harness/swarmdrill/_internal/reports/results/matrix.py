@@ -52,10 +52,8 @@ class Matrix:
 def build_matrix(claims: Iterable[Claim], stored: Iterable[LedgerEntry], procedure: str = PROCEDURES[0]) -> Matrix:
     """Build the matrix of one backup procedure, by default the built-in one. Trials of others are left out."""
     entries = tuple(stored)
-    runs = _filter_by_procedure(procedure, (entry.filter_by_evidence(EvidenceStatus.TODAY) for entry in entries))
-    outdated_runs = _filter_by_procedure(
-        procedure, (entry.filter_by_evidence(EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN) for entry in entries)
-    )
+    runs = _select_runs(entries, procedure, EvidenceStatus.TODAY)
+    outdated_runs = _select_runs(entries, procedure, EvidenceStatus.OUTDATED, EvidenceStatus.UNKNOWN)
     custom_procedure = procedure if procedure != PROCEDURES[0] else ""
     current_by_column = _by_column(runs, custom_procedure)
     outdated_by_column = _by_column(outdated_runs, custom_procedure)
@@ -66,9 +64,8 @@ def build_matrix(claims: Iterable[Claim], stored: Iterable[LedgerEntry], procedu
 
     def cell(claim: Claim, column: Column) -> Cell:
         records, names = current_by_column.get(column, ()), current_scenarios.get(claim.id, set())
-        outdated = _records_by_scenario(
-            claim, outdated_by_column.get(column, ()), outdated_scenarios.get(claim.id, set())
-        )
+        outdated_records = outdated_by_column.get(column, ())
+        outdated = _records_by_scenario(claim, outdated_records, outdated_scenarios.get(claim.id, set()))
         result = _build_cell(claim, column, _records_by_scenario(claim, records, names), outdated)
         if result.counts.seen:
             return result
@@ -89,11 +86,11 @@ def _by_column(runs: Iterable[StoredRun], procedure: str) -> Mapping[Column, Rec
     return by_column
 
 
-def _filter_by_procedure(procedure: str, runs: Iterable[StoredRun]) -> tuple[StoredRun, ...]:
-    """Drop the records of other procedures, and the runs that have no records left."""
+def _select_runs(entries: Iterable[LedgerEntry], procedure: str, *statuses: EvidenceStatus) -> tuple[StoredRun, ...]:
+    """Drop the records of other procedures or evidence statuses, and the runs that have no records left."""
     filtered = (
         StoredRun(stored.run, tuple(record for record in stored.scenarios if record.procedure in ("", procedure)))
-        for stored in runs
+        for stored in (entry.filter_by_evidence(*statuses) for entry in entries)
     )
     return tuple(stored for stored in filtered if stored.scenarios)
 

@@ -275,9 +275,8 @@ def read_run(path: Path) -> StoredRun:
         # Validate as JSON: strict models accept a JSON array for a tuple, but not a Python list.
         return RUN_ADAPTER.validate_json(json.dumps(sanitize_json(document)))
     except ValidationError as error:
-        raise UsageProblem(
-            message("{path} is not a valid stored run: {problem}", path=path, problem=describe_validation_error(error))
-        ) from None
+        problem = describe_validation_error(error)
+        raise UsageProblem(message("{path} is not a valid stored run: {problem}", path=path, problem=problem)) from None
     except (OSError, ValueError, KeyError, TypeError, AttributeError) as error:
         raise UsageProblem(message("{path} is not a valid stored run: {wrong}", path=path, wrong=repr(error))) from None
 

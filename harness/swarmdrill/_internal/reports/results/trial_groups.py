@@ -71,12 +71,9 @@ class ScenarioTrials:
 
     def describe_trials(self) -> str:
         """Return a summary such as `20 trials, 61.2 s each`, with counts by status unless all passed."""
-        number = len(self.records)
-        text = (
-            message("{number} trials, {seconds:.1f} s each", number=number, seconds=self.mean_seconds)
-            if number > 1
-            else message("1 trial, {seconds:.1f} s", seconds=self.mean_seconds)
-        )
+        text = message("1 trial, {seconds:.1f} s", seconds=self.mean_seconds)
+        if (number := len(self.records)) > 1:
+            text = message("{number} trials, {seconds:.1f} s each", number=number, seconds=self.mean_seconds)
         if all(record.status == "passed" for record in self.records):
             return localized(text)
         return localized(message("{what}: {why}", what=text, why=count_statuses(self.records)))
@@ -93,9 +90,8 @@ class ScenarioTrials:
             for name, value in trial.factors.items()
         ]
         outcome = message("outcome: {outcome}", outcome=from_stored_text(trial.outcome))
-        return [
-            _localized_line(message("{trial} ({factors:;})", trial=outcome, factors=factors) if factors else outcome)
-        ]
+        text = message("{trial} ({factors:;})", trial=outcome, factors=factors) if factors else outcome
+        return [_localized_line(text)]
 
     def factor_table(self) -> list[str]:
         """Return a table of the factors that distinguish the trials' outcomes, if those differ."""
@@ -105,16 +101,16 @@ class ScenarioTrials:
         """Describe each timing: by part for a single run, or as a median and range across trials."""
         timed = [timing for record in self.records for timing in record.times]
         if not self.is_repeated:
-            return [_describe_timing(timing) for timing in timed]
+            return [_localized_line(_describe_timing(timing)) for timing in timed]
         return [
-            _describe_timing_range(title, [timing.seconds for timing in timed if timing.title == title])
+            _localized_line(_describe_timing_range(title, [each.seconds for each in timed if each.title == title]))
             for title in dict.fromkeys(timing.title for timing in timed)
         ]
 
     def describe_verdicts(self) -> list[str]:
         """Return one line per claim: the verdict of a single run, or the counts of verdicts across trials."""
         if not self.is_repeated:
-            return [_describe_verdict(verdict) for record in self.records for verdict in record.verdicts]
+            return [_localized_line(_describe_verdict(each)) for record in self.records for each in record.verdicts]
         claims = dict.fromkeys(verdict.claim for record in self.records for verdict in record.verdicts)
         return [_localized_line(_summarize_verdicts(claim, self.records)) for claim in claims]
 
@@ -152,30 +148,24 @@ def _localized_line(text: str) -> str:
 def _describe_timing(timing: Timing) -> str:
     """Return e.g. `recovery after the restore: 61.2 s (stop 2.5 s, ..., served 0.8 s)`."""
     parts = [message("{what} {seconds:.1f} s", what=what, seconds=seconds) for what, seconds in timing.parts.items()]
-    return _localized_line(
-        message("{title}: {seconds:.1f} s ({parts:,})", title=timing.title, seconds=timing.seconds, parts=parts)
-    )
+    return message("{title}: {seconds:.1f} s ({parts:,})", title=timing.title, seconds=timing.seconds, parts=parts)
 
 
 def _describe_timing_range(title: str, seconds: Sequence[float]) -> str:
     """Return e.g. `recovery after the restore: median 58.3 s, 41.0 to 66.9 s (n=6)`."""
-    return _localized_line(
-        message(
-            "{title}: median {median:.1f} s, {min:.1f} to {max:.1f} s (n={number})",
-            title=title,
-            median=median(seconds),
-            min=min(seconds),
-            max=max(seconds),
-            number=len(seconds),
-        )
+    return message(
+        "{title}: median {median:.1f} s, {min:.1f} to {max:.1f} s (n={number})",
+        title=title,
+        median=median(seconds),
+        min=min(seconds),
+        max=max(seconds),
+        number=len(seconds),
     )
 
 
 def _describe_verdict(verdict: Verdict) -> str:
     word = outcome_word(verdict.claim, verdict.outcome)
-    return _localized_line(
-        message("{claim} {word}: {observed}", claim=verdict.claim, word=word, observed=verdict.observed)
-    )
+    return message("{claim} {word}: {observed}", claim=verdict.claim, word=word, observed=verdict.observed)
 
 
 def _summarize_verdicts(claim: str, records: Sequence[ScenarioRecord]) -> str:
@@ -184,27 +174,17 @@ def _summarize_verdicts(claim: str, records: Sequence[ScenarioRecord]) -> str:
     if not judged:
         return message("{claim} unknown: the lab broke in every trial that checked it", claim=claim)
     counts = Counter(outcome for outcome, _ in judged)
+    total = len(judged)  # the trials with a verdict; the translation keys call this number `spoke`
     if len(counts) == 1:
         outcome, last = judged[-1]
         observed = next((each.observed for each in last.verdicts if (each.claim, each.outcome) == (claim, outcome)), "")
-        detail = observed or message("the scenario did not finish: {reason}", reason=last.reason)
-        word, total = outcome_word(claim, outcome), len(judged)
-        return _localized_line(
-            message(
-                "{claim} {outcome_word} in {spoke} of {spoke}: {why}",
-                claim=claim,
-                outcome_word=word,
-                spoke=total,
-                why=detail,
-            )
+        why = observed or message("the scenario did not finish: {reason}", reason=last.reason)
+        word = outcome_word(claim, outcome)
+        return message(
+            "{claim} {outcome_word} in {spoke} of {spoke}: {why}", claim=claim, outcome_word=word, spoke=total, why=why
         )
-    shares = (  # `spoke`, a fixed part of the translation keys, is the number of trials with a verdict
-        message(
-            "{outcome_word} {number} of {spoke}",
-            outcome_word=outcome_word(claim, outcome),
-            number=number,
-            spoke=len(judged),
-        )
-        for outcome, number in counts.most_common()
+    shares = (
+        message("{outcome_word} {number} of {spoke}", outcome_word=outcome_word(claim, each), number=count, spoke=total)
+        for each, count in counts.most_common()
     )
     return message("{claim} varies: {shares:,}", claim=claim, shares=shares)

@@ -10,22 +10,17 @@ from typing import TypeVar
 from swarmdrill._internal.base.languages import translated
 from swarmdrill._internal.base.messages import Message, as_message, message
 from swarmdrill._internal.base.text import truncate_to_width
+from swarmdrill._internal.reports import timing_chart
 from swarmdrill._internal.reports.timeline import scenes
 from swarmdrill._internal.reports.timeline.captions import caption_scenes, describe_probes
 from swarmdrill._internal.reports.timeline.drawing import SvgBox, state_colour, text_width
 from swarmdrill._internal.reports.timeline.scenes import DOWN_ROLES, EngineRole, Machines, ScenarioTimeline
-from swarmdrill._internal.reports.timing_chart import (
-    CHARACTER_WIDTH,
-    WIDTH,
-    load_picture_template,
-    tick_interval_seconds,
-)
 
 T = TypeVar("T")
 # All sizes are in pixels. END_WIDTH is the room after the last event, in which the final state is shown.
 LEFT_X, END_WIDTH = 120, 36
 ROW_HEIGHT, THIN_HEIGHT, MARKS_HEIGHT, GAP = 20, 16, 12, 8
-RIGHT_X = WIDTH - 10 - END_WIDTH
+RIGHT_X = timing_chart.WIDTH - 10 - END_WIDTH
 _MARK_LABELS = {"backup": message("backup"), "restore": message("restore"), "candidate": message("stands for election")}
 _CAPTIONED_KINDS = ("backup", "restore", "leader", "panic", "killed", "conflict", scenes.SAMPLE_KIND)
 _FAILURE_TITLES = {"failed": message("THE DRILL FAILED"), "broken": message("THE LAB BROKE")}
@@ -60,15 +55,14 @@ def as_svg(timeline: ScenarioTimeline, title: Message, language: str = "en") -> 
         message("{seconds:.0f} s, {what}", seconds=scene.at - began, what=caption)
         for scene, caption in caption_scenes(timeline, _CAPTIONED_KINDS)
     ]
-    return load_picture_template("lanes.svg", language).render(
+    tick_seconds = range(0, int(seconds) + 1, timing_chart.tick_interval_seconds(seconds))
+    return timing_chart.load_picture_template("lanes.svg", language).render(
         title=canvas.translate(title),
         description=canvas.translate(message("{each:;}", each=[*captions, *canvas.states.values()])),
-        ticks=[
-            (time_to_x(began + at, timeline), at) for at in range(0, int(seconds) + 1, tick_interval_seconds(seconds))
-        ],
+        ticks=[(time_to_x(began + at, timeline), at) for at in tick_seconds],
         sheet=canvas,
         bottom=bottom,
-        width=WIDTH,
+        width=timing_chart.WIDTH,
         height=canvas.top,
     )
 
@@ -95,7 +89,7 @@ class _Canvas:
             if not any(other.began < step.began and step.ended < other.ended for other in steps):
                 left, right = self._x_position(step.began), self._x_position(step.ended)
                 title = self.translate(step.what).strip()
-                short = f"{truncate_to_width(title, max(int((right - left) / CHARACTER_WIDTH) - 4, 6))}..."
+                short = f"{truncate_to_width(title, max(int((right - left) / timing_chart.CHARACTER_WIDTH) - 4, 6))}..."
                 # Only the numbered steps of a procedure have `who`. Their number is the shortest label.
                 number = str(step.what.args.get("number", "")) if "who" in step.what.args else ""
                 self._add_box(left, right, THIN_HEIGHT, "step", title, short, number)
@@ -119,9 +113,8 @@ class _Canvas:
         def entries_at_startup(machines: Machines) -> int:
             """Return the log length that the engine reported at startup, until the first sample; otherwise 0."""
             machine = machines[name]
-            return (
-                machine.log.last_index if machine.log and not machine.sample and machine.role not in DOWN_ROLES else 0
-            )
+            is_starting = not machine.sample and machine.role not in DOWN_ROLES
+            return machine.log.last_index if machine.log and is_starting else 0
 
         self.top += MARKS_HEIGHT
         self.marks += [
@@ -139,10 +132,8 @@ class _Canvas:
         self.top += ROW_HEIGHT + 1
         for left, right, (role, term) in self._segments(lambda machines: _role(machines, name)):
             role_and_term = message("{role}, term {term}", role=role, term=term)
-            labels_with_term = (role_and_term, message("term {term}", term=term), str(term))
-            self._add_box(
-                left, right, THIN_HEIGHT, role.name.lower(), *(labels_with_term if term else [as_message(role)])
-            )
+            labels = [role_and_term, message("term {term}", term=term), str(term)] if term else [as_message(role)]
+            self._add_box(left, right, THIN_HEIGHT, role.name.lower(), *labels)
         self.top += THIN_HEIGHT + GAP
 
     def add_recovery_rows(self) -> None:
@@ -183,7 +174,7 @@ class _Canvas:
         keys = {role.name.lower(): as_message(role) for role in reversed(EngineRole) if role.name.lower() in styles}
         left = 10.0
         for style, meaning in {**keys, **_MARK_LABELS}.items():
-            if left + text_width(self.translate(meaning)) + 24 > WIDTH:
+            if left + text_width(self.translate(meaning)) + 24 > timing_chart.WIDTH:
                 left, self.top = 10, self.top + ROW_HEIGHT
             if style in _MARK_LABELS:
                 self.marks.append((left + 12, self.top + 8, style))

@@ -33,12 +33,9 @@ def render_scene_svg(timeline: ScenarioTimeline, scene: RunScene, caption: Messa
     descriptions = []
     for name, top in row_tops.items():
         machine = scene.machines[name]
-        has_term = machine.term and machine.role not in (*DOWN_ROLES, EngineRole.RUNS)
-        role = translate(
-            message("{role}, term {term}", role=machine.role, term=machine.term)
-            if has_term
-            else as_message(machine.role)
-        )
+        role = translate(as_message(machine.role))
+        if machine.term and machine.role not in (*DOWN_ROLES, EngineRole.RUNS):
+            role = translate(message("{role}, term {term}", role=machine.role, term=machine.term))
         texts.append((NAME_X, top + 16, name))
         boxes.append(SvgBox(ROLE_X, top, STATE_X - ROLE_X - 8, BOX_HEIGHT, machine.role.name.lower(), (role,)))
         if machine.state_letter:
@@ -72,11 +69,9 @@ def _term_boxes(log: SeenLog, top: int, scale: float, translate: Callable[[Messa
     for (first, term), (next_first, _) in pairwise([*log.terms, (log.last_index + 1, 0)]):
         last, before = next_first - 1, max(first - 1, 0)
         full_label = message("term {term}: {first} to {last}", term=term, first=first, last=last)
-        labels = (
-            (full_label, message("term {term}", term=term))
-            if first
-            else (message("at startup: up to term {term}", term=term),)
-        )
+        labels = [full_label, message("term {term}", term=term)]
+        if not first:
+            labels = [message("at startup: up to term {term}", term=term)]
         # Borrow two role styles only for their colours, so that consecutive terms alternate.
         style = "follower" if term % 2 else "runs"
         texts = (*map(translate, labels), str(term))
@@ -87,9 +82,8 @@ def _arrows(scene: RunScene) -> list[tuple[str, str]]:
     """Return (sender, receiver) for the scene's messages: vote requests, their answers, or the leader's entries."""
     if scene.kind == "candidate":
         return [(scene.machine, name) for name, each in scene.machines.items() if each.role not in DOWN_ROLES]
-    is_catching_up = (
-        scene.kind == scenes.SAMPLE_KIND and scene.after.role is EngineRole.FOLLOWER and scene.before.state_letter
-    )
+    is_sampled_follower = scene.kind == scenes.SAMPLE_KIND and scene.after.role is EngineRole.FOLLOWER
+    is_catching_up = is_sampled_follower and scene.before.state_letter
     if scene.kind == "conflict" or is_catching_up:
         return [(leader, scene.machine) for leader in scenes.find_raft_leaders(scene.machines)]
     return [(scene.machine, scene.peer)]

@@ -140,9 +140,8 @@ class ScenarioTimeline:
                 for log in (*event.copies, event.log):
                     if event.after_step and log and log.objects is not None:
                         rounds, position = divmod(len(self._letters), len(ascii_uppercase))
-                        self._letters.setdefault(
-                            frozenset(log.objects.items()), f"{ascii_uppercase[position]}{rounds or ''}"
-                        )
+                        letter = f"{ascii_uppercase[position]}{rounds or ''}"
+                        self._letters.setdefault(frozenset(log.objects.items()), letter)
 
     @property
     def scenes(self) -> list[RunScene]:

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
-from itertools import groupby
 from pathlib import Path
 
 from swarmdrill._internal.base.events import Outcome
@@ -179,11 +178,8 @@ def _group_shards(runs: Iterable[IndexedRun]) -> Iterator[GridColumn]:
     for run in runs:
         key = (run.partition, run.commit, run.lab_setup)
         others = open_groups.get(key, []) if run.partition else []
-        if (
-            others
-            and run.shard_number not in {each.shard_number for each in others}
-            and is_same_run(_start_time(others[0]) - _start_time(run))
-        ):
+        is_new_shard = run.shard_number not in {each.shard_number for each in others}
+        if others and is_new_shard and is_same_run(_start_time(others[0]) - _start_time(run)):
             others.append(run)
             continue
         open_groups[key] = [run]
@@ -215,14 +211,12 @@ def _natural_sort_key(name: str) -> list[tuple[int, str]]:
 
 def _group_lab_failures(results: Sequence[IndexedResult]) -> list[FailureGroup]:
     """Group the reasons of broken trials, most frequent first."""
-
-    def reason_pattern(result: IndexedResult) -> str:
-        return _VARIABLE_PARTS.sub("#", result.reason)
-
-    broken = [each for each in results if each.kind == "scenario" and each.outcome == "broken"]
+    by_pattern: dict[str, list[IndexedResult]] = {}
+    for each in results:
+        if each.kind == "scenario" and each.outcome == "broken":
+            by_pattern.setdefault(_VARIABLE_PARTS.sub("#", each.reason), []).append(each)
     groups = []
-    for _, alike in groupby(sorted(broken, key=reason_pattern), key=reason_pattern):
-        similar = list(alike)
+    for similar in by_pattern.values():
         newest = max(similar, key=lambda result: Path(result.run).name)
         names = tuple(sorted({result.name for result in similar}))
         groups.append(FailureGroup(newest.reason, sum(result.times for result in similar), names))

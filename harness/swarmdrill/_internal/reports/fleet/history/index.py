@@ -3,7 +3,7 @@
 import sqlite3
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import closing, suppress
+from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -177,8 +177,7 @@ def _open_database(file: Path) -> sqlite3.Connection:
         pass
     file.unlink(missing_ok=True)
     database = sqlite3.connect(file)
-    with closing(database.cursor()) as cursor:
-        cursor.executescript(f"{_TABLES} PRAGMA user_version = {_SCHEMA_VERSION};")
+    database.executescript(f"{_TABLES} PRAGMA user_version = {_SCHEMA_VERSION};")
     return database
 
 

@@ -76,15 +76,14 @@ HISTORY_ADAPTER: TypeAdapter[HistoryDocument] = TypeAdapter(HistoryDocument)
 
 
 def as_json(grid: Grid) -> str:
+    runs = ((column.first, column.missing_count) for column in grid.columns)
+    rows = (HistoryRow(_kind(row.kind), row.name, row.title, tuple(map(_counts, row.cells))) for row in grid.rows)
     document = HistoryDocument(
         stored=grid.stored_run_count,
         runs=tuple(
-            HistoryRun(run.id, run.started, run.provider, run.engine, run.commit, missing)
-            for run, missing in ((column.first, column.missing_count) for column in grid.columns)
+            HistoryRun(run.id, run.started, run.provider, run.engine, run.commit, missing) for run, missing in runs
         ),
-        rows=tuple(
-            HistoryRow(_kind(row.kind), row.name, row.title, tuple(map(_counts, row.cells))) for row in grid.rows
-        ),
+        rows=tuple(rows),
         changes=tuple(
             HistoryChange(
                 _kind(each.row.kind), each.row.name, each.before.counts, each.after.counts, each.earlier_column.first.id
