@@ -156,11 +156,9 @@ class SchedulingTest:
             self._name = f"{OWN_PREFIX}task-{secrets.token_hex(4)}"
             options = (
                 *("--detach", "--no-resolve-image", "--log-driver=none", "--network=host", "--entrypoint=sh"),
-                *("--restart-condition=on-failure", "--mode=global", f"--name={self._name}"),
+                *("--restart-condition=on-failure", "--mode=global", f"--name={self._name}", WORKLOAD_IMAGE),
             )
-            manager.engine.docker(
-                "service", "create", *options, WORKLOAD_IMAGE, why=why, timeout=_CALL_SECONDS
-            ).or_raise()
+            manager.engine.docker("service", "create", *options, why=why, timeout=_CALL_SECONDS).or_raise()
             self._is_created = True
         return manager.engine.listed(TASKS.full_documents, {"service": self._name}, why=why).documents()
 
@@ -214,24 +212,23 @@ class Observer:
             # None marks the registry as not read yet; `add_details` reads it.
             observation = replace(self._read_membership(), registry=None if self.read_registry else {})
             if observation.leader:
-                observation = replace(
-                    observation, services=self._read_section("services", partial(self._read_services, observation))
-                )
+                by_name = self._read_section("services", partial(self._read_services, observation))
+                observation = replace(observation, services=by_name)
             if observation.services is not None:
-                ids = {
-                    name: host.node_id for name, host in observation.hosts.items() if host.running and not host.error
-                }
+                ids = {each.name: observation.hosts[each.name].node_id for each in self._answering(observation)}
                 observation = replace(observation, unmanaged=self.task_reader.unmanaged_containers(ids, self._tasks))
             if observation.leader and not self.read_only:
                 leader = self.cluster.machine(observation.leader)
                 nodes = {observation.hosts[each].node_id: each for each in observation.eligible_machines}
-                observation = replace(
-                    observation,
-                    scheduling=self._read_section("scheduling", partial(self.scheduling_test.poll, leader, nodes)),
-                )
-            return replace(
-                observation, probes=self._read_section("probes", self.read_probes), unread=dict(self._read_errors)
-            )
+                scheduling = self._read_section("scheduling", partial(self.scheduling_test.poll, leader, nodes))
+                observation = replace(observation, scheduling=scheduling)
+            probes = self._read_section("probes", self.read_probes)
+            return replace(observation, probes=probes, unread=dict(self._read_errors))
+
+    def _answering(self, observation: Observation) -> list[Machine]:
+        """Return the machines whose engines run and report no error."""
+        hosts = observation.hosts
+        return [each for each in self.cluster.machines if hosts[each.name].running and not hosts[each.name].error]
 
     def add_details(self, basics: Observation) -> Observation:
         """Add objects, secrets, Raft logs, discovery and traffic to `basics`, the latest result of `observe_basics`."""
@@ -286,19 +283,15 @@ class Observer:
 
     def _read_services(self, observation: Observation) -> dict[str, Service]:
         """Summarize the user's services and the probe service, from the leader's lists and each node's containers."""
-        engine, why = self.cluster.machine(observation.leader).engine, message("list the services")
+        leader = self.cluster.machine(observation.leader)
+        engine, why = leader.engine, message("list the services")
         self._services = engine.listed(SERVICES.full_documents, why=why).documents()
         self._tasks = engine.listed(TASKS.full_documents, why=why).documents()
-        running = self.cluster.on_each(
-            lambda machine: self.task_reader.read_running_containers(
-                machine, self._machines[machine.name].clock_offset
-            ),
-            [
-                each
-                for each in self.cluster.machines
-                if observation.hosts[each.name].running and not observation.hosts[each.name].error
-            ],
-        )
+
+        def read_containers(machine: Machine) -> list[Container]:
+            return self.task_reader.read_running_containers(machine, self._machines[machine.name].clock_offset)
+
+        running = self.cluster.on_each(read_containers, self._answering(observation))
         self._running_containers = [each for containers in running.values() for each in containers]
         by_name = {}
         for each in self._services:
@@ -309,9 +302,7 @@ class Observer:
                 )
         if self.recreate_probe_service and PROBE_SERVICE not in by_name:
             engine.docker("network", "create", "--driver=overlay", PROBE_SERVICE, why=why)  # it may still exist
-            services.create(
-                self.cluster.machine(observation.leader), PROBE_SERVICE, everywhere=True, networks=[PROBE_SERVICE]
-            )
+            services.create(leader, PROBE_SERVICE, everywhere=True, networks=[PROBE_SERVICE])
         return by_name
 
     def _test_workload(self, observation: Observation, probe: ProbeService) -> Observation:
@@ -320,22 +311,18 @@ class Observer:
             return observation
         eligible = self.cluster.of_machines([*map(self.cluster.machine, observation.eligible_machines)])
         # A short-lived task can exit in the middle of a test.
-        stable_ids = {
-            task.id for each in observation.services.values() if not each.completed for task in stable_tasks(each, 0)
-        }
+        long_running = (each for each in observation.services.values() if not each.completed)
+        stable_ids = {task.id for each in long_running for task in stable_tasks(each, 0)}
         stable = (each for each in self._running_containers if each.task_id in stable_ids)
         running = [each for each in stable if each.machine in observation.eligible_machines]
         can_test = self.tests_network and probe.name in observation.services
         discovery = self._read_section("discovery", partial(probe.unresolved, eligible)) if can_test else None
-        return replace(
-            observation,
-            contents=self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks)),
-            discovery=discovery,
-            # Routes spread by the same gossip as names, so traffic cannot work before discovery does.
-            paths=self._read_section("paths", partial(self._test_traffic, observation, eligible, running))
-            if discovery == ""
-            else None,
-        )
+        contents = self._read_section("contents", partial(hash_mounted_files, eligible, running, self._tasks))
+        paths = None
+        # Routes spread by the same gossip as names, so traffic cannot work before discovery does.
+        if discovery == "":
+            paths = self._read_section("paths", partial(self._test_traffic, observation, eligible, running))
+        return replace(observation, contents=contents, discovery=discovery, paths=paths)
 
     def _test_traffic(
         self, observation: Observation, eligible: Cluster, running: Sequence[Container]
@@ -352,9 +339,8 @@ class Observer:
         Managers that are stopped, have no log or are in no member list are skipped: they are lost, not diverged.
         """
         voters = {node.id for each in self._machines.values() for node in each.nodes if node.reachability}
-        names = [
-            name for name, host in observation.hosts.items() if not host.is_outside_swarm and host.node_id in voters
-        ]
+        in_swarm = {name: host for name, host in observation.hosts.items() if not host.is_outside_swarm}
+        names = [name for name, host in in_swarm.items() if host.node_id in voters]
         managers = [self.cluster.machine(name) for name in names if self._machines[name].has_raft_log]
         if len(managers) < 2:
             return ""
@@ -364,6 +350,5 @@ class Observer:
 
 def _marker_configs(manager: Machine) -> tuple[str, ...]:
     """Return the names of the configs that the drill created to detect lost writes."""
-    return tuple(
-        sorted(name for name in list_object_names(manager.engine, "config") if name.startswith(f"{OWN_PREFIX}mark-"))
-    )
+    configs = list_object_names(manager.engine, "config")
+    return tuple(sorted(name for name in configs if name.startswith(f"{OWN_PREFIX}mark-")))

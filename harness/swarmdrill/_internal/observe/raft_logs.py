@@ -6,7 +6,7 @@ entries) or diverged. D6, R2 and R22 are ids of claims in `reports/results/claim
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from swarmdrill._internal.backup.layout import SWARM_DIR, WAL
@@ -83,18 +83,14 @@ def read_raft_log(machine: Machine, directory: str = SWARM_DIR) -> RaftLog:
     """
     if directory == SWARM_DIR:  # the machine may have another data root
         directory = machine.swarm_dir()
+    why = message("read the log's unencrypted metadata")
     for _ in range(_READ_ATTEMPTS):
         try:
-            return read_log(_read_wal_segments(machine, f"{directory}/{WAL}"))
+            contents = read_file_prefixes(machine, f"{directory}/{WAL}", ".wal", has_all_records, why=why)
+            return read_log([Segment(name, content) for name, content in contents.items()])
         except DamagedLog as problem:
             damage = problem
     raise LabBroken(message("{machine}'s log cannot be read: {problem}", machine=machine, problem=damage)) from damage
-
-
-def _read_wal_segments(machine: Machine, directory: str) -> list[Segment]:
-    why = message("read the log's unencrypted metadata")
-    contents = read_file_prefixes(machine, directory, ".wal", has_all_records, why=why)
-    return [Segment(name, content) for name, content in contents.items()]
 
 
 def compare_logs(cluster: Cluster, leader: Machine, managers: Sequence[Machine]) -> LogComparison:
@@ -125,9 +121,7 @@ def compare_settled_logs(cluster: Cluster) -> LogComparison:
         trace.observe(message("not all managers hold the same log"), message_from_error(problem))
         comparison = compare_logs(cluster, cluster.leader(), cluster.managers)
     if not can_commit:
-        comparison = LogComparison(
-            comparison.leader, comparison.logs, {**comparison.fates, comparison.leader: ReplicaFate.STUCK}
-        )
+        comparison = replace(comparison, fates={**comparison.fates, comparison.leader: ReplicaFate.STUCK})
     trace.observe(message("contents of the managers' own logs"), comparison.describe())
     return comparison
 

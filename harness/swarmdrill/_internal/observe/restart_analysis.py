@@ -56,9 +56,7 @@ class Restart:
         }
 
     def predict(self, state_names: StateNames) -> Prediction:
-        """Return the outcomes that the Raft model allows. `state_names` maps each manager to a name for the swarm state
-        in its Raft log.
-        """
+        """Return the outcomes that the Raft model allows. `state_names` names the state in each manager's log."""
         return predict({name: position.to_log_position(state_names[name]) for name, position in self.positions.items()})
 
     def predict_single_restore(self, leader: str, restored_manager: str) -> Prediction:
@@ -71,9 +69,8 @@ class Restart:
         logs = {name: position.to_log_position(ManagerState.NEWEST) for name, position in self.positions.items()}
         leader_log = logs[leader]
         grown = replace(leader_log, last_index=leader_log.last_index + 1, commit=leader_log.last_index + 1)
-        logs = dict.fromkeys(logs, grown) | {
-            restored_manager: replace(logs[restored_manager], state_name=ManagerState.OLD)
-        }
+        restored = replace(logs[restored_manager], state_name=ManagerState.OLD)
+        logs = dict.fromkeys(logs, grown) | {restored_manager: restored}
         return predict_live_restore(logs, leader, [restored_manager], {restored_manager: grown.last_index})
 
     def trial_factors(self, state_names: StateNames) -> Mapping[Message, Message]:
@@ -119,9 +116,8 @@ def wait_for_raft_starts(cluster: Cluster, log_mark: LogMark) -> Restart:
     Raises LabBroken if an engine logs no start within 60 s, which is lengthened on a slow host.
     """
     with suppress(ConditionNotMet):
-        cluster.wait(
-            message("every manager has started Raft"), partial(poll_raft_starts, log_mark), seconds=START_SECONDS
-        )
+        what = message("every manager has started Raft")
+        cluster.wait(what, partial(poll_raft_starts, log_mark), seconds=START_SECONDS)
     return read_restart(log_mark)
 
 

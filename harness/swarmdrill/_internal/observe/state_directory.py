@@ -26,9 +26,8 @@ def is_hot_copy(machine: Machine, directory: str) -> bool:
 
 def list_state_files(machine: Machine) -> tuple[str, ...]:
     """Return the sorted relative paths of the state directory's files. Raises CommandFailed if it is missing."""
-    result = machine.run(
-        f"cd {machine.swarm_dir()} && find . -type f -printf '%P\\n'", why=message("list the remaining state files")
-    )
+    why = message("list the remaining state files")
+    result = machine.run(f"cd {machine.swarm_dir()} && find . -type f -printf '%P\\n'", why=why)
     return tuple(sorted(result.stdout.splitlines()))
 
 
@@ -56,9 +55,8 @@ def wait_for_snapshot_count(cluster: Cluster, machine: Machine, count: int) -> M
 
 def largest_snapshot_megabytes(machine: Machine) -> int:
     """Return the size of the largest Raft snapshot in 10^6 bytes. Raises CommandFailed if there is none."""
-    result = machine.run(
-        f"stat --format=%s {machine.swarm_dir()}/{SNAPSHOTS}/*.snap", why=message("read the snapshot's size")
-    )
+    why = message("read the snapshot's size")
+    result = machine.run(f"stat --format=%s {machine.swarm_dir()}/{SNAPSHOTS}/*.snap", why=why)
     return max(map(int, result.stdout.split())) // 10**6
 
 

@@ -108,9 +108,8 @@ def read_shown_states(cluster: Cluster) -> Mapping[str, ManagerState]:
 
 def _read_shown_state(cluster: Cluster, machine: Machine) -> ManagerState:
     try:
-        names = cluster.wait(
-            message("{machine} answers", machine=machine), partial(_poll_config_list, machine), seconds=SHOWN_SECONDS
-        )
+        what = message("{machine} answers", machine=machine)
+        names = cluster.wait(what, partial(_poll_config_list, machine), seconds=SHOWN_SECONDS)
     except EngineRefused:  # an error other than a missing leader
         raise
     except ConditionNotMet as problem:
@@ -161,9 +160,8 @@ def read_leader_of_unready_cluster(cluster: Cluster) -> NextLeader:
     """Return the leader and state of a cluster that did not become ready, from the first manager with a leader."""
     for name, view in cluster.views().items():
         if view.leader:
-            return NextLeader(
-                view.leader, as_message(_read_shown_state(cluster, cluster.machine(name))), is_ready=False
-            )
+            state = _read_shown_state(cluster, cluster.machine(name))
+            return NextLeader(view.leader, as_message(state), is_ready=False)
     return NextLeader("", NOBODY_LEADS)
 
 

@@ -165,6 +165,5 @@ class Deployment:
         """Wait until the probes pass. Raises ConditionNotMet after `seconds` (scaled)."""
         if self.required_responses:
             what, samples = message("the probes pass"), self.context.monitor.fresh_samples
-            self.context.cluster.wait(
-                what, lambda: probe_counts.poll_probes(samples(), self.required_responses), seconds=seconds
-            )
+            required = self.required_responses
+            self.context.cluster.wait(what, lambda: probe_counts.poll_probes(samples(), required), seconds=seconds)

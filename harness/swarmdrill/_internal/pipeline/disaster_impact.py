@@ -1,7 +1,4 @@
-"""Determine what a disaster did to the swarm state, and whether the backup restored it.
-
-The swarm state is the managers' Raft data.
-"""
+"""Determine what a disaster did to the swarm state (the managers' Raft data), and whether the backup restored it."""
 
 from dataclasses import replace
 from enum import Enum, auto
@@ -45,22 +42,16 @@ def assess_state_impact(deployment: Deployment, disaster: DisasterName | None, b
         return StateImpact.DAMAGED
     if isinstance(disaster, Disaster):
         return _IMPACTS.get(disaster, StateImpact.DESTROYED)
-    observer = replace(
-        create_observer(deployment, since=0),
-        read_only=True,
-        recreate_probe_service=False,
-        read_data=lambda _: DataState(),
-    )
+    observer = create_observer(deployment, since=0)
+    observer = replace(observer, read_only=True, recreate_probe_service=False, read_data=lambda _: DataState())
     observation = observer.add_details(observer.observe_basics())
     baseline = replace(baseline, stable_seconds=0)
     state_checks = checks.check_engines, checks.check_nodes, checks.check_objects
     if not observation.leader or checks.assess(baseline, observation, state_checks).failures:
         return StateImpact.DAMAGED
     workload_checks = checks.check_services, checks.check_probes, check_registry, checks.check_traffic
-    if (
-        not checks.assess(baseline, observation, workload_checks).failures
-        and not deployment.context.data_tracker.is_damaged
-    ):
+    workload_failures = checks.assess(baseline, observation, workload_checks).failures
+    if not workload_failures and not deployment.context.data_tracker.is_damaged:
         text = message(
             "The disaster {name} changed nothing that the drill checks, so any restore would pass. "
             "Check its steps, and add a query that reads what it destroys.",
@@ -88,10 +79,8 @@ def find_state_source(
     backup_ended = context.journal.backups[-1].ended_at
     # Marks are configs that the monitor creates every few seconds. If all those from between the backup and the restore
     # are gone, the state was rewound to the backup.
-    marks = context.monitor.timed_writes
-    later_marks = {
-        each.name for each in marks if backup_ended < each.requested_at and each.acknowledged_at < restore_started_at
-    }
+    since_backup = (each for each in context.monitor.timed_writes if backup_ended < each.requested_at)
+    later_marks = {each.name for each in since_backup if each.acknowledged_at < restore_started_at}
     is_rewound = observation.marks is not None and bool(later_marks) and not later_marks & {*observation.marks}
     # A replacement manager can get the old node id only from the backup: rejoining would give it a new one.
     has_old_id = any(

@@ -120,8 +120,7 @@ def require_healthy_lab(
     if not all(map(attribution.is_timeout, reasons)):
         health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))
     blame = attribution.find_culprit(causes, health)
-    is_docker_bug = blame.culprit is attribution.Culprit.DOCKER and attribution.is_explained_by_docker(
-        causes, health.docker
-    )
+    is_known_bug = attribution.is_explained_by_docker(causes, health.docker)
+    is_docker_bug = blame.culprit is attribution.Culprit.DOCKER and is_known_bug
     if blame.culprit is attribution.Culprit.LAB or is_docker_bug:
         raise LabBroken(join_messages([*blame.explanation, *findings]))

@@ -6,7 +6,7 @@ A mark is a config that the monitor wrote at a known time. The marks that a rest
 import math
 import time
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import pairwise
+from itertools import pairwise, product
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.events import Span
@@ -43,7 +43,6 @@ def measure_costs(
     if recovery.spans:
         trace.emit_timing(message("recovery after the restore"), recovery.spans)
     served = combine_samples(monitor.samples(), required_responses) if required_responses else []
-    before_disaster = monitor.samples_until(disaster_started_at) if required_responses else {}
     after_restore = [sample for sample in served if sample.at >= recovery.began]
     services_ran_at = next((span.ended for span in recovery.spans if span.what == "services run"), recovery.began)
     is_unfinished = bool(_RTO_PHASES & recovery.problems.keys()) or math.isinf(recovery.data_restored_at)
@@ -53,12 +52,10 @@ def measure_costs(
     served_again_at = last_recovery_time(after_restore) if after_restore else services_ran_at
     rto = max(served_again_at, recovery.data_restored_at) - recovery.began
     # The marks that the last backup may lack: those written between its start and the disaster.
-    at_risk = [
-        each for each in monitor.timed_writes if backups[-1].started_at <= each.requested_at < disaster_started_at
-    ]
+    writes = [each for each in monitor.timed_writes if each.requested_at < disaster_started_at]
+    at_risk = [each for each in writes if each.requested_at >= backups[-1].started_at]
     lost = [each for each in at_risk if each.name not in restored_marks]
-    restored_writes = (each for each in monitor.timed_writes if each.name in restored_marks)
-    restored_write_times = [each.requested_at for each in restored_writes if each.requested_at < disaster_started_at]
+    restored_write_times = [each.requested_at for each in writes if each.name in restored_marks]
     # The RPO is unknown if no write was at risk, or if none was restored.
     rpo = 0.0 if at_risk and not lost else None
     if lost and restored_write_times:
@@ -66,6 +63,11 @@ def measure_costs(
     copies = backups[-1].machine_backups.values()
     # Outages are measured from the start of each backup until the next backup or the disaster.
     windows = list(pairwise([*(each.started_at for each in backups), disaster_started_at]))
+    degraded = service_outage = None
+    if required_responses:
+        before_disaster = monitor.samples_until(disaster_started_at)
+        degraded = _measure_outage(combine_samples(before_disaster, required_responses), windows)
+        service_outage = _measure_service_outage(before_disaster, required_responses, windows)
     return Costs(
         rto=round(max(rto, 0.0), 1) if is_measurable and not is_unfinished else None,
         more_than=round(time.time() - recovery.began, 1) if is_unfinished else None,
@@ -73,12 +75,8 @@ def measure_costs(
         changes_lost=len(lost),
         rpo=rpo,
         management=_measure_outage(monitor.management_samples, windows),
-        services=_measure_outage(combine_samples(before_disaster, required_responses), windows)
-        if required_responses
-        else None,
-        service_outage=_measure_service_outage(before_disaster, required_responses, windows)
-        if required_responses
-        else None,
+        services=degraded,
+        service_outage=service_outage,
         backup_bytes=sum(file.size_bytes for copy in copies for file in copy.new_files) if copies else None,
     )
 
@@ -97,20 +95,16 @@ def _measure_outage(samples: Sequence[Sample], windows: Sequence[Period]) -> Out
     periods = [period for since, until in windows for period in find_outages(samples, since, until)]
     lengths = [end - began for began, end in periods]
     ended = all(any(sample.passed and sample.at >= end for sample in samples) for _, end in periods)
-    unobserved = sum(
-        end - began for began, end in availability.find_unobserved_periods(samples, windows[0][0], windows[-1][1])
-    )
+    gaps = availability.find_unobserved_periods(samples, windows[0][0], windows[-1][1])
+    unobserved = sum(end - began for began, end in gaps)
     return Outage(round(sum(lengths), 1), round(max(lengths, default=0.0), 1), ended, round(unobserved, 1))
 
 
 def _measure_service_outage(samples: Samples, probes: Collection[str], windows: Sequence[Period]) -> Outage:
     """Measure the periods within the windows in which no node answered one of the probes."""
-    periods = [
-        period
-        for probe in probes
-        for since, until in windows
-        for period in availability.service_outages(samples, probe, since, until)
-    ]
+    periods: list[Period] = []
+    for probe, (since, until) in product(probes, windows):
+        periods += availability.service_outages(samples, probe, since, until)
     total = sum(end - began for began, end in availability.merge_periods(periods))
     longest = max((end - began for began, end in periods), default=0.0)
     ended = all(last.passed for last in combine_samples(samples, dict.fromkeys(probes, 1))[-1:])
@@ -183,6 +177,5 @@ def _tasks_running_since(
 ) -> float:
     """Return when the tasks that ran at `confirmed_at` were first seen running together."""
     final = next((running for at, running in tasks if at >= confirmed_at), None)
-    return next(
-        (at for at, running in tasks if started_at <= at < confirmed_at and final and final <= running), confirmed_at
-    )
+    earlier = (at for at, running in tasks if started_at <= at < confirmed_at and final and final <= running)
+    return next(earlier, confirmed_at)

@@ -40,10 +40,7 @@ def rpo(costs: Costs) -> Measurement | None:
 
 
 def longest_outage(outage: Outage | None) -> Measurement | None:
-    """Return the longest outage's duration, or None without an `outage`.
-
-    It is a lower bound if the outage did not end or was not fully observed.
-    """
+    """Return the longest outage's duration, if any. It is a lower bound if it did not end or was partly unobserved."""
     return Measurement(outage.longest, is_lower_bound=not outage.ended or outage.not_observed > 0) if outage else None
 
 

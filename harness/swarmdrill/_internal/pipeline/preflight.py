@@ -116,9 +116,8 @@ def check_drill(
         declared = DeclaredData(drill, result.stacks)
         result.problems += declared.problems()
         result.warnings += [*declared.warnings(), *find_uncovered(declared, lab.image_sources).warnings()]
-        result.problems += probe_counts.find_probe_errors(
-            drill, result.stacks, no_mesh_reason="" if has_vips or host_mode_ports else why_no_vips
-        )
+        why_no_mesh = "" if has_vips or host_mode_ports else why_no_vips
+        result.problems += probe_counts.find_probe_errors(drill, result.stacks, no_mesh_reason=why_no_mesh)
     if unsupported := network.why_isolation_unsupported(spec.lab, provider):
         result.problems.append(drill.file.error_at(("lab", "network"), unsupported).message)
     for name in sorted(spec.lab.nodes.keys() - lab.nodes.keys()):
@@ -129,12 +128,10 @@ def check_drill(
     with result.collect_problems():
         result.substitutions += daemon_json.load_daemon_config(settings).dropped_keys_message
     result.substitutions += _describe_placeholders(drill, result.stacks, environment)
-    result.warnings += [
-        *_isolation_warnings(drill, provider),
-        *_script_warnings(drill),
-        *servers.find_old_aws_cli(drill.drill, settings.engine),
-        *_null_expectation_warnings(drill),
-    ]
+    result.warnings += _isolation_warnings(drill, provider)
+    result.warnings += _script_warnings(drill)
+    result.warnings += servers.find_old_aws_cli(spec, settings.engine)
+    result.warnings += _null_expectation_warnings(drill)
     used = {name for stack in result.stacks.values() for name in stack.variables if environment.get(name)}
     if names := sorted(used - spec.variables.keys()):
         result.warnings.append(message("The lab gets these variables from your environment: {names:,}", names=names))

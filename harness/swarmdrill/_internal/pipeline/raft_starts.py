@@ -44,10 +44,9 @@ class RaftStarts:
 
     def first_positions_with_log(self) -> Mapping[str, StartPosition]:
         """Return each manager's Raft position at its first start with a Raft log. Raises LabBroken."""
-        with_log = {
-            name: [each for each in starts if each.last_index] for name, starts in self.read_positions().items()
-        }
-        return {name: starts[0] for name, starts in with_log.items() if starts}
+        starts = self.read_positions().items()
+        firsts = {name: next((each for each in positions if each.last_index), None) for name, positions in starts}
+        return {name: first for name, first in firsts.items() if first}
 
 
 def _read_logs(cluster: Cluster) -> Mapping[str, str]:

@@ -134,10 +134,9 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     if any(map(data.destroyed_copies, data.stores)):
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
         data = replace(data, probes=failing)
-    return replace(
-        build_restore_baseline(restore_point, deployment.baseline, context.roles, same_ids=context.requires_same_ids),
-        data=data,
-    )
+    same_ids = context.requires_same_ids
+    baseline = build_restore_baseline(restore_point, deployment.baseline, context.roles, same_ids=same_ids)
+    return replace(baseline, data=data)
 
 
 def failure_keys_blamed_on_backups(journal: Journal) -> set[str]:
@@ -152,7 +151,6 @@ def build_restore_baseline(
 ) -> Baseline:
     """Combine the observation after the deployment with the objects and node ids at the time of the backup."""
     hosts = {name: replace(host, node_id=restore_point.node_ids.get(name, "")) for name, host in deployed.hosts.items()}
-    observation = replace(
-        deployed, hosts=hosts, state=restore_point.state, marks=tuple(restore_point.timed_write_names)
-    )
+    marks = tuple(restore_point.timed_write_names)
+    observation = replace(deployed, hosts=hosts, state=restore_point.state, marks=marks)
     return Baseline(observation, same_ids, {new: old for new, (old, _) in roles.predecessors.items()})

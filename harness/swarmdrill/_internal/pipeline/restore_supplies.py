@@ -41,9 +41,7 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
     roles, copies, paths = context.roles, context.journal.backups[-1].machine_backups, context.drill.keep
     binds = [each.path for each in context.data_tracker.baseline.stores if each.kind == "bind" and each.is_listed]
     withheld = [each for each in binds if any(map(PurePosixPath(each).is_relative_to, paths))]
-    old_names = {
-        machine.name: roles.predecessors.get(machine.name, (machine.name, ""))[0] for machine in roles.all_machines
-    }
+    old_names = {each.name: roles.predecessors.get(each.name, (each.name, ""))[0] for each in roles.all_machines}
 
     def upload(machine: Machine) -> Sequence[str]:
         if (copy := copies.get(old_names[machine.name])) is None:
@@ -69,9 +67,7 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
 def _replacement_assumptions(
     context: DrillContext, machines: Sequence[str], excluded_paths: Sequence[str]
 ) -> Iterator[Message]:
-    """Yield messages that say what the lab gave the replacement `machines`: bind paths, images and the drill's own
-    files.
-    """
+    """Say what the lab gave the replacement `machines`: bind paths, images and the drill's own files."""
     drill = context.drill
     binds = prerequisites.supplied_binds(context.request.drill, context.request.stacks, excluded_paths)
     if filled := [entry for entry, has_content in binds.items() if has_content]:

@@ -126,11 +126,8 @@ def verify_envelope(envelope: bytes, key: Ed25519PublicKey) -> Statement:
         payload = _decode_base64(document["payload"])
         _require_signature(document["signatures"], preauth_encoding(payload), key)
         statement = json.loads(payload)
-        is_known = statement["_type"] == STATEMENT_TYPE and statement["predicateType"] in (
-            CERTIFICATE_PREDICATE,
-            UPGRADE_PREDICATE,
-            VERIFICATION_PREDICATE,
-        )
+        predicates = CERTIFICATE_PREDICATE, UPGRADE_PREDICATE, VERIFICATION_PREDICATE
+        is_known = statement["_type"] == STATEMENT_TYPE and statement["predicateType"] in predicates
         if canonical_json(statement) != payload or not is_known:
             raise NotAuthentic(message("the signed content is not a certificate"))
         digests = {each["name"]: each["digest"]["sha256"] for each in statement["subject"]}

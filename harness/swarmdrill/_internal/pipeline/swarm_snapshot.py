@@ -8,6 +8,7 @@ from typing import Any
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.api import http_client
+from swarmdrill._internal.lab.swarm.api.lists import Document
 
 REQUEST_SECONDS = 30
 _STACK_LABEL = "com.docker.stack.namespace"
@@ -78,11 +79,11 @@ def read_swarm_snapshot(docker: str, context: str) -> SwarmSnapshot:
     )
 
 
-def _engine_version(node: Mapping[str, Any]) -> str:
+def _engine_version(node: Document) -> str:
     return str((node["Description"].get("Engine") or {}).get("EngineVersion") or "")
 
 
-def _network_options(network: Mapping[str, Any]) -> Iterator[str]:
+def _network_options(network: Document) -> Iterator[str]:
     if network.get("Internal"):
         yield "--internal"
     # Docker encrypts if the key is present, whatever its value.
@@ -90,27 +91,27 @@ def _network_options(network: Mapping[str, Any]) -> Iterator[str]:
         yield "--opt=encrypted"
 
 
-def _host_name(node: Mapping[str, Any]) -> str:
+def _host_name(node: Document) -> str:
     return str(node["Description"].get("Hostname") or node["ID"])
 
 
-def _labels(document: Mapping[str, Any]) -> Mapping[str, str]:
+def _labels(document: Document) -> Mapping[str, str]:
     return document["Spec"].get("Labels") or {}
 
 
-def _nodes_with_role(nodes: Sequence[Mapping[str, Any]], role: str) -> Iterator[NodeSnapshot]:
+def _nodes_with_role(nodes: Sequence[Document], role: str) -> Iterator[NodeSnapshot]:
     for node in nodes:
         if node["Spec"]["Role"] == role:
             yield NodeSnapshot(_host_name(node), _labels(node), _advertised_address(node))
 
 
-def _advertised_address(node: Mapping[str, Any]) -> str:
+def _advertised_address(node: Document) -> str:
     """Return a manager's Raft address, because its status may say 0.0.0.0, or a worker's as the managers see it."""
     raft_address = (node.get("ManagerStatus") or {}).get("Addr", "").rpartition(":")[0]
     return str(raft_address or (node.get("Status") or {}).get("Addr", ""))
 
 
-def _local_volumes(services: Sequence[Mapping[str, Any]]) -> Iterator[str]:
+def _local_volumes(services: Sequence[Document]) -> Iterator[str]:
     """Yield the plain local volumes of the services that have long-running tasks."""
     for spec in (each["Spec"] for each in services):
         for mount in (spec["TaskTemplate"].get("ContainerSpec") or {}).get("Mounts") or ():
@@ -121,16 +122,14 @@ def _local_volumes(services: Sequence[Mapping[str, Any]]) -> Iterator[str]:
                 yield mount["Source"]
 
 
-def _published_ports(services: Sequence[Mapping[str, Any]]) -> Iterator[int]:
+def _published_ports(services: Sequence[Document]) -> Iterator[int]:
     for service in services:
         for port in (service["Spec"].get("EndpointSpec") or {}).get("Ports") or ():
             if port["Protocol"] == "tcp" and port.get("PublishedPort"):
                 yield port["PublishedPort"]
 
 
-def _external_networks(
-    services: Sequence[Mapping[str, Any]], existing: Sequence[Mapping[str, Any]]
-) -> Mapping[str, bool]:
+def _external_networks(services: Sequence[Document], existing: Sequence[Document]) -> Mapping[str, bool]:
     used = {each["Target"] for service in services for each in service["Spec"]["TaskTemplate"].get("Networks") or ()}
     return {
         network["Name"]: bool(network["Attachable"])
@@ -139,9 +138,7 @@ def _external_networks(
     }
 
 
-def _external_names(
-    containers: Sequence[Mapping[str, Any]], kind: str, existing: Sequence[Mapping[str, Any]]
-) -> tuple[str, ...]:
+def _external_names(containers: Sequence[Document], kind: str, existing: Sequence[Document]) -> tuple[str, ...]:
     """Return the secrets or configs that services use and that no stack created. `kind` is `Secret` or `Config`."""
     used = {each[f"{kind}ID"] for container in containers for each in container.get(f"{kind}s") or ()}
     external = (each for each in existing if each["ID"] in used and _STACK_LABEL not in _labels(each))

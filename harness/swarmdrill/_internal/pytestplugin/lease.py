@@ -74,9 +74,8 @@ def borrow(lab: Lab, settings: Settings, clock: Clock) -> Lease:
     with ExitStack() as lock:
         lock.enter_context(lab.lock())
         cluster = Cluster.of(lab, clock)
-        lease = Lease(lab, settings, cluster, is_borrowed=True, _clock=clock, _lock=lock)
         try:
-            lease.reset()
+            reset(cluster)
         except BaseException:
             cluster.close()
             raise

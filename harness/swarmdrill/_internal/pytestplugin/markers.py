@@ -257,12 +257,10 @@ def _unknown_needs_error(needs: tuple[str, ...]) -> Message:
         return NO_MESSAGE
     from swarmdrill._internal.lab.machines.capabilities import NEEDS  # noqa: PLC0415  (only where a scenario has one)
 
-    unknown = [repr(need) for need in needs if need not in NEEDS]
-    if not unknown:
-        return NO_MESSAGE
-    return message(
-        "unknown capability {unknown:,}: choose from {known:,}", unknown=unknown, known=[repr(need) for need in NEEDS]
-    )
+    if unknown := [repr(need) for need in needs if need not in NEEDS]:
+        known = [repr(need) for need in NEEDS]
+        return message("unknown capability {unknown:,}: choose from {known:,}", unknown=unknown, known=known)
+    return NO_MESSAGE
 
 
 def _as_tuple(value: Sequence[str]) -> tuple[str, ...]:

@@ -63,10 +63,8 @@ def require_writable(directory: Path, origin: str) -> None:
         directory.mkdir(parents=True, exist_ok=True)
     except OSError as problem:
         why = problem.strerror or problem
-        raise UsageProblem(
-            message("{origin} {directory}: {problem}", origin=origin, directory=directory, problem=why)
-        ) from None
+        error = message("{origin} {directory}: {problem}", origin=origin, directory=directory, problem=why)
+        raise UsageProblem(error) from None
     if not os.access(directory, os.W_OK | os.X_OK):
-        raise UsageProblem(
-            message("{origin} {directory}: the directory is not writable", origin=origin, directory=directory)
-        )
+        error = message("{origin} {directory}: the directory is not writable", origin=origin, directory=directory)
+        raise UsageProblem(error)

@@ -6,7 +6,6 @@ import json
 import re
 from collections.abc import Iterable, Iterator
 from datetime import datetime
-from itertools import islice
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import UsageProblem
@@ -192,7 +191,7 @@ def _is_own_results_dir(results: Path) -> bool:
     """Whether an Allure results directory is empty or has swarmdrill's categories."""
     if not results.is_dir():
         return False
-    if not any(islice(results.iterdir(), 1)):
+    if not any(results.iterdir()):
         return True
     try:
         table = json.loads((results / _CATEGORIES_FILE).read_text(encoding="utf-8"))

@@ -174,17 +174,14 @@ CLUSTER_LOSSES = (
 
 def node_losses(name: str) -> tuple[PlantedLoss, ...]:
     """Return the losses to plant on a node, which must have the label `zone`."""
+
+    def loss(field: str, plant: str, undo: str) -> PlantedLoss:
+        commands = (f"node update {plant} {name}",), (f"node update {undo} {name}",)
+        return PlantedLoss((f"node/{name} {field}",), *commands)
+
     return (
-        PlantedLoss(
-            (f"node/{name} Spec.Availability",),
-            (f"node update --availability drain {name}",),
-            (f"node update --availability active {name}",),
-        ),
-        PlantedLoss(
-            (f"node/{name} Spec.Labels",),
-            (f"node update --label-rm zone {name}",),
-            (f"node update --label-add zone=north {name}",),
-        ),
+        loss("Spec.Availability", "--availability drain", "--availability active"),
+        loss("Spec.Labels", "--label-rm zone", "--label-add zone=north"),
     )
 
 

@@ -72,7 +72,8 @@ def list_files(machine: Machine, paths: Sequence[str]) -> tuple[BackupFile, ...]
         r'find "$(readlink -f "$path")" -type f -exec stat --dereference --printf="%s %.3Z %i-%.9W-%.9Y-%s %n\0" {} +'
     )
     output = machine.shell.quietly(f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || {find}; done')
-    return tuple(_parse_file(each) for each in output.split("\0") if each)
+    rows = (each.split(" ", 3) for each in output.split("\0") if each)
+    return tuple(BackupFile(path, int(size), float(changed), identity) for size, changed, identity, path in rows)
 
 
 def download(
@@ -99,11 +100,6 @@ def _download_one(machine: Machine, paths: Sequence[str], archive: Path) -> Mach
     archive.touch(mode=0o600)
     machine.shell.stream(pack, stdout=archive, timeout=COPY_SECONDS)
     return MachineBackup(machine.name, files, archive if archive.stat().st_size else None)
-
-
-def _parse_file(line: str) -> BackupFile:
-    size, changed, identity, path = line.split(" ", 3)
-    return BackupFile(path, int(size), float(changed), identity)
 
 
 def changed_paths(
@@ -140,9 +136,7 @@ def upload(machine: Machine, backup: MachineBackup, paths: Sequence[str], exclud
 
 @dataclass(frozen=True)
 class BackupContents:
-    """What inspecting a backup without the user's keys found: the swarm state directories in it, and a message for each
-    truncated archive.
-    """
+    """The swarm state directories and the truncated archives that a backup shows without the user's keys."""
 
     state_directories: tuple[Inspection, ...]
     truncated_archives: tuple[Message, ...]

@@ -128,10 +128,8 @@ def _why_unusable(result: QueryResult, repeated: QueryResult | None) -> Message:
 
 def _runnable_queries(declared: DeclaredData) -> list[int]:
     """Return the indexes of the queries whose service runs its real image."""
-    queries = enumerate(declared.data.queries)
-    return [
-        number for number, each in queries if not declared.resolve_services(each.service) & declared.stand_in_services
-    ]
+    services = (declared.resolve_services(each.service) for each in declared.data.queries)
+    return [number for number, names in enumerate(services) if not names & declared.stand_in_services]
 
 
 def _run_query(

@@ -81,18 +81,16 @@ def mounts_of(stacks: Mapping[str, ComposeFile]) -> Iterator[Mount]:
                 source, owner = str(mount.get("source") or ""), f"{stack}_{service}"
                 target, read_only = os.path.normpath(mount.get("target") or "/"), bool(mount.get("read_only"))
                 if mount["type"] == "bind":
-                    yield Mount(
-                        "bind", os.path.normpath(source), owner, (), why_bind_unsupported(source), target, read_only
-                    )
+                    why = why_bind_unsupported(source)
+                    yield Mount("bind", os.path.normpath(source), owner, (), why, target, read_only)
                 elif mount["type"] == "volume" and source:
                     volume = section(compose.adaptation.model or compose.file.data, "volumes", source)
                     name = str(volume.get("name") or (source if volume.get("external") else f"{stack}_{source}"))
                     aliases = source, f"{stack}_{source}"
                     yield Mount("volume", name, owner, aliases, why_volume_unsupported(volume), target, read_only)
                 elif mount["type"] == "volume":
-                    yield Mount(
-                        "volume", anonymous_volume_name(owner, target), owner, target=target, read_only=read_only
-                    )
+                    name = anonymous_volume_name(owner, target)
+                    yield Mount("volume", name, owner, target=target, read_only=read_only)
 
 
 class DeclaredData:
@@ -132,9 +130,7 @@ class DeclaredData:
         return names
 
     def stores_for_query(self, query: Query) -> set[str]:
-        """Return the stores named by a query's `volume`. Empty if `volume` is unset: which store the query reads is
-        then known only in a running lab.
-        """
+        """Return the stores that a query's `volume` names. Empty if it is unset: only a running lab can tell then."""
         if query.volume is None:
             return set()
         if (names := self.resolve_stores(query.volume)) or not query.volume.startswith("/"):
@@ -173,9 +169,8 @@ class DeclaredData:
         listed = self.resolve_stores(*self.data.volumes).union(*map(self.stores_for_query, self.data.queries))
         for name in sorted(listed - self._mounts_by_name.keys()):
             yield message("The stacks mount nothing at {name}, so its image must declare that VOLUME.", name=name)
-        queried = {
-            min(self.resolve_services(each.service), default="") for each in self.data.queries if not each.volume
-        }
+        without_volume = (each for each in self.data.queries if not each.volume)
+        queried = {min(self.resolve_services(each.service), default="") for each in without_volume}
         for service in sorted(queried):
             writable = [each for each in self._mounts_by_service.get(service, ()) if not each.read_only]
             if sum(not each.unsupported_reason for each in writable) > 1:

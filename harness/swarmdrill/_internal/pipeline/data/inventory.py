@@ -77,9 +77,8 @@ def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContaine
         for mount in (each for each in container.mounts if each.source in anonymous):
             (store,) = _stores_of_source("volume", mount.source, volumes)
             place = {"service": container.service, "slot": container.slot, "target": mount.target}
-            stores.add(
-                Store("volume", anonymous_volume_name(owner, mount.target), "", "unlisted", store.unsupported, **place)
-            )
+            name = anonymous_volume_name(owner, mount.target)
+            stores.add(Store("volume", name, "", "unlisted", store.unsupported, **place))
     return stores
 
 
@@ -87,9 +86,8 @@ def _stores_of_source(kind: str, source: str, volumes: Mapping[str, Document]) -
     """Yield the stores for a mount's `source`: a bind's path, or a volume's name, which may be a template."""
     if kind == "bind":
         path = os.path.normpath(source)
-        yield Store(
-            "bind", path, path, unsupported=message("No node has it") if "{{" in path else why_bind_unsupported(path)
-        )
+        why = message("No node has it") if "{{" in path else why_bind_unsupported(path)
+        yield Store("bind", path, path, unsupported=why)
         return
     matches = [each for name, each in volumes.items() if matches_template(name, source)]
     if not matches:
@@ -105,14 +103,12 @@ def require_listed_stores(stores: Collection[Store], declared: DeclaredData) -> 
     for store in stores:
         if store.policy == "files" and (why := store.unsupported):
             raise UsageProblem(message("The files of {name} cannot be checked: {why}", name=store.name, why=why))
-    listed = declared.resolve_stores(*declared.data.volumes).union(
-        *map(declared.stores_for_query, declared.data.queries)
-    )
+    data = declared.data
+    listed = declared.resolve_stores(*data.volumes).union(*map(declared.stores_for_query, data.queries))
     # The names that no stack mounts are `service:/path`. Only a running task shows whether a volume is there.
     for name in sorted(listed - {each.name for each in declared.mounts}):
-        if name.partition(":")[0] not in declared.stand_in_services and not any(
-            matches_any_name(each, [name]) for each in stores
-        ):
+        is_stand_in = name.partition(":")[0] in declared.stand_in_services
+        if not is_stand_in and not any(matches_any_name(each, [name]) for each in stores):
             raise UsageProblem(message("data names {name}, but no running task has a volume at that path", name=name))
 
 

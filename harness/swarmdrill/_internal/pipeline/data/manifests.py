@@ -90,14 +90,9 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
     counts, sizes = Counter[FileGroup](), dict[FileGroup, int]()
     # The numbers of missing and of new files by family, to recognise rotation.
     absent, added = Counter[str](), Counter[str]()
-    columns = [
-        reference.before_last_backup,
-        manifest,
-        reference.before_previous_backup,
-        reference.after_damage,
-        *reference.until_disaster,
-    ]
-    for backed_up, current, previous_backup, after_damage, *later_scans in _join_by_name(columns):
+    columns = [reference.before_last_backup, manifest, reference.before_previous_backup, reference.after_damage]
+    rows = _join_by_name([*columns, *reference.until_disaster])
+    for backed_up, current, previous_backup, after_damage, *later_scans in rows:
         if backed_up is None and current and current.modified >= tasks_created_at:
             added[current.family] += 1
         # Skip files that the application deleted during the backup, which need not contain them.
@@ -110,6 +105,7 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
             # A file that still has the disaster's content was not rewritten by the application.
             is_damaged = after_damage is not None and current.checksum == after_damage.checksum
             is_rewritten = current.modified >= tasks_created_at and not is_damaged
+            has_known_access = any(current.access == each.access for each in versions)
             # `rewritten`: modified since the tasks were created. `replaced`: rewritten with new content, or rotated.
             group = FileGroup(
                 backed_up.kind,
@@ -117,9 +113,7 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
                 busy=_changed_between_scans(versions),
                 inherited=current.born < tasks_created_at,
                 rewritten=is_rewritten,
-                access=None
-                if any(current.access == each.access for each in versions)
-                else (backed_up.access, current.access),
+                access=None if has_known_access else (backed_up.access, current.access),
                 replaced=is_rewritten and backed_up.kind == "file" and content not in ("same", "earlier", "absent"),
             )
         elif backed_up.kind == "file" and backed_up.family:

@@ -80,9 +80,8 @@ class Scanner:
     def _scan(self, machine: Machine, stores_to_mark: Collection[str] | None) -> Iterator[Scan]:
         """Find the users and owners of each store, write the markers, list the files, and yield a `Scan` per store."""
         tasks = [each for each in _list_task_containers(machine) if each.service in self.services]
-        self._details_by_container.update(
-            _inspect_containers(machine, [each.id for each in tasks if each.id not in self._details_by_container])
-        )
+        new_ids = [each.id for each in tasks if each.id not in self._details_by_container]
+        self._details_by_container.update(_inspect_containers(machine, new_ids))
         paths = _store_paths(machine, self.stores, tasks)
         users = {store: [each for each in tasks if each.mount_of(store)] for store in paths}
         owners = {
@@ -116,12 +115,9 @@ class Scanner:
         return self._details_by_container.get(container, _ContainerDetails())
 
     def directories_in_layers(self, machine: Machine, scan: Scan) -> list[str]:
-        """Return the directories in which the copy's owners keep data inside their containers' writable layers. Raises
-        LabBroken.
-        """
-        paths = (
-            containers.data_directory_in_layer(machine, id_, self._container_details(id_).pid) for id_ in scan.owners
-        )
+        """Return where the copy's owners keep data in their containers' writable layers. Raises LabBroken."""
+        pids = {id_: self._container_details(id_).pid for id_ in scan.owners}
+        paths = (containers.data_directory_in_layer(machine, id_, pid) for id_, pid in pids.items())
         return sorted({*filter(None, paths)})
 
     def wipe(self, machine: Machine, stores: Sequence[Store], clock: Clock) -> list[str]:
@@ -182,9 +178,8 @@ def _wait_for_killed_containers(machine: Machine, container_ids: Collection[str]
     problem = message("The tasks on {machine} could not be killed", machine=machine)
 
     def poll_gone() -> Answer[None]:
-        return (
-            NotYet(problem) if any(each.id in container_ids for each in _list_task_containers(machine)) else Done(None)
-        )
+        is_listed = any(each.id in container_ids for each in _list_task_containers(machine))
+        return NotYet(problem) if is_listed else Done(None)
 
     try:
         wait_until(message("the killed tasks have stopped"), poll_gone, timeout=_KILL_SECONDS, clock=clock)

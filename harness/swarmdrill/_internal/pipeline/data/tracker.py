@@ -74,9 +74,8 @@ class DataTracker:
             self.baseline = take_inventory(observation.state, self._declared, cluster)
         require_listed_stores(self.baseline.stores, self._declared)
         # Only long-running services count as users of a store: a short-lived task may run on any node at any time.
-        long_running = {
-            name for name, each in (observation.services or {}).items() if each.mode != "job" and not each.completed
-        }
+        services = observation.services or {}
+        long_running = {name for name, each in services.items() if each.mode != "job" and not each.completed}
         stores = [each for each in self.baseline.stores if each.compares_files or each.policy == "query"]
         self._scanner = replace(self._scanner, stores=stores, services=long_running)
         self._is_active = bool(stores or self._declared.data.queries)
@@ -121,13 +120,9 @@ class DataTracker:
             scans = {place: self._latest_scans[place] for place in places if place in self._latest_scans}
             store_scans = [(places[place], scan) for place, scan in scans.items()]
             originals = describe_originals(store_scans, self._scanner, roles.cluster)
-        self._references = {
-            place: ReferenceManifests(
-                scan.manifest, self._references[place].before_last_backup if place in self._references else None
-            )
-            for place, scan in scans.items()
-            if scan.manifest
-        }
+        previous = {place: each.before_last_backup for place, each in self._references.items()}
+        manifests = {place: scan.manifest for place, scan in scans.items() if scan.manifest}
+        self._references = {place: ReferenceManifests(each, previous.get(place)) for place, each in manifests.items()}
         self.baseline = replace(self.baseline, originals=originals)
 
     def after_backup(self) -> None:
@@ -183,9 +178,8 @@ class DataTracker:
             if nodes := [each.machine for each in copies if self._copy_survived(store, each, roles, changed_queries)]:
                 survived[store.name] = tuple(nodes)
         data = replace(self.baseline, survived=survived, lost_images=tuple(sorted(self.lost_images)))
-        self.is_damaged = any(not each.problem for each in changed_queries) or any(
-            map(data.destroyed_copies, data.stores)
-        )
+        has_lost_files = any(map(data.destroyed_copies, data.stores))
+        self.is_damaged = has_lost_files or any(not each.problem for each in changed_queries)
         queries = {
             key: replace(old, trivial=_is_trivial_query(key, current[key], data, self._unseeded_results))
             for key, old in data.queries.items()
@@ -258,12 +252,9 @@ class DataTracker:
         """
         if not self._scanner.stores:
             return
-        references = self._references.values()
-        needed = {
-            path
-            for each in references
-            for path in (each.before_last_backup, each.before_previous_backup, each.after_damage, *each.until_disaster)
-        }
+        needed = set[Path | None]()
+        for each in self._references.values():
+            needed |= {each.before_last_backup, each.before_previous_backup, each.after_damage, *each.until_disaster}
         for path in {*self._scanner.manifest_directory.glob("*")} - needed:
             path.unlink()
 
@@ -325,9 +316,8 @@ def _is_trivial_query(
         if is_destroyed:
             return True
     # The disaster gave no evidence either way, so compare with the output before the drill wrote any data.
-    return unseeded_results is None or matches_baseline(
-        original, find_counterpart(key, unseeded_results, Baseline(Observation({}), data=data))
-    )
+    pairing = Baseline(Observation({}), data=data)
+    return unseeded_results is None or matches_baseline(original, find_counterpart(key, unseeded_results, pairing))
 
 
 @contextmanager

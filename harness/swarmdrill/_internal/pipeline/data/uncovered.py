@@ -90,9 +90,8 @@ def find_uncovered(declared: DeclaredData, images: ImageSources) -> UncoveredDat
         if (outer := _enclosing_mount(each, mounts_by_service[each.service]))
         if outer.name in covered and not _is_anonymous(outer)
     }
-    uncovered = [
-        each for each in mounts if not (each.name in needs_no_warning or each in nested or _is_system_mount(each))
-    ]
+    others = (each for each in mounts if each.name not in needs_no_warning and each not in nested)
+    uncovered = [each for each in others if not _is_system_mount(each)]
     named = [each for each in uncovered if each.kind == "volume" and not _is_anonymous(each)]
     return UncoveredData(
         nested,

@@ -114,9 +114,8 @@ def _remove_secrets(target: DisasterTarget) -> MachineRoles:
     if not target.object_names("secret"):
         raise UsageProblem(message("the disaster secrets-removed needs a swarm with secrets"))
     tasks = {each.name: each.fields["Spec"]["TaskTemplate"] for each in target.state.beginning("service/")}
-    _remove_objects(
-        target, "service", [name for name, task in tasks.items() if task.get("ContainerSpec", {}).get("Secrets")]
-    )
+    users = [name for name, task in tasks.items() if task.get("ContainerSpec", {}).get("Secrets")]
+    _remove_objects(target, "service", users)
     wait_for_no_orphans(target.running_machines, target.manager)
     _remove_objects(target, "secret", target.object_names("secret"))
     return target.roles
@@ -160,12 +159,7 @@ def _poll_services_down(target: DisasterTarget, names: Sequence[str]) -> Answer[
 
 
 def _leave_swarm(target: DisasterTarget) -> MachineRoles:
-    cluster = target.running_machines
-
-    def leave(machine: Machine) -> None:
-        reply = machine.engine.docker("swarm", "leave", "--force", why=message("the disaster"), timeout=60)
-        if not reply.done and not reply.refused("not part of a swarm", "context deadline exceeded"):
-            reply.or_raise()
+    cluster, why = target.running_machines, message("the disaster")
 
     def why_still_member(machine: Machine) -> Message:
         reply = swarm_state(machine.engine)
@@ -173,12 +167,13 @@ def _leave_swarm(target: DisasterTarget) -> MachineRoles:
 
     # The leader leaves last.
     for machine in reversed(cluster.machines):
-        leave(machine)
+        reply = machine.engine.docker("swarm", "leave", "--force", why=why, timeout=60)
+        if not reply.done and not reply.refused("not part of a swarm", "context deadline exceeded"):
+            reply.or_raise()
     what = message("every machine has left the swarm")
     cluster.wait_for_each(what, why_still_member, seconds=DISASTER_SECONDS, machines=cluster.machines)
     # A stopped engine cannot leave the swarm, so delete its state instead.
     stopped = [machine for machine in target.roles.cluster.machines if machine not in cluster.machines]
-    why = message("the disaster")
     cluster.on_each(lambda machine: machine.run(f"rm -rf {shlex.quote(machine.swarm_dir())}", why=why), stopped)
     return target.roles
 
@@ -221,9 +216,7 @@ def _machine_loss_disaster(
             raise UsageProblem(message("no manager is eligible for this disaster"))
         # New names continue the numbering: manager4, manager5 and so on after three managers.
         first = len(target.roles.cluster.managers) + 1
-        successors = {
-            machine.name: f"manager{first + number}" if renamed else machine.name for number, machine in enumerate(lost)
-        }
+        successors = {each.name: f"manager{n}" if renamed else each.name for n, each in enumerate(lost, first)}
         return boot_replacements(target.roles, successors)
 
     return destroy

@@ -59,9 +59,8 @@ def configure_name_resolution(lab: Lab, machine: Machine) -> None:
     if (file := lab.directory / _ALLOWED_NAMES_FILE).exists():
         names = json.loads(file.read_text(encoding="utf-8"))
         hosts = "".join(f"{address} {name}\n" for name, addresses in names.items() for address in addresses)
-        machine.shell.quietly(
-            f"cat >> /etc/hosts; echo nameserver {gateway_address(lab.plan())} > /etc/resolv.conf", hosts
-        )
+        gateway = gateway_address(lab.plan())
+        machine.shell.quietly(f"cat >> /etc/hosts; echo nameserver {gateway} > /etc/resolv.conf", hosts)
 
 
 def describe_blocked_connections(lab: Lab, stacks: Mapping[str, ComposeFile]) -> list[Message]:

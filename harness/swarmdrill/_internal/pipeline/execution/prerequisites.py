@@ -76,9 +76,8 @@ def _binds_by_entry(
         bind = read_bind(entry, drill.directory)
         # A directory is kept even if all its files are excluded.
         root = (bind.path,) if bind.is_directory else ()
-        content = tuple(
-            each for each in bind.content if each in root or not any(map(each.is_relative_to, excluded_paths))
-        )
+        excluded = {each for each in bind.content if any(map(each.is_relative_to, excluded_paths))}
+        content = tuple(each for each in bind.content if each in root or each not in excluded)
         # Drop the bind of a single excluded file. One that never had content is kept, and created empty.
         if content or not bind.content:
             binds[entry] = replace(bind, content=content)

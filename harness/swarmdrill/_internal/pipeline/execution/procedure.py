@@ -60,9 +60,8 @@ class PythonProcedure:
             if not self._backups:
                 raise errors.ConditionNotMet(message("no backup succeeded"))
             last = self._backups[-1]
-            self._procedure.restore(
-                cast.cluster, _rekey_for_replacements(last, cast) if isinstance(last, Backup) else last
-            )
+            backup = _rekey_for_replacements(last, cast) if isinstance(last, Backup) else last
+            self._procedure.restore(cast.cluster, backup)
 
         return self._run("restore", restore_last)
 

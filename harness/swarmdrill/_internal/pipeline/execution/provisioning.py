@@ -11,16 +11,10 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.workload.stack import quote_compose_path
-from swarmdrill._internal.pipeline.execution import network, prerequisites, servers
+from swarmdrill._internal.pipeline.execution import network, prerequisites, servers, steps
 from swarmdrill._internal.pipeline.execution.background import WATCHERS, install_units, start_watcher
 from swarmdrill._internal.pipeline.execution.prerequisites import pack, unpack
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
-from swarmdrill._internal.pipeline.execution.steps import (
-    PROCEDURE_DIRECTORY,
-    StepRunner,
-    require_steps_succeeded,
-    run_shell_line,
-)
 from swarmdrill._internal.pipeline.request.compose_file import ComposeFile
 from swarmdrill._internal.pipeline.request.drill_file import Drill, LoadedDrill
 from swarmdrill._internal.pipeline.stacks.substitutes import render
@@ -66,12 +60,11 @@ def provision(
                 # A VM's clock stood still while it was a snapshot. Set it before the watchers (background scripts that
                 # record what happens on the node) log any times.
                 clock.sync_with_host(machine)
-            unpack(machine, carried, PROCEDURE_DIRECTORY)
+            unpack(machine, carried, steps.PROCEDURE_DIRECTORY)
             network.configure_name_resolution(roles.cluster.lab, machine)
-            if machine == roles.client:
-                return
-            for watcher in WATCHERS:
-                start_watcher(machine, watcher)
+            if machine != roles.client:
+                for watcher in WATCHERS:
+                    start_watcher(machine, watcher)
 
         roles.cluster.on_each(prepare, machines)
         # The suffix `# lab` marks these entries, so that the next call replaces them.
@@ -95,8 +88,8 @@ def provision(
                 if publisher:
                     registry.push(publisher)
                 roles.cluster.on_each(registry.remove_images_from, nodes)
-        runner = StepRunner(servers.step_variables(spec))
-        require_steps_succeeded(runner.run("provision", spec.provision, roles, only=machines))
+        runner = steps.StepRunner(servers.step_variables(spec))
+        steps.require_steps_succeeded(runner.run("provision", spec.provision, roles, only=machines))
 
 
 def carried_path(entry: str) -> str:
@@ -107,21 +100,16 @@ def carried_path(entry: str) -> str:
 
 def _configure_client(roles: MachineRoles) -> None:
     """Give the client a key to all machines, and an inventory for Ansible."""
-    inventory = _ansible_inventory({"managers": roles.cluster.managers, "workers": roles.cluster.workers})
+    inventory = []
+    for name, machines in (("managers", roles.cluster.managers), ("workers", roles.cluster.workers)):
+        inventory += [f"[{name}]", *(f"{each.name} ansible_host={each.address}" for each in machines), ""]
     key = roles.cluster.lab.private_key.read_text(encoding="ascii")
     for path, text, mode in (
         ("/root/.ssh/id_ed25519", key, "600"),
         ("/root/.ssh/config", _SSH_CONFIG, "600"),
-        ("/etc/ansible/hosts", inventory, "644"),
+        ("/etc/ansible/hosts", "\n".join(inventory), "644"),
     ):
         roles.client.shell.quietly(f"mkdir -p $(dirname {path}); cat > {path}; chmod {mode} {path}", text)
-
-
-def _ansible_inventory(groups: Mapping[str, Sequence[Machine]]) -> str:
-    lines = []
-    for name, machines in groups.items():
-        lines += [f"[{name}]", *(f"{each.name} ansible_host={each.address}" for each in machines), ""]
-    return "\n".join(lines)
 
 
 def _absolute(path: Path) -> str:
@@ -138,7 +126,7 @@ def deploy(drill: Drill, stacks: Mapping[str, ComposeFile], roles: MachineRoles,
             line = f"docker stack deploy --resolve-image never --with-registry-auth --compose-file {options} {name}"
             exported = {key: each for key, each in compose.variables.items() if key not in _SHELL_VARIABLES}
             environment = {**exported, **drill.variables, "DOCKER_HOST": f"ssh://{roles.cluster.managers[0].name}"}
-            result = run_shell_line(roles.client, line, environment, timeout=DEPLOY_SECONDS)
+            result = steps.run_shell_line(roles.client, line, environment, timeout=DEPLOY_SECONDS)
             if result.exit_code != 0:
                 why = result.interruption or result.output_tail.strip()
                 error = UsageProblem if result.exit_code is None else StackRefused

@@ -211,12 +211,11 @@ def require_steps_succeeded(runs: Sequence[StepRun]) -> None:
     for run in runs:
         if not run.succeeded and not run.step.allow_failure:
             why = run.result.interruption or run.result.output_tail.strip() or f"exit {run.result.exit_code}"
-            raise UsageProblem(
-                message(
-                    "The {phase} step `{line}` failed on {machine}: {why}",
-                    phase=run.phase,
-                    line=title_of(run.step),
-                    machine=run.machine,
-                    why=why,
-                )
+            text = message(
+                "The {phase} step `{line}` failed on {machine}: {why}",
+                phase=run.phase,
+                line=title_of(run.step),
+                machine=run.machine,
+                why=why,
             )
+            raise UsageProblem(text)

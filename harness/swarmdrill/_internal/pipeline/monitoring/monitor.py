@@ -213,16 +213,11 @@ class Monitor:
         """Start the client's network probes against the machines' current addresses."""
         self._previous_samples = self.samples()
         # One (series name, probe, URL) per target. The `ask-pages` script on the client requests them in a loop.
-        pages = [
-            (
-                f"{self.probe_names[probe]}{NODE_SEPARATOR}{machine.name}",
-                probe,
-                probe.url.replace("{node}", machine.address),
-            )
-            for probe in self.probes
-            if probe.url
-            for machine in (self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1])
-        ]
+        pages = []
+        for probe in (each for each in self.probes if each.url):
+            for machine in self.cluster.machines if "{node}" in probe.url else self.cluster.machines[:1]:
+                series = f"{self.probe_names[probe]}{NODE_SEPARATOR}{machine.name}"
+                pages.append((series, probe, probe.url.replace("{node}", machine.address)))
         self._network_probe_names = [name for name, _, _ in pages]
         self._network_samples = {name: [] for name in self._network_probe_names}
         if pages:

@@ -105,10 +105,9 @@ def expected_responses(
         port = find_published_port(probe, stacks) if "{node}" in probe.url else None
         if port is None:
             expected[name] = 1
-        elif port.mesh and not host_mode_ports:
-            expected[name] = max(len(cluster.machines), 1)
         else:
-            expected[name] = max(len(running.placement(port.service)), 1)
+            nodes = cluster.machines if port.mesh and not host_mode_ports else running.placement(port.service)
+            expected[name] = max(len(nodes), 1)
     return expected
 
 
@@ -122,26 +121,28 @@ def _samples_by_node(latest: Mapping[str, Sample], probe: str) -> dict[str, Samp
     return {name[len(probe + NODE_SEPARATOR) :]: latest[name] for name in names}
 
 
-def _count_passing(latest: Mapping[str, Sample], required_responses: Mapping[str, int]) -> dict[str, int]:
-    return {
-        probe: sum(each.passed for each in _samples_by_node(latest, probe).values()) for probe in required_responses
-    }
+def _has_required_responses(latest: Mapping[str, Sample], required_responses: Mapping[str, int]) -> bool:
+    return all(
+        sum(each.passed for each in _samples_by_node(latest, probe).values()) >= required
+        for probe, required in required_responses.items()
+    )
 
 
 def probe_results(samples: Samples, required_responses: Mapping[str, int]) -> dict[str, ProbeResult]:
     """Return each probe's passing and required responses, and its errors by node, from the latest samples."""
     latest = {name: answers[-1] for name, answers in samples.items() if answers}
     results = {}
-    for name, good in _count_passing(latest, required_responses).items():
-        problems = {node: each.error for node, each in _samples_by_node(latest, name).items() if not each.passed}
-        results[name] = ProbeResult(good, required_responses[name], problems)
+    for name, required in required_responses.items():
+        by_node = _samples_by_node(latest, name)
+        problems = {node: each.error for node, each in by_node.items() if not each.passed}
+        results[name] = ProbeResult(len(by_node) - len(problems), required, problems)
     return results
 
 
 def poll_probes(samples: Samples, required_responses: Mapping[str, int]) -> Answer[None]:
     """Report whether enough of each probe's latest responses pass."""
     latest = {name: answers[-1] for name, answers in samples.items() if answers}
-    if all(number >= required_responses[name] for name, number in _count_passing(latest, required_responses).items()):
+    if _has_required_responses(latest, required_responses):
         return Done(None)
     bad = [message("{name}: {why}", name=name, why=each.error) for name, each in latest.items() if not each.passed]
     return NotYet(join_messages(bad[:3], if_empty=message("no probe was answered")))
@@ -153,8 +154,6 @@ def combine_samples(samples: Samples, required_responses: Mapping[str, int]) -> 
     series = []
     for _, name, sample in sorted((each.at, name, each) for name, answers in samples.items() for each in answers):
         latest[name] = sample
-        good = all(
-            number >= required_responses[probe] for probe, number in _count_passing(latest, required_responses).items()
-        )
+        good = _has_required_responses(latest, required_responses)
         series.append(replace(sample, error="" if good else sample.error or "the probe fails on other nodes"))
     return series

@@ -22,18 +22,12 @@ _BASELINE_SECONDS = 30
 
 
 def _reaches_stand_in(probe: Probe, stacks: Mapping[str, ComposeFile]) -> bool:
-    def is_stand_in(full_name: str) -> bool:
-        return any(
-            full_name.removeprefix(f"{stack}_") in each.adaptation.stand_ins
-            for stack, each in stacks.items()
-            if full_name.startswith(f"{stack}_")
-        )
-
+    full_names = {f"{stack}_{name}" for stack, each in stacks.items() for name in each.adaptation.stand_ins}
     if probe.exec:
         service = probe.service or ""
-        return is_stand_in(service) or any(service in each.adaptation.stand_ins for each in stacks.values())
+        return service in full_names or any(service in each.adaptation.stand_ins for each in stacks.values())
     port = probe_counts.find_published_port(probe, stacks) if probe_counts.targets_lab_machine(probe) else None
-    return port is not None and is_stand_in(port.service)
+    return port is not None and port.service in full_names
 
 
 def adapt_probes(probes: Sequence[Probe], stacks: Mapping[str, ComposeFile]) -> list[Probe]:
@@ -85,9 +79,8 @@ def pin_statuses(monitor: Monitor) -> list[Message]:
 
     for probe in (each for each in monitor.probes if each.status == "baseline"):
         what = message("{probe} answers without a server error", probe=probe.name)
-        monitor.baseline_statuses[probe] = monitor.cluster.wait(
-            what, partial(poll_statuses, probe), seconds=_BASELINE_SECONDS
-        )
+        statuses = monitor.cluster.wait(what, partial(poll_statuses, probe), seconds=_BASELINE_SECONDS)
+        monitor.baseline_statuses[probe] = statuses
     if monitor.baseline_statuses:
         monitor.start_network_probes()
     return [

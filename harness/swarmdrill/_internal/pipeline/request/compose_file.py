@@ -1,6 +1,4 @@
-"""Represent a stack's Compose file: its services, published ports and referenced files, and the changes with which a
-lab deploys it.
-"""
+"""Represent a stack's Compose file: its services, published ports and referenced files, and the lab's changes to it."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -114,11 +112,11 @@ class ComposeFile:
 
     def to_host_mode_yaml(self) -> str:
         """Return the file as YAML, with every port published in host mode."""
-        ports = {name: service["ports"] for name, service in self.services.items() if service and service.get("ports")}
-        changed = {
-            name: [new for port in each for new in self._port_in_host_mode(port)] for name, each in ports.items()
-        }
-        return self.file.render_with_changes({("services", str(name), "ports"): each for name, each in changed.items()})
+        changes: dict[tuple[str | int, ...], object] = {}
+        for name, service in self.services.items():
+            if ports := (service or {}).get("ports"):
+                changes["services", str(name), "ports"] = [new for old in ports for new in self._port_in_host_mode(old)]
+        return self.file.render_with_changes(changes)
 
     def _port_in_host_mode(self, port: object) -> Iterator[object]:
         try:
@@ -149,9 +147,7 @@ def expand_port_entry(port: object) -> list[dict[str, Any]]:
 
 
 def read_services(path: Path) -> YamlFile:
-    """Parse a whole Compose file as YAML, and check the shape of its `services`. Raises UsageProblem if it is not YAML,
-    or if `services` is missing or malformed.
-    """
+    """Parse a whole Compose file. Raises UsageProblem if it is not YAML, or `services` is missing or malformed."""
     file = read_yaml(path)
     if not isinstance(file.data, dict) or not isinstance(file.data.get("services"), dict) or not file.data["services"]:
         raise file.error_at(("services",), message("a Compose file must define services"))
@@ -165,9 +161,7 @@ def read_services(path: Path) -> YamlFile:
 
 
 def read_compose(path: Path, variables: Mapping[str, str]) -> ComposeFile:
-    """Load a `ComposeFile`, and check that the files it references exist. Raises UsageProblem if it is invalid or a
-    file is missing.
-    """
+    """Load a `ComposeFile`. Raises UsageProblem if it is invalid, or references a file that does not exist."""
     file = read_services(path)
     compose = ComposeFile(file, variables)
     try:

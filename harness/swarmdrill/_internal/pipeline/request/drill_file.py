@@ -273,9 +273,8 @@ class Probe(_Section):
     def _validate_combination(self) -> "Probe":
         if sum(each is not None for each in (self.http, self.tcp, self.exec)) != 1:
             raise ValueError("a probe needs exactly one of http, tcp and exec")
-        if self.tcp is not None and not (
-            re.fullmatch(r"[^/]+:\d+", self.tcp) and fields.is_probe_url(f"http://{self.tcp}")
-        ):
+        is_tcp_address = re.fullmatch(r"[^/]+:\d+", self.tcp or "") and fields.is_probe_url(f"http://{self.tcp}")
+        if self.tcp is not None and not is_tcp_address:
             raise ValueError("tcp must be an address such as {node}:5432")
         if self.tcp and (self.contains, self.equals) != (None, None):
             raise ValueError("a tcp probe reads no content; remove contains and equals")
@@ -474,10 +473,8 @@ class Drill(_Section):
             raise ValueError("set stack or stacks, not both")
         if self.stack is None and not self.stacks:
             raise ValueError("no stack is named; add stack: compose.yaml")
-        for what, names in (
-            ("stacks", [each.name for each in self.stacks]),
-            ("disasters", [*map(str, self.disaster_names)]),
-        ):
+        lists = {"stacks": [each.name for each in self.stacks], "disasters": [*map(str, self.disaster_names)]}
+        for what, names in lists.items():
             if repeated := [each for each in names if names.count(each) > 1]:
                 raise ValueError(f"{what} has a duplicate entry: {repeated[0]}; give each its own name")
         return self

@@ -90,10 +90,9 @@ class Slot:
     def accepts(self, value: str) -> bool:
         """Return whether a stack with this value can be deployed."""
         if self.is_object_name:
-            pattern = (
-                r"([A-Za-z0-9][\w.{} -]+)?" if self.key_path[0] == "volumes" else r"([A-Za-z0-9][\w.-]*(?<![_.-]))?"
-            )
-            return len(value) <= MAX_NAME_LENGTHS[str(self.key_path[0])] and bool(re.fullmatch(pattern, value))
+            kind = str(self.key_path[0])
+            pattern = r"([A-Za-z0-9][\w.{} -]+)?" if kind == "volumes" else r"([A-Za-z0-9][\w.-]*(?<![_.-]))?"
+            return len(value) <= MAX_NAME_LENGTHS[kind] and bool(re.fullmatch(pattern, value))
         if self._service_key == "volumes" and self.key in ("volumes", "source", "target"):
             return self._accepts_mount(value)
         if self._service_key in MAX_NAME_LENGTHS and self.key in (self._service_key, "source"):

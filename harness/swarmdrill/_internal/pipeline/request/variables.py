@@ -82,11 +82,9 @@ def choose_placeholders(files: Iterable[YamlFile], values: Mapping[str, str]) ->
     for variable in needed * 2:
         chosen.pop(variable.name, None)
         if variable.needs_placeholder(others := ChainMap(chosen, known)):
-            values_to_try = candidates[variable.name]
-            error_counts = {
-                each: variable.invalid_uses(others.new_child({variable.name: each})) for each in values_to_try
-            }
-            chosen[variable.name] = min(error_counts, key=error_counts.__getitem__)
+            name = variable.name
+            error_counts = {each: variable.invalid_uses(others.new_child({name: each})) for each in candidates[name]}
+            chosen[name] = min(error_counts, key=error_counts.__getitem__)
     return chosen
 
 

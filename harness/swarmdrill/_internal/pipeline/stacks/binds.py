@@ -110,8 +110,6 @@ def may_exist_on_nodes(entry: str) -> bool:
 
 
 def may_exist_on_some_nodes(entry: str) -> bool:
-    """Return whether nodes have this path with some machine providers or installed packages. If so, its absence is only
-    a warning.
-    """
+    """Whether some providers or packages give nodes this path, so that its absence is only a warning."""
     paths = r"/(lib\w+|opt/containerd|(root|home/\w+)/\.[^/]+|home/vagrant|var/(local|lock|mail|opt|spool))(/.*)?"
     return re.fullmatch(paths, entry) is not None

@@ -56,9 +56,8 @@ def find_deploy_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:
                 text = message("{file} is empty, which Swarm rejects. Give it content.", file=file)
                 yield stack.with_location((kind, key), text)
             elif file.is_file() and file.stat().st_size >= (limit := _MAX_KIB[kind]) * 1024:
-                yield stack.with_location(
-                    (kind, key), message("{file} must be smaller than {limit} KiB.", file=file, limit=limit)
-                )
+                text = message("{file} must be smaller than {limit} KiB.", file=file, limit=limit)
+                yield stack.with_location((kind, key), text)
 
 
 def _long_name_errors(name: str, stack: ResolvedStack) -> Iterator[Message]:

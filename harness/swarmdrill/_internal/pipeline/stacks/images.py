@@ -128,9 +128,7 @@ def job_images(host: Host) -> set[str]:
 
 
 def name_on_host(image: str, host: Host) -> str:
-    """Return an image's name in the host's Docker. If a CI job loaded an image that is named by digest, that name is a
-    tag, because `docker load` drops digests.
-    """
+    """Return an image's name in the host's Docker. One that a CI job loaded by digest has only its `pinned_tag`."""
     return pinned_tag(image) if "@" in image and canonical_image(image) in job_images(host) else image
 
 

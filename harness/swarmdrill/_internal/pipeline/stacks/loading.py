@@ -12,10 +12,8 @@ from swarmdrill._internal.pipeline.stacks.resolved import ResolvedStack, resolve
 
 def load_stack(drill: LoadedDrill, entry: StackFile, environment: Mapping[str, str]) -> ResolvedStack:
     """Read and resolve a stack. Only the variables that it uses are taken from `environment`. Raises UsageProblem."""
-    sources = [
-        read_services(drill.resolve_path(entry.file)),
-        *(read_yaml(drill.resolve_path(each)) for each in entry.overrides),
-    ]
+    sources = [read_services(drill.resolve_path(entry.file))]
+    sources += [read_yaml(drill.resolve_path(each)) for each in entry.overrides]
     placeholders = drill.drill.external.variables
     exported = {use.name: environment[use.name] for use in find_uses(sources) if use.name in environment}
     unset = {name: value for name, value in placeholders.items() if not exported.get(name)}

@@ -220,9 +220,8 @@ def _resolve_without_docker(file: YamlFile, variables: Mapping[str, str]) -> Mod
 def _expand_service(service: Model, directory: Path) -> None:
     """Convert a service to the long syntax. Raises the errors of a value that has the wrong type."""
     if ports := service.get("ports"):
-        service["ports"] = [
-            {**each, "target": int(each["target"])} for port in ports for each in expand_port_entry(port)
-        ]
+        entries = (each for port in ports for each in expand_port_entry(port))
+        service["ports"] = [{**each, "target": int(each["target"])} for each in entries]
     if mounts := service.get("volumes"):
         service["volumes"] = [_long_mount(each, directory) for each in mounts]
     if files := service.get("env_file"):

@@ -42,6 +42,5 @@ def test_faults(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         raise LabBroken(message("{remarks:;}", remarks=[quoted(why) for each in parts for why in each.unknown_causes]))
     if findings := [message("{id}: {text}", id=one.id, text=one.text) for each in parts for one in each.findings]:
         details = "\n".join("  " * depth + line for depth, line in terminal_lines(outcome.report))
-        raise ClaimRefuted(
-            message("{verdict}: {reasons:;}", verdict=outcome.report.verdict.value, reasons=findings), details
-        )
+        text = message("{verdict}: {reasons:;}", verdict=outcome.report.verdict.value, reasons=findings)
+        raise ClaimRefuted(text, details)

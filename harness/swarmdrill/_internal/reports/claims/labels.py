@@ -151,9 +151,8 @@ def _count_trials(runs: Iterable[StoredRun]) -> Message:
 
 def _count_failures(runs: Iterable[StoredRun]) -> Message:
     statuses = [record.status for stored in runs for record in stored.scenarios]
-    return message(
-        "{failed} failed and {broken} broke", failed=statuses.count("failed"), broken=statuses.count("broken")
-    )
+    failed, broken = statuses.count("failed"), statuses.count("broken")
+    return message("{failed} failed and {broken} broke", failed=failed, broken=broken)
 
 
 def describe_uncompared(matrix: Matrix) -> str:

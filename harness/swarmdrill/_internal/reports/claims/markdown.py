@@ -75,9 +75,8 @@ def _summary(matrix: Matrix) -> list[str]:
     if matrix.runs:
         first, last = (escape_text(labels.run_date(stored.run)) for stored in (matrix.runs[0], matrix.runs[-1]))
         dates = first if first == last else f"{first} to {last}"
-        lines.append(
-            f"- **Runs with current evidence: {len(matrix.runs)}**, {dates}; [all {len(matrix.ledger)}](#runs)."
-        )
+        all_runs = f"[all {len(matrix.ledger)}](#runs)"
+        lines.append(f"- **Runs with current evidence: {len(matrix.runs)}**, {dates}; {all_runs}.")
     elif left_out:
         lines.append("- **There is no current evidence for this procedure.** [All runs](#runs).")
     elif matrix.ledger:

@@ -45,9 +45,8 @@ def _field_case_row(row: ClaimRow) -> list[str]:
     """Return the row of a user-reported case. Either "held" or "refuted" may confirm the user's report."""
     id_ = row.claim.id
     findings = [_describe_finding(cell, cell.counts) for cell in row.cells if cell.counts.seen]
-    findings += [
-        f"outdated: {_describe_finding(cell, cell.outdated)}" for cell in row.cells if cell.differs_from_outdated
-    ]
+    outdated = (cell for cell in row.cells if cell.differs_from_outdated)
+    findings += [f"outdated: {_describe_finding(cell, cell.outdated)}" for cell in outdated]
     case = f"{claim_link(id_, 'claims.md')} {FIELD_CASES[id_]}: {escape_prose(row.claim.text)}"
     scenarios = [each for cell in row.cells for each in (*cell.scenarios, *cell.outdated_scenarios) if each.counts.seen]
     most_tried = max(scenarios, key=lambda each: each.counts.seen, default=None)

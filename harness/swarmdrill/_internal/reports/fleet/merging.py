@@ -141,16 +141,15 @@ def require_same(what: str, values: Sequence[tuple[Path, str]]) -> None:
     (first, one), *others = values
     for other, another in others:
         if another != one:
-            raise UsageProblem(
-                message(
-                    "{first} and {other} are from different runs ({what}: {one} versus {another})",
-                    first=first,
-                    other=other,
-                    what=what,
-                    one=one,
-                    another=another,
-                )
+            problem = message(
+                "{first} and {other} are from different runs ({what}: {one} versus {another})",
+                first=first,
+                other=other,
+                what=what,
+                one=one,
+                another=another,
             )
+            raise UsageProblem(problem)
 
 
 def require_no_duplicates(names_by_directory: Sequence[tuple[Path, Sequence[str]]]) -> None:
@@ -160,9 +159,8 @@ def require_no_duplicates(names_by_directory: Sequence[tuple[Path, Sequence[str]
         for name in dict.fromkeys(names):
             if name in first_directory:
                 one = first_directory[name]
-                raise UsageProblem(
-                    message("{name} appears twice, in {one} and {another}", name=name, one=one, another=directory)
-                )
+                problem = message("{name} appears twice, in {one} and {another}", name=name, one=one, another=directory)
+                raise UsageProblem(problem)
             first_directory[name] = directory
 
 

@@ -148,8 +148,7 @@ class Cell:
                 return self.finding in (CellFinding.HELD, CellFinding.VARIED)
             case Outcome.VARIED:
                 return bool(self.deviating_scenarios)
-            case _:
-                return False
+        return False
 
 
 @dataclass(frozen=True)

@@ -227,11 +227,10 @@ def get_claim(id_: str) -> Claim:
     """Return the claim with this id. Raises UsageProblem, listing the known ids, if there is none."""
     known = all_claims()
     if id_ not in known:
-        raise UsageProblem(
-            message(
-                "claim '{claim}' is not registered (reports/results/claims.toml); known claims: {known:,}",
-                claim=id_,
-                known=known,
-            )
+        problem = message(
+            "claim '{claim}' is not registered (reports/results/claims.toml); known claims: {known:,}",
+            claim=id_,
+            known=known,
         )
+        raise UsageProblem(problem)
     return known[id_]

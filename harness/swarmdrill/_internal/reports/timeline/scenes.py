@@ -166,20 +166,18 @@ class ScenarioTimeline:
             first, remaining = names[:MAX_NAMED_OBJECTS], len(names) - MAX_NAMED_OBJECTS
             earliest = first_letter_by_names.setdefault(frozenset(names), letter)
             if earliest != letter:
-                descriptions[letter] = message(
-                    "same object names as {letter}, but changed or recreated", letter=earliest
-                )
+                text = message("same object names as {letter}, but changed or recreated", letter=earliest)
             elif remaining > 0:
-                descriptions[letter] = message("{names:,} and {more} more", names=first, more=remaining)
+                text = message("{names:,} and {more} more", names=first, more=remaining)
             else:
-                descriptions[letter] = message("{names:,}", names=first) if names else message("an empty swarm")
+                text = message("{names:,}", names=first) if names else message("an empty swarm")
+            descriptions[letter] = text
         return descriptions
 
     def _replay(self) -> Iterator[RunScene]:
         """Yield a scene for each sample and each engine event, in time order."""
-        machine_by_raft_id = {
-            each.node: sample.machine for sample in self.samples for each in sample.moments if each.node
-        }
+        moments = [(sample.machine, each) for sample in self.samples for each in sample.moments]
+        machine_by_raft_id = {each.node: name for name, each in moments if each.node}
         events: list[tuple[str, Looked | EngineMoment]] = []
         for sample in self.samples:
             events += [*((sample.machine, each) for each in sample.moments), (sample.machine, sample)]

@@ -15,7 +15,7 @@ from swarmdrill._internal.reports.results.records import SCHEMA, RunRecord, Stor
 # An index with any other version is rebuilt.
 _SCHEMA_VERSION = 4
 # `run` has the fields of `IndexedRun`, some under other names: made_of is the commit, machines the lab setup, part the
-# shard number, and drilled the scenario count. `stamp` is the file's fingerprint. `found` has the `IndexedResult`s.
+# shard number, and drilled the scenario count. `stamp` changes with the file. `found` has the `IndexedResult`s.
 _TABLES = """
 CREATE TABLE run (
   path TEXT PRIMARY KEY, stamp TEXT, id TEXT, started TEXT, made_of TEXT, machines TEXT, engine TEXT, provider TEXT,
@@ -97,7 +97,8 @@ class RunIndex:
 
         Raises UsageProblem for a file that is not a stored run.
         """
-        on_disk = {str(path): _file_fingerprint(path) for each in directories for path in each.glob("*.json")}
+        stats = {str(path): path.stat() for each in directories for path in each.glob("*.json")}
+        on_disk = {path: f"{stat.st_mtime_ns} {stat.st_size}" for path, stat in stats.items()}
         indexed = dict(self._database.execute("SELECT path, stamp FROM run"))
         with self._database:
             unchanged = {path for path, stamp in on_disk.items() if indexed.get(path) == stamp}
@@ -158,12 +159,6 @@ def _result_rows(stored: StoredRun) -> Iterator[tuple[str, str, str, str, str]]:
         for claim in dict.fromkeys((*record.claims, *(verdict.claim for verdict in record.verdicts))):
             if (outcome := verdict_on(claim, record, stored.run.engine)) is not None:
                 yield "claim", claim, "", outcome.value, ""
-
-
-def _file_fingerprint(path: Path) -> str:
-    """Return a text that changes whenever the file does."""
-    stat = path.stat()
-    return f"{stat.st_mtime_ns} {stat.st_size}"
 
 
 def _open_database(file: Path) -> sqlite3.Connection:
