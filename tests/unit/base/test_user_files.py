@@ -143,7 +143,7 @@ def test_an_empty_policy_warns(write_file, capsys):
     ("text", "seconds"), [("2 min", 120), ("1m 30s", 90), ("1.5m", 90), ("1d2h", 93600), ("0s", 0)]
 )
 def test_files_and_options_share_durations(text, seconds):
-    assert Targets(rpo=text).rpo == parse_max_age(text, "", "").total_seconds() == seconds
+    assert Targets(rpo=text).rpo == parse_max_age(text, "").total_seconds() == seconds
 
 
 @pytest.mark.parametrize("text", ["", "90", "1h30", "-1s", "1,5h", "1s1h", "1M", "2 months", "9" * 400 + "s"])

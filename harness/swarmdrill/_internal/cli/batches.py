@@ -99,16 +99,11 @@ def plan_shards(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.Bat
     version = merging.describe_version(swarmdrill.__version__, commit=tree["commit"], is_clean=tree["clean"])
     profile = batch.read_profile(settings.profile) if settings.profile else ()
     record = batch.plan_batch(jobs, settings.shard or Shard(1, 1), version, profile)
-    shard = record.shard
+    shard, count = record.shard, record.shard.shard_count
     heading = message(
-        "shard {number}/{of}; partition {partition}",
-        number=shard.number,
-        of=shard.shard_count,
-        partition=shard.partition,
+        "shard {number}/{of}; partition {partition}", number=shard.number, of=count, partition=shard.partition
     )
-    parts = (
-        f"  {number}/{shard.shard_count}: {', '.join(names)}" for number, names in enumerate(shard.planned, start=1)
-    )
+    parts = (f"  {number}/{count}: {', '.join(names)}" for number, names in enumerate(shard.planned, start=1))
     print(localized(heading), *parts, *map(localized, record.unmet_requirements), sep="\n", flush=True)
     return record
 
@@ -156,11 +151,8 @@ def _label_runs(record: batch.BatchRecord, job: str, results: Path) -> None:
 def _run_job(job: batch.BatchJob, reports_dir: Path) -> batch.JobRecord:
     """Run a job in a child process, and return its status, its documents' digests and the runs that it stored."""
     earlier_runs = set(reports_dir.glob("results/*.json"))
-    job_options = (
-        *(f"--{name}={value}" for name, value in JOB_SETTINGS.items()),
-        f"--reports-dir={reports_dir}",
-        f"--lang={current_language()}",
-    )
+    job_settings = {**JOB_SETTINGS, "reports-dir": reports_dir, "lang": current_language()}
+    job_options = (f"--{name}={value}" for name, value in job_settings.items())
     argv = [word for word in job.words if word != "--json"]  # the batch prints one document for all jobs
     exit_code = programs.run_in_foreground([sys.executable, "-m", "swarmdrill", *argv, *job_options])
     if exit_code == ExitStatus.INTERRUPTED:

@@ -32,11 +32,10 @@ def _annotated_copy(source: argparse.ArgumentParser) -> argparse.ArgumentParser:
             continue
         action.help = action.help and localized(action.help)
         action.choices = action.choices or _CHOICES.get(action.dest)
+        is_path = action.type is locations.expand_home or action.metavar in ("FILE", "PATH")
         if action.dest in _DIRECTORY_ARGUMENTS or action.metavar == "DIR":
             vars(action)["complete"] = shtab.DIRECTORY
-        elif (
-            action.dest in _FILE_ARGUMENTS or action.type is locations.expand_home or action.metavar in ("FILE", "PATH")
-        ):
+        elif action.dest in _FILE_ARGUMENTS or is_path:
             vars(action)["complete"] = shtab.FILE
         parser._add_action(action)
     return parser

@@ -9,16 +9,12 @@ from swarmdrill._internal.base.messages import message
 _MAX_SECONDS = timedelta(weeks=100_000).total_seconds()
 
 
-def parse_max_age(text: str, units: str, examples: str) -> timedelta:
-    """Parse the value of `--max-age` as a duration. The parameters and errors are those of `parse_duration`."""
-    return parse_duration("--max-age", text, units, examples)
+def parse_max_age(text: str, examples: str) -> timedelta:
+    return parse_duration("--max-age", text, examples)
 
 
-def parse_duration(option: str, text: str, units: str, examples: str) -> timedelta:  # noqa: ARG001
-    """Parse the value of `option`, such as `26h`. Raises UsageProblem, which shows the user `examples` of valid values.
-
-    `units` is ignored, because every unit is accepted. It remains for the callers of earlier releases.
-    """
+def parse_duration(option: str, text: str, examples: str) -> timedelta:
+    """Parse the value of `option`, such as `26h`. Raises UsageProblem, which shows `examples` of valid values."""
     seconds = parse_seconds(text)
     if seconds is None or seconds > _MAX_SECONDS:
         error = message(

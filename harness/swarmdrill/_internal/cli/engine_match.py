@@ -69,13 +69,12 @@ def describe_substitute_build(requested: str, engine: str) -> list[Message]:
     release = releases.find_release(engine)
     if release.repository or release.files:
         return []
-    return [
-        message(
-            "Debian's build of Docker {version} instead of Docker's package {package}",
-            version=release.version,
-            package=requested,
-        )
-    ]
+    line = message(
+        "Debian's build of Docker {version} instead of Docker's package {package}",
+        version=release.version,
+        package=requested,
+    )
+    return [line]
 
 
 def match_drill_engine(version: str) -> EngineMatch:

@@ -57,21 +57,15 @@ def run_job(
     argv += map(str, (scenario, *more_scenarios))
     status_plugin = ExitStatusPlugin()
     is_stdout_reserved = getattr(arguments, "json", False) and not getattr(arguments, "quiet", False)
-    with (
-        command_result.redirected_stdout() if is_stdout_reserved else nullcontext(),
-        command_result.hiding_job_summary(),
-    ):
-        exit_code = pytest.main(
-            pytest_arguments(argv, {}, settings, scenario),
-            plugins=[status_plugin, PluginRegistration(JOB_PLUGIN_NAME, job)],
-        )
+    redirection = command_result.redirected_stdout() if is_stdout_reserved else nullcontext()
+    plugins = [status_plugin, PluginRegistration(JOB_PLUGIN_NAME, job)]
+    with redirection, command_result.hiding_job_summary():
+        exit_code = pytest.main(pytest_arguments(argv, {}, settings, scenario), plugins=plugins)
     return status_plugin.exit_status(exit_code)
 
 
 def why_no_result(job: Job[Any, Any], settings: Settings) -> Message:
-    """Explain why a job has no result: return the lab's first error, or else a message that refers to the run's
-    transcript.
-    """
+    """Explain why a job has no result: return the lab's first error, or else refer to the run's transcript."""
     if job.errors:
         return message("the lab broke: {problem}", problem=job.errors[0].message)
     return message("the run ended without a result; see the transcript in {reports}", reports=settings.reports_dir)

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 from importlib import import_module
 from types import ModuleType
 
@@ -54,6 +55,7 @@ class Subcommand:
     accepts_custom_engine: bool = False
 
 
+_offline_command = partial(Subcommand, is_read_only=True, accepts_lab_options=False)
 SUBCOMMANDS = {
     "setup": Subcommand("host.setup", message("Install missing requirements on this host")),
     "doctor": Subcommand("host.doctor", message("Check this host's requirements and providers")),
@@ -69,27 +71,10 @@ SUBCOMMANDS = {
     "upgrade": Subcommand(
         "upgrades.upgrade", message("Rehearse a Docker upgrade and its rollback"), accepts_custom_engine=True
     ),
-    "init": Subcommand(
-        "certify.init", message("Create a drill.yaml for your stack"), is_read_only=True, accepts_lab_options=False
-    ),
-    "keygen": Subcommand(
-        "certify.keygen",
-        message("Generate a key pair for signing certificates"),
-        is_read_only=True,
-        accepts_lab_options=False,
-    ),
-    "verify-certificate": Subcommand(
-        "certify.verify_certificate",
-        message("Verify a certificate's signature"),
-        is_read_only=True,
-        accepts_lab_options=False,
-    ),
-    "certificates": Subcommand(
-        "certify.certificates",
-        message("List the certificates of earlier drills"),
-        is_read_only=True,
-        accepts_lab_options=False,
-    ),
+    "init": _offline_command("certify.init", message("Create a drill.yaml for your stack")),
+    "keygen": _offline_command("certify.keygen", message("Generate a key pair for signing certificates")),
+    "verify-certificate": _offline_command("certify.verify_certificate", message("Verify a certificate's signature")),
+    "certificates": _offline_command("certify.certificates", message("List the certificates of earlier drills")),
     "up": Subcommand("labs.up", message("Start a lab and leave it running"), accepts_custom_engine=True),
     "status": Subcommand("labs.status", message("Show each manager's view of the swarm")),
     "watch": Subcommand(
@@ -106,12 +91,8 @@ SUBCOMMANDS = {
     "gameday": Subcommand("training.gameday", message("Run a team exercise with a surprise failure")),
     "class": Subcommand("training.classroom", message("Run a class with one lab per trainee")),
     "claims": Subcommand("results.claims", message("Report the evidence for each claim"), is_read_only=True),
-    "inspect": Subcommand(
-        "backups.inspect", message("Check manager backups offline"), is_read_only=True, accepts_lab_options=False
-    ),
-    "diff": Subcommand(
-        "backups.diff", message("Compare the objects in two backups"), is_read_only=True, accepts_lab_options=False
-    ),
+    "inspect": _offline_command("backups.inspect", message("Check manager backups offline")),
+    "diff": _offline_command("backups.diff", message("Compare the objects in two backups")),
     "verify": Subcommand(
         "backups.verify", message("Test-restore a backup in an isolated lab"), accepts_custom_engine=True
     ),
@@ -130,19 +111,9 @@ _SHELLS = ("bash", "zsh", "fish")
 _COMMANDS_WITH_VERBOSE = ("certify", "verify")
 
 # Errors that mean a bad path in the request, not a broken host: a retry would fail the same way.
-BAD_PATH_ERRNOS = frozenset(
-    {
-        errno.EACCES,
-        errno.EEXIST,
-        errno.EISDIR,
-        errno.ELOOP,
-        errno.ENAMETOOLONG,
-        errno.ENOENT,
-        errno.ENOTDIR,
-        errno.EPERM,
-        errno.EROFS,
-    }
-)
+_NOT_ALLOWED_ERRNOS = frozenset({errno.EACCES, errno.EPERM, errno.EROFS})
+_WRONG_PATH_ERRNOS = {errno.EEXIST, errno.EISDIR, errno.ELOOP, errno.ENAMETOOLONG, errno.ENOENT, errno.ENOTDIR}
+BAD_PATH_ERRNOS = _NOT_ALLOWED_ERRNOS | _WRONG_PATH_ERRNOS
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -182,14 +153,10 @@ def run_and_record_attempt(argv: Sequence[str], command: Callable[[Sequence[str]
 def _is_preflight(argv: Sequence[str]) -> bool:
     """Whether this is an `upgrade` that runs only offline checks. It must not supersede the last rehearsal's result."""
     options = {word.partition("=")[0] for word in argv}
-    has_input = (
-        options & {"--backup", "--check-context", "--daemon-json", "--api-client"} or {"--stack", "--to"} <= options
-    )
-    return (
-        argv[0] == "upgrade"
-        and bool(has_input)
-        and not options & {"--from", "--pair", "--from-backup", "--images", "--latest"}
-    )
+    has_check_input = options & {"--backup", "--check-context", "--daemon-json", "--api-client"}
+    checks_stack = {"--stack", "--to"} <= options
+    is_rehearsal = options & {"--from", "--pair", "--from-backup", "--images", "--latest"}
+    return argv[0] == "upgrade" and bool(has_check_input or checks_stack) and not is_rehearsal
 
 
 def _read_ini(key: str) -> str | None:
@@ -214,9 +181,8 @@ def _run_and_report_errors(argv: list[str]) -> int:
     except UsageProblem as problem:
         return _report_error(message_from_error(problem), ExitStatus.BAD_REQUEST)
     except LabBroken as problem:
-        return _report_error(
-            message("the lab broke: {problem}", problem=message_from_error(problem)), ExitStatus.LAB_BROKE
-        )
+        text = message("the lab broke: {problem}", problem=message_from_error(problem))
+        return _report_error(text, ExitStatus.LAB_BROKE)
     except ConditionNotMet as problem:
         return _report_error(message_from_error(problem), ExitStatus.FAILED)
     except BrokenPipeError:
@@ -350,11 +316,8 @@ def _add_subcommand_arguments(subparser: HelpParser, name: str, module: ModuleTy
             subparser, accepts_custom_engine=subcommand.accepts_custom_engine, shown_in_help=shown
         )
     if details:
-        example = f"{subparser.prog} {details.example}"
-        subparser.sections = [
-            (message("example"), [(example, "")]),
-            (message("exit codes"), [*usage.exit_codes(name)]),
-        ]
+        example = [(f"{subparser.prog} {details.example}", "")]
+        subparser.sections = [(message("example"), example), (message("exit codes"), [*usage.exit_codes(name)])]
 
 
 if __name__ == "__main__":

@@ -46,9 +46,8 @@ def serve(port: int, argv: Sequence[str]) -> ExitStatus:
     try:
         socket.create_server((HOST, port)).close()
     except OSError:
-        raise UsageProblem(
-            message("--serve {port}: that port is in use or reserved; choose another", port=port)
-        ) from None
+        error = message("--serve {port}: that port is in use or reserved; choose another", port=port)
+        raise UsageProblem(error) from None
     command = shlex.join([sys.executable, "-m", "swarmdrill", *argv, "--served"])
     Server(command, host=HOST, port=port, title="swarmdrill").serve()
     return ExitStatus.GOOD

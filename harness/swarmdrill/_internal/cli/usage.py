@@ -30,6 +30,7 @@ _JOB_SETTINGS = _LAB_SETTINGS | _RECORDING_SETTINGS | {"pause", "shard", "profil
 _REQUIREMENT_MISSING = message("a requirement is missing or could not be installed")
 _SCENARIO_FAILED = message("a scenario or job failed")
 _NOT_REMOVED = message("something could not be removed")
+_BAD_BACKUP = message("a backup is unusable or does not meet your requirements")
 
 COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
     message("Get started"): {
@@ -38,14 +39,10 @@ COMMAND_GROUPS: Mapping[Message, Mapping[str, Usage]] = {
         "doctor": Usage("", _HOST_SETTINGS, _REQUIREMENT_MISSING),
     },
     message("Check your backups"): {
-        "inspect": Usage(
-            "manager1.tar.gz", failure_meaning=message("a backup is unusable or does not meet your requirements")
-        ),
+        "inspect": Usage("manager1.tar.gz", failure_meaning=_BAD_BACKUP),
         "diff": Usage("monday.tar.gz tuesday.tar.gz", failure_meaning=message("the backups differ")),
         "verify": Usage(
-            "--max-age=26h manager1.tar.gz",
-            _BOOT_SETTINGS | _RECORDING_SETTINGS | {"daemon_json"},
-            message("a backup is unusable or does not meet your requirements"),
+            "--max-age=26h manager1.tar.gz", _BOOT_SETTINGS | _RECORDING_SETTINGS | {"daemon_json"}, _BAD_BACKUP
         ),
     },
     message("Test your procedure or an upgrade"): {

@@ -55,9 +55,8 @@ def detect_acceleration() -> Acceleration:
     acceleration = probe_acceleration(kernel)
     if shutil.which(QEMU) is not None and cache_file.parent.is_dir():  # without QEMU nothing was tried
         temporary = cache_file.with_suffix(f".{os.getpid()}")
-        temporary.write_text(
-            json.dumps({"host": key, **vars(acceleration), "reason": quoted(acceleration.reason).record()})
-        )
+        record = {"host": key, **vars(acceleration), "reason": quoted(acceleration.reason).record()}
+        temporary.write_text(json.dumps(record))
         temporary.replace(cache_file)
     return acceleration
 
@@ -71,9 +70,8 @@ def probe_acceleration(kernel: Path | None = None) -> Acceleration:
         return emulated_acceleration(message("no {device}", device=KVM_DEVICE))
     flag = next((flag for flag in ("vmx", "svm") if flag in _cpu_flags()), None)
     if flag is None:
-        return emulated_acceleration(
-            message("{device} exists but is unusable: the CPU reports neither vmx nor svm", device=KVM_DEVICE)
-        )
+        reason = message("{device} exists but is unusable: the CPU reports neither vmx nor svm", device=KVM_DEVICE)
+        return emulated_acceleration(reason)
     if not os.access(KVM_DEVICE, os.R_OK | os.W_OK):
         # libvirt runs QEMU as a user of its own, which may have the access that this one lacks.
         reason = message(
@@ -83,18 +81,16 @@ def probe_acceleration(kernel: Path | None = None) -> Acceleration:
         )
         return _kvm_acceleration(reason)
     if kernel is None:
-        return _kvm_acceleration(
-            message("{device} and {flag} are present; no test kernel was booted", device=KVM_DEVICE, flag=flag)
-        )
+        reason = message("{device} and {flag} are present; no test kernel was booted", device=KVM_DEVICE, flag=flag)
+        return _kvm_acceleration(reason)
     started = time.monotonic()
-    problem = try_booting_kernel(kernel, "kvm")
-    if problem:
-        return emulated_acceleration(
-            message("{device} and {flag} are present, but {problem}", device=KVM_DEVICE, flag=flag, problem=problem)
+    if problem := try_booting_kernel(kernel, "kvm"):
+        reason = message(
+            "{device} and {flag} are present, but {problem}", device=KVM_DEVICE, flag=flag, problem=problem
         )
-    return _kvm_acceleration(
-        message("{device} booted a kernel in {seconds:.1f} s", device=KVM_DEVICE, seconds=time.monotonic() - started)
-    )
+        return emulated_acceleration(reason)
+    seconds = time.monotonic() - started
+    return _kvm_acceleration(message("{device} booted a kernel in {seconds:.1f} s", device=KVM_DEVICE, seconds=seconds))
 
 
 def emulated_acceleration(reason: str) -> Acceleration:
@@ -131,19 +127,10 @@ def try_booting_kernel(kernel: Path, accelerator: str, timeout: float = BOOT_PRO
         result = programs.run(command, timeout=timeout, merged=True)
     except OSError as problem:
         return message("{program} does not work: {problem}", program=program, problem=problem)
+    lines = [line.strip() for line in result.stdout.split("\n") if line.strip()]
+    last = message("(last output: {line})", line=lines[-1]) if lines else message("(no output)")
     if result.exit_status is None:
-        return message(
-            "the test kernel hung for {timeout:.0f} s {last}", timeout=timeout, last=_last_output(result.stdout)
-        )
+        return message("the test kernel hung for {timeout:.0f} s {last}", timeout=timeout, last=last)
     if "Kernel panic - not syncing: VFS" in result.stdout:
         return ""
-    return message(
-        "the test kernel exited with status {status} {last}",
-        status=result.exit_status,
-        last=_last_output(result.stdout),
-    )
-
-
-def _last_output(output: str) -> str:
-    lines = [line.strip() for line in output.split("\n") if line.strip()]
-    return message("(last output: {line})", line=lines[-1]) if lines else message("(no output)")
+    return message("the test kernel exited with status {status} {last}", status=result.exit_status, last=last)

@@ -51,6 +51,5 @@ def require_libvirt() -> None:
 
 def list_running_domains() -> tuple[str, ...]:
     """Return the names of all running virtual machines; none if libvirt does not respond."""
-    return tuple(
-        tools.command_output([tools.find_program("virsh") or "virsh", "--connect", URI, "list", "--name"]).split()
-    )
+    virsh = tools.find_program("virsh") or "virsh"
+    return tuple(tools.command_output([virsh, "--connect", URI, "list", "--name"]).split())

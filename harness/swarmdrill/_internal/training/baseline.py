@@ -1,7 +1,4 @@
-"""Check a trainee's repair for regressions: compare services and traffic with a baseline from before the fault.
-
-The checks are those of `judge.checks`.
-"""
+"""Find regressions in a trainee's repair: compare services and traffic with a baseline, using `judge.checks`."""
 
 import time
 from dataclasses import replace

@@ -35,7 +35,6 @@ def current_brief(lab: Lab, language: str) -> str:
 
 
 def game_day_brief(language: str) -> str:
-    """Return the brief of a game day, as wrapped paragraphs."""
     return "\n\n".join("\n".join(wrap_to_width(translated(each, language), _WIDTH)) for each in _GAME_DAY_BRIEF)
 
 

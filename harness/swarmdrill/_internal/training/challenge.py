@@ -34,7 +34,6 @@ class BilingualText(_StrictModel):
     ja: str = Field(min_length=1)
 
     def in_language(self, language: str) -> str:
-        """Return the Japanese text for `ja`, and the English text otherwise."""
         return (self.ja if language == "ja" else self.en).strip()
 
 
@@ -144,10 +143,8 @@ def _find_inconsistencies(challenge: Challenge) -> Iterator[tuple[FieldPath, Mes
             text = message("the challenge's lab has no {name}; available: {names:,}", name=script.on, names=targets)
             yield (*path, "on"), text
     if step_count and step_count != solve_count:
-        yield (
-            ("solve",),
-            message("`solve` has {scripts} scripts for {steps} steps", scripts=solve_count, steps=step_count),
-        )
+        text = message("`solve` has {scripts} scripts for {steps} steps", scripts=solve_count, steps=step_count)
+        yield ("solve",), text
 
 
 def list_challenges() -> tuple[str, ...]:

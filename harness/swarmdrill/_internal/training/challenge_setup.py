@@ -48,27 +48,23 @@ def set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
     Raises LabBroken if the swarm does not become healthy, which is never the trainee's fault.
     """
     try:
-        return _set_up(cluster, challenge)
+        if challenge.lab.upgrade:
+            packages = setup_actions.download_packages(challenge.lab.upgrade)
+            cluster.on_each(partial(setup_actions.copy_packages, packages), cluster.machines)
+        with trace.phase("deploy a global service, and a service with a secret and a config"):
+            service = ProbeService.create(cluster, WEB_SERVICE.name, WEB_SERVICE.network, published=False)
+            Canaries().create(cluster, networks=[WEB_SERVICE.network])
+            service.wait_whole(cluster)
+        if challenge.prepare:
+            with trace.phase("prepare the challenge"):
+                run_scripts(cluster, challenge.prepare)
+                cluster.wait_ready()
+                _wait_running(cluster, service)
+                service.wait_whole(cluster)
+        save_baseline(cluster, service)
+        return read_cluster_state(cluster.client).without(SERVICE_HISTORY_FIELDS)
     except ConditionNotMet as problem:
         raise LabBroken(message("the challenge cannot be set up: {problem}", problem=problem)) from problem
-
-
-def _set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
-    if challenge.lab.upgrade:
-        packages = setup_actions.download_packages(challenge.lab.upgrade)
-        cluster.on_each(partial(setup_actions.copy_packages, packages), cluster.machines)
-    with trace.phase("deploy a global service, and a service with a secret and a config"):
-        service = ProbeService.create(cluster, WEB_SERVICE.name, WEB_SERVICE.network, published=False)
-        Canaries().create(cluster, networks=[WEB_SERVICE.network])
-        service.wait_whole(cluster)
-    if challenge.prepare:
-        with trace.phase("prepare the challenge"):
-            run_scripts(cluster, challenge.prepare)
-            cluster.wait_ready()
-            _wait_running(cluster, service)
-            service.wait_whole(cluster)
-    save_baseline(cluster, service)
-    return read_cluster_state(cluster.client).without(SERVICE_HISTORY_FIELDS)
 
 
 def repair_stuck_networks(cluster: Cluster) -> None:
@@ -105,15 +101,14 @@ def run_scripts(cluster: Cluster, scripts: Sequence[ActionScript]) -> None:
                 )
             if result.exit_status:
                 output = " / ".join(line.strip() for line in (result.stderr or result.stdout).strip().splitlines()[-3:])
-                raise CommandFailed(
-                    message(
-                        "{place}: the script exited with status {status} on {machine}: {words}",
-                        place=script.location,
-                        status=result.exit_status,
-                        machine=name,
-                        words=output,
-                    )
+                problem = message(
+                    "{place}: the script exited with status {status} on {machine}: {words}",
+                    place=script.location,
+                    status=result.exit_status,
+                    machine=name,
+                    words=output,
                 )
+                raise CommandFailed(problem)
 
 
 class StepCheck(NamedTuple):

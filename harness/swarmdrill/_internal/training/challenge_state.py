@@ -1,14 +1,11 @@
-"""Save a trainee's progress in a challenge between commands, in the lab's directory.
+"""Save a trainee's progress in a challenge (a broken swarm to repair) between commands, in the lab's directory."""
 
-A challenge is a broken swarm to repair.
-"""
-
-import os
 from dataclasses import dataclass, replace
 from typing import Any
 
 from pydantic import TypeAdapter, ValidationError
 
+from swarmdrill._internal.base.directories import write_atomically
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.serialization import describe_validation_error
@@ -31,11 +28,11 @@ class SavedObject:
 
 @dataclass(frozen=True)
 class ChallengeState:
-    """A challenge in progress. `at` is its start time, and `held` has the swarm's objects before the fault. `passing`
-    has the last check's findings if all of them are transient. Times are in seconds since the epoch.
+    """A challenge in progress. Times are in seconds since the epoch.
 
     Args:
         name: the built-in challenge's name, or the path of its folder.
+        at: when it started.
         held: the swarm's objects before the fault.
         passing: the last check's findings if all are transient, which means that they may pass by themselves.
         passing_since: the time since which the checks have had exactly those findings.
@@ -81,9 +78,7 @@ class ChallengeState:
 
     def save(self, lab: Lab) -> None:
         """Save the state atomically, so that a concurrent command never reads a partial file."""
-        unfinished = lab.directory / f"{FILE}.{os.getpid()}"
-        unfinished.write_bytes(_ADAPTER.dump_json(self))
-        unfinished.replace(lab.directory / FILE)
+        write_atomically(lab.directory / FILE, _ADAPTER.dump_json(self).decode())
 
 
 _ADAPTER = TypeAdapter(ChallengeState)

@@ -39,7 +39,6 @@ class RepairFinding:
     is_transient: bool = False
 
     def describe(self) -> Message:
-        """Return the problem and its impact as one message."""
         return message("{what}: {why}", what=self.problem, why=self.impact)
 
 
@@ -68,10 +67,9 @@ class RepairCheckResult:
         # Allow time to heal after Docker's latest start, and again whenever the findings change.
         healing = not self.has_permanent_finding and min(self.min_uptime_seconds, transient_seconds) < HEALING_SECONDS
         if self.unresponsive_machines and not (healing or self.has_permanent_finding):
-            raise LabBroken(
-                message(
-                    "Docker is running on {machines} but does not answer; on a busy host, raise --timeout-scale",
-                    machines=self.unresponsive_machines,
-                )
+            problem = message(
+                "Docker is running on {machines} but does not answer; on a busy host, raise --timeout-scale",
+                machines=self.unresponsive_machines,
             )
+            raise LabBroken(problem)
         return RepairStatus.HEALING if healing else RepairStatus.WRONG

@@ -48,9 +48,8 @@ class SwarmCheck:
         self._healthy_state, self._service, self._expected_version = healthy_state, service, expected_version
         with ThreadPoolExecutor(1) as pool:
             answers = submit_traced(pool, lambda: cluster.on_each(query_engine, self._cluster.machines))
-            self._facts: Mapping[str, NodeFacts] = cluster.on_each(
-                partial(read_node_facts, cluster.machines), cluster.machines
-            )
+            read_facts = partial(read_node_facts, cluster.machines)
+            self._facts: Mapping[str, NodeFacts] = cluster.on_each(read_facts, cluster.machines)
         self._engines = {name: each for name, each in answers.result().items() if self._facts[name].is_running}
         self._views = {name: each.view for name, each in self._engines.items()}
         self._unresponsive_machines = tuple(name for name, each in self._engines.items() if not each.version)
@@ -67,9 +66,8 @@ class SwarmCheck:
             machines = [finding for each in self._cluster.machines for finding in self._first_problem(each)]
             # Traffic cannot recover while a machine or an object is missing, so report those first.
             traffic = [] if machines or self._leader is None else list(self._check_traffic())
-        return RepairCheckResult(
-            (*machines, *(swarm.result() or traffic)), min_uptime_seconds, self._unresponsive_machines
-        )
+        findings = (*machines, *(swarm.result() or traffic))
+        return RepairCheckResult(findings, min_uptime_seconds, self._unresponsive_machines)
 
     @cached_property
     def _leader(self) -> Machine | None:
@@ -109,9 +107,7 @@ class SwarmCheck:
         """Yield a problem unless Docker runs, answers, and is active in the original swarm."""
         facts = self._facts[machine.name]
         if not facts.is_running:
-            what = message(
-                "Docker is not running (docker.service: {unit})", unit=", ".join(dict.fromkeys(facts.unit_states))
-            )
+            what = message("Docker is not running (docker.service: {unit})", unit=facts.unit_summary)
             yield what, self._impact_of_absence(machine), False
             return
         state = self._engines[machine.name].swarm
@@ -189,17 +185,14 @@ class SwarmCheck:
         """Yield damage that will show only at Docker's next start, or an unfinished upgrade."""
         facts = self._facts[machine.name]
         unfinished = message("its upgrade is not finished")
+        missing = [each for each in facts.missing_files if each != WAL_PATTERN or machine in self._cluster.managers]
         if facts.started_outside_systemd:
             why = message("it will not restart after a crash or a reboot")
             yield message("Docker was started by hand, outside systemd"), why, False
         elif not facts.starts_at_boot:
-            what = message(
-                "docker.service is not enabled (status: {unit})", unit=", ".join(dict.fromkeys(facts.unit_states))
-            )
+            what = message("docker.service is not enabled (status: {unit})", unit=facts.unit_summary)
             yield what, message("it will not start at boot"), False
-        elif missing := [
-            each for each in facts.missing_files if each != WAL_PATTERN or machine in self._cluster.managers
-        ]:
+        elif missing:
             # A manager that has just joined is about to write these files.
             is_joining = self._views[machine.name].leader is None and machine in self._cluster.managers
             why = message("the node will drop out of the swarm at its next start")
@@ -245,9 +238,8 @@ class SwarmCheck:
             why = message("nothing can be changed, and failed tasks are not replaced")
             if self._only_timed_out():
                 why = message("this result is based only on timeouts; on a busy host, raise --timeout-scale")
-                self._unresponsive_machines = tuple(
-                    each.name for each in self._cluster.managers if each.name in self._engines
-                )
+                running = (each.name for each in self._cluster.managers if each.name in self._engines)
+                self._unresponsive_machines = tuple(running)
             yield RepairFinding("", message("no manager reports a leader"), why, is_transient=True)
             return
         why = message("a stale entry counts as a node that is down, and may count towards the quorum")
@@ -287,9 +279,8 @@ class SwarmCheck:
             causes = problem.causes.values() if isinstance(problem, MachineErrors) else [problem]
             if not all(isinstance(each, CommandFailed | DaemonSilent | ProbeTimeout) for each in causes):
                 raise
-            self._unresponsive_machines += tuple(
-                each.machine for each in causes if isinstance(each, DaemonSilent | ProbeTimeout)
-            )
+            silent = (each.machine for each in causes if isinstance(each, DaemonSilent | ProbeTimeout))
+            self._unresponsive_machines += tuple(silent)
             failure = summarize_error(problem)
         if failure:
             why = join_messages([message("requests to that node get no answer"), *self._task_errors()])

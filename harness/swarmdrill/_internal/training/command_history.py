@@ -1,7 +1,4 @@
-"""Record a team's commands during a game day, in shells and through `swarmdrill ssh --`.
-
-A game day is a timed repair exercise.
-"""
+"""Record a team's commands during a game day (a timed repair exercise), in shells and through `swarmdrill ssh --`."""
 
 import shlex
 import sys

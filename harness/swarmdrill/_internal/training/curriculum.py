@@ -38,14 +38,9 @@ def render_list(attempts: Sequence[TraineeAttempt], language: str, *, with_names
         states = {each.state for each in attempts if each.challenge == name}
         progress = next((label for state, label in reversed(_PROGRESS.items()) if state in states), NO_MESSAGE)
         cells = (DIFFICULTIES[challenge.difficulty], message("{minutes:2} min", minutes=challenge.minutes), progress)
-        rows.append(
-            (
-                *([name] if with_names else []),
-                f"{challenge.order:2}",
-                *(translated(cell, language) for cell in cells),
-                challenge.title.in_language(language),
-            )
-        )
+        row = [f"{challenge.order:2}", *(translated(cell, language) for cell in cells)]
+        row.append(challenge.title.in_language(language))
+        rows.append([name, *row] if with_names else row)
     return align_columns(rows)
 
 

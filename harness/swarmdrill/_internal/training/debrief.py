@@ -78,9 +78,8 @@ class GameDay:
             case GameDayEvent.ENDED:
                 self.ended_at, self.fault = event.at, event.text
             case GameDayEvent.TYPED:
-                self.typed_commands = sorted(
-                    [*self.typed_commands, TypedCommand(event.at, event.machine, event.text)], key=lambda each: each.at
-                )
+                command = TypedCommand(event.at, event.machine, event.text)
+                self.typed_commands = sorted([*self.typed_commands, command], key=lambda each: each.at)
             case GameDayEvent.REQUESTS:
                 requests = [each for each in parse_requests(event.text) if each.at >= self.started_at]
                 self.user_requests = LoadLog({**self.user_requests.requests, event.machine: requests})
@@ -133,10 +132,8 @@ class GameDay:
             events.append((outage.since, message("requests fail on {machine}", machine=outage.machine)))
             if outage.has_ended:
                 events.append((outage.until, message("users are served again on {machine}", machine=outage.machine)))
-        events += [
-            (each.at, message("{machine}$ {line}", machine=each.machine, line=each.line))
-            for each in self.typed_commands
-        ]
+        for each in self.typed_commands:
+            events.append((each.at, message("{machine}$ {line}", machine=each.machine, line=each.line)))
         if self.fault_at:
             events.append((self.fault_at, message("IT BROKE")))
         if self.repaired_at:
@@ -151,9 +148,8 @@ def load_game_day(directory: Path) -> GameDay:
         for event in read_events(directory / "events.jsonl"):
             day.record_event(event)
     except (OSError, ValueError, KeyError, TypeError) as problem:
-        raise UsageProblem(
-            message("{file} is not a valid recording: {problem}", file=directory, problem=problem)
-        ) from None
+        error = message("{file} is not a valid recording: {problem}", file=directory, problem=problem)
+        raise UsageProblem(error) from None
     if not day.ended_at:
         raise UsageProblem(message("{directory} contains no completed game day", directory=directory))
     return day

@@ -39,17 +39,14 @@ class ShortTimeoutEngine(Engine):
         why: Message = NO_MESSAGE,
         timeout: float = QUERY_TIMEOUT_SECONDS,
     ) -> Reply:
-        """Return the engine's resources of kind `what` that match `filters`, with a short timeout."""
         return self._engine.listed(what, filters, why=why, timeout=min(timeout, QUERY_TIMEOUT_SECONDS))
 
     def docker(
         self, *words: str, why: Message = NO_MESSAGE, timeout: float = QUERY_TIMEOUT_SECONDS, recorded: bool = True
     ) -> Reply:
-        """Run a docker command with a short timeout."""
         return self._engine.docker(*words, why=why, timeout=min(timeout, QUERY_TIMEOUT_SECONDS), recorded=recorded)
 
     def wait(self, what: Message, condition: Condition[T], *, seconds: float) -> T:
-        """Wait for the condition, but no longer than the short timeout."""
         return self._engine.wait(what, condition, seconds=min(seconds, QUERY_TIMEOUT_SECONDS))
 
 

@@ -46,9 +46,8 @@ def list_fault_challenges() -> tuple[str, ...]:
 def choose_fault(seed: int, minutes: float) -> FaultPlan:
     """Choose a random fault and its time. The same seed and duration give the same plan."""
     rng = random.Random(seed)
-    return FaultPlan(
-        rng.choice(list_fault_challenges()), rng.uniform(EARLIEST_FAULT_FRACTION, LATEST_FAULT_FRACTION) * minutes * 60
-    )
+    challenge = rng.choice(list_fault_challenges())
+    return FaultPlan(challenge, rng.uniform(EARLIEST_FAULT_FRACTION, LATEST_FAULT_FRACTION) * minutes * 60)
 
 
 def prepare_game_day(cluster: Cluster, lab: Lab, plan: FaultPlan) -> ChallengeState:
@@ -118,9 +117,8 @@ def _wait_for_requests(
     """Wait until every machine has sent a request after `since` that satisfies `predicate`. Raises ConditionNotMet."""
 
     def problem_on(machine: Machine) -> Message:
-        has_sent = any(
-            each.at >= since and predicate(each) for each in load.parse_requests(load.read_request_log(machine))
-        )
+        requests = load.parse_requests(load.read_request_log(machine))
+        has_sent = any(each.at >= since and predicate(each) for each in requests)
         return NO_MESSAGE if has_sent else message("requests fail on {machine}", machine=machine)
 
     goal = message("start user traffic on every node")

@@ -1,7 +1,4 @@
-"""Decide whether a challenge is solved, is healing by itself, or needs more work.
-
-A challenge is a broken swarm to repair.
-"""
+"""Decide whether a challenge (a broken swarm to repair) is solved, is healing by itself, or needs more work."""
 
 import time
 from dataclasses import dataclass, replace
@@ -38,9 +35,8 @@ class ChallengeVerdict:
 def judge_challenge(cluster: Cluster, state: ChallengeState) -> ChallengeVerdict:
     """Check the swarm once, without changing it. Raises LabBroken if a machine is unreachable."""
     upgrade = state.challenge.lab.upgrade
-    result = SwarmCheck(
-        cluster, state.healthy_state, WEB_SERVICE, releases.find_release(upgrade).version if upgrade else ""
-    ).result()
+    expected_version = releases.find_release(upgrade).version if upgrade else ""
+    result = SwarmCheck(cluster, state.healthy_state, WEB_SERVICE, expected_version).result()
     # Before blaming the trainee for a broken machine, rule out a failure of the host.
     if any(each.machine and not each.is_transient for each in result.findings):
         _require_working_host(cluster)
@@ -51,10 +47,7 @@ def _require_working_host(cluster: Cluster) -> None:
     """Raise LabBroken for failures that no challenge or trainee causes, such as the host running out of memory."""
     machines = read_health(cluster, frozenset(MachineFault)).machines
     # Ignore the exit of an engine that was restarted since, so that the trainee can carry on in the same lab.
-    health = (
-        replace(each, exits=tuple(engine_exit for engine_exit in each.exits if not engine_exit.restarted))
-        for each in machines
-    )
+    health = (replace(each, exits=tuple(one for one in each.exits if not one.restarted)) for each in machines)
     # With no causes to attribute, an explanation can only be a failure of the lab.
     if why := find_culprit((), LabHealth(tuple(health))).explanation:
         raise LabBroken(join_messages(why))
@@ -74,25 +67,21 @@ def judge_timed_out_check(
         why = message("Docker is not running on {machines}", machines=stopped)
         # The finding concerns the whole swarm (no machine), and a stopped engine has an uptime of 0.
         return _make_verdict(state, RepairCheckResult((RepairFinding("", what, why),), 0))
-    is_leaderless = any(
-        each.reports_no_leader for each in cluster.on_each(query_engine, with_short_timeouts(cluster).managers).values()
-    )
-    is_leaderless = is_leaderless or any(each.leaderless for each in facts.values())
+    engines = cluster.on_each(query_engine, with_short_timeouts(cluster).managers).values()
+    is_leaderless = any(each.reports_no_leader for each in engines) or any(each.leaderless for each in facts.values())
     why = message("no manager reports a leader") if is_leaderless else message("Docker does not answer yet")
     min_uptime_seconds = min(each.uptime_seconds for each in facts.values())
     findings = (RepairFinding("", what, why, is_transient=True),)
     # Without a leader, timeouts are expected, so those machines do not count as unresponsive.
-    return _make_verdict(
-        state, RepairCheckResult(findings, min_uptime_seconds, () if is_leaderless else timed_out_machines)
-    )
+    unresponsive = () if is_leaderless else timed_out_machines
+    return _make_verdict(state, RepairCheckResult(findings, min_uptime_seconds, unresponsive))
 
 
 def _make_verdict(state: ChallengeState, result: RepairCheckResult) -> ChallengeVerdict:
     """Record the transient findings, and decide the status from how long they have stayed the same."""
     now = time.time()
-    state = state.after_check(
-        now, () if result.has_permanent_finding else tuple(str(each.problem) for each in result.findings)
-    )
+    transient = () if result.has_permanent_finding else tuple(str(each.problem) for each in result.findings)
+    state = state.after_check(now, transient)
     unchanged_seconds = now - state.passing_since  # since the transient findings last changed
     status = result.repair_status(unchanged_seconds)
     return ChallengeVerdict(state, status, result.findings, round(min(unchanged_seconds, result.min_uptime_seconds)))

@@ -1,7 +1,4 @@
-"""Simulate a service's users during a game day, and find the outages. A game day is a timed repair exercise.
-
-Every machine sends requests at a fixed rate.
-"""
+"""Simulate users during a game day (a timed repair exercise), at a fixed rate per machine, and find the outages."""
 
 import re
 from collections.abc import Iterator, Mapping, Sequence
@@ -79,10 +76,8 @@ class LoadLog:
         merged: list[MachineOutage] = []
         for name, requests in self.requests.items():
             for outage in _find_outages(name, requests):
-                continues_last = (
-                    merged and merged[-1].machine == name and outage.since - merged[-1].until <= GAP_SECONDS
-                )
-                merged.append(outage._replace(since=merged.pop().since) if continues_last else outage)
+                is_close = merged and merged[-1].machine == name and outage.since - merged[-1].until <= GAP_SECONDS
+                merged.append(outage._replace(since=merged.pop().since) if is_close else outage)
         return sorted(merged)
 
     @property

@@ -96,8 +96,11 @@ class NodeFacts:
 
     @property
     def is_running(self) -> bool:
-        """Whether dockerd is running."""
         return self.uptime_seconds >= 0
+
+    @property
+    def unit_summary(self) -> str:
+        return ", ".join(dict.fromkeys(self.unit_states))
 
     @property
     def starts_at_boot(self) -> bool:
@@ -109,23 +112,11 @@ def read_node_facts(machines: Sequence[Machine], machine: Machine) -> NodeFacts:
     """Read the facts of `machine`, and probe the gossip port of all `machines` from it. Raises LabBroken."""
     script = _FACTS_SCRIPT % " ".join(each.address for each in machines)
     result = machine.run(script, why=message("check the node's Docker service, certificate and connectivity"))
-    lines = result.stdout.split("\n", 11)
-    (
-        unit,
-        uptime,
-        started_by,
-        listens,
-        closed,
-        missing,
-        half_installed,
-        daemon_json,
-        validation_error,
-        last_raft_event,
-        now,
-        pem,
-    ) = lines
+    *lines, certificate_pem = result.stdout.split("\n", 11)
+    unit, uptime, started_by, listens, closed, missing, half_installed = lines[:7]
+    daemon_json, validation_error, last_raft_event, now = lines[7:]
     try:
-        certificate = identity.read_identity(pem.encode())
+        certificate = identity.read_identity(certificate_pem.encode())
         swarm, expired = certificate.cluster_id, certificate.valid_until.timestamp() < int(now)
     except identity.PARSE_ERRORS:
         swarm, expired = "", False

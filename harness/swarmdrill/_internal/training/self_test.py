@@ -2,7 +2,7 @@
 accept the solution and reject wrong repairs.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 
@@ -67,10 +67,9 @@ def _try_wrong_solutions(cluster: Cluster, state: ChallengeState) -> Iterator[Se
         first.run(damage, why=why)
         yield expect_rejected(message("a repair that would not survive a reboot"), reason)
         first.run(undo, why=why)
-    services.remove(first, challenge_setup.WEB_SERVICE.name)
-    yield expect_rejected(
-        message("healthy nodes, but a missing service"), f"service/{challenge_setup.WEB_SERVICE.name}"
-    )
+    service = challenge_setup.WEB_SERVICE.name
+    services.remove(first, service)
+    yield expect_rejected(message("healthy nodes, but a missing service"), f"service/{service}")
     cluster.on_each(membership.leave, cluster.machines)
     ensure_swarm_formed(cluster)
     yield expect_rejected(message("a new, empty swarm"), "another swarm")
@@ -83,32 +82,23 @@ def _expect(
 
     The checker is right if its status is `expected` and its untranslated output contains `reason`.
     """
-    verdict = cluster.wait(
-        message("the checker reaches a verdict"), _HealingHasEnded(cluster, state), seconds=SETTLE_TIMEOUT_SECONDS
-    )
+
+    def poll_settled() -> Answer[ChallengeVerdict]:
+        nonlocal state
+        verdict = judge_challenge(cluster, state)
+        state = verdict.updated_state
+        return NotYet(_describe(verdict)) if verdict.status is RepairStatus.HEALING else Done(verdict)
+
+    verdict = cluster.wait(message("the checker reaches a verdict"), poll_settled, seconds=SETTLE_TIMEOUT_SECONDS)
     description = _describe(verdict)
     right = verdict.status is expected and reason in str(description)
     details = join_messages([each.describe() for each in verdict.findings], if_empty=description)
     return SelfTestResult(what, right, description if right else details)
 
 
-@dataclass
-class _HealingHasEnded:
-    """A wait condition: the swarm is no longer healing. `state` carries the checker's state between polls."""
-
-    cluster: Cluster
-    state: ChallengeState
-
-    def __call__(self) -> Answer[ChallengeVerdict]:
-        verdict = judge_challenge(self.cluster, self.state)
-        self.state = verdict.updated_state
-        return NotYet(_describe(verdict)) if verdict.status is RepairStatus.HEALING else Done(verdict)
-
-
 def _describe(verdict: ChallengeVerdict) -> Message:
-    return join_messages(
-        [each.problem for each in verdict.findings], if_empty=message("the original state is restored")
-    )
+    problems = [each.problem for each in verdict.findings]
+    return join_messages(problems, if_empty=message("the original state is restored"))
 
 
 def _try_steps(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTestResult]:
@@ -119,10 +109,9 @@ def _try_steps(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTestResul
     failed_steps: set[int] = set()
 
     def note_failing_steps() -> None:
-        unfailed = [(each, step) for each, step in enumerate(challenge.steps, 1) if each not in failed_steps]
-        failed_steps.update(
-            each for each, step in unfailed if challenge_setup.check_step(cluster, step).failed_machines
-        )
+        for number, step in enumerate(challenge.steps, 1):
+            if number not in failed_steps and challenge_setup.check_step(cluster, step).failed_machines:
+                failed_steps.add(number)
 
     note_failing_steps()
     for number, (step, script) in enumerate(zip(challenge.steps, challenge.solve, strict=True), 1):
@@ -130,9 +119,8 @@ def _try_steps(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTestResul
         poll = partial(_poll_failing_machines, cluster, step)
         undone = cluster.wait(message("the checker reaches a verdict"), poll, seconds=SETTLE_TIMEOUT_SECONDS)
         note_failing_steps()
-        yield SelfTestResult(
-            message("step {number} passes its check", number=number), not undone, _describe_failing_machines(undone)
-        )
+        outcome = message("not done on {machines}", machines=undone) if undone else message("done")
+        yield SelfTestResult(message("step {number} passes its check", number=number), not undone, outcome)
     for number in range(1, len(challenge.steps) + 1):
         has_failed = number in failed_steps
         outcome = message("it failed at least once") if has_failed else message("never")
@@ -143,7 +131,3 @@ def _poll_failing_machines(cluster: Cluster, step: TrainingStep) -> Answer[tuple
     """Check that the step's script answers on all machines, and return those where the step is not done."""
     check = challenge_setup.check_step(cluster, step)
     return NotYet(message("Docker does not answer yet")) if check.timed_out_machines else Done(check.failed_machines)
-
-
-def _describe_failing_machines(machines: Sequence[str]) -> Message:
-    return message("not done on {machines}", machines=machines) if machines else message("done")

@@ -35,9 +35,8 @@ def make_expired_certificate(manager: Machine, machine: Machine) -> str:
     """
     keys = read_keys(manager.shell.quietly(f"cat {SWARM_DIR}/{identity.PRIVATE_KEY_FILE}").encode())
     why = message("read the cluster's state")
-    snapshots, _ = parse_snapshots(
-        read_file_prefixes(manager, f"{SWARM_DIR}/{SNAPSHOTS}", ".snap", required=False, why=why)
-    )
+    files = read_file_prefixes(manager, f"{SWARM_DIR}/{SNAPSHOTS}", ".snap", required=False, why=why)
+    snapshots, _ = parse_snapshots(files)
     try:
         ca_key = Replay(read_raft_log(manager), snapshots, keys).ca_key()
     except DecryptionFailed:

@@ -36,7 +36,6 @@ class NodeTraffic(NamedTuple):
 
     @classmethod
     def of(cls, requests: Sequence[UserRequest]) -> "NodeTraffic":
-        """Count these requests."""
         return cls(len(requests), sum(not each.succeeded for each in requests))
 
 

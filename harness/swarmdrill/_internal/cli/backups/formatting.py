@@ -3,10 +3,11 @@
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import datetime, timedelta
+from operator import attrgetter
 from typing import TextIO
 
 from swarmdrill._internal.backup.inspector.backup_set import BackupSet, ChangedObject
-from swarmdrill._internal.backup.inspector.findings import Finding, Weight
+from swarmdrill._internal.backup.inspector.findings import Weight
 from swarmdrill._internal.backup.inspector.inspection import Inspection
 from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill._internal.backup.inspector.replay import Change, ChangeKind, Member, StoredState
@@ -39,10 +40,8 @@ def format_backup(backup: Inspection, now: datetime, earlier_backups: Sequence[I
     node_prefix = f"{backup.node}: " if backup.node else ""
     yield f"{'✓' if backup.is_good else '✗'} {backup.name}"
     yield f"  {node_prefix}{localized(verdict)}"
-    yield from (
-        f"  {line}"
-        for line in align_columns([*map(localized, row)] for row in _summary_rows(backup, now, earlier_backups))
-    )
+    rows = ([*map(localized, row)] for row in _summary_rows(backup, now, earlier_backups))
+    yield from (f"  {line}" for line in align_columns(rows))
     yield from _format_findings(backup)
     yield ""
 
@@ -62,12 +61,8 @@ def format_history(backup: Inspection, changes: Iterable[Change]) -> Iterator[st
 
 def _format_findings(backup: Inspection) -> Iterator[str]:
     for finding in sorted(backup.findings, key=lambda each: list(Weight).index(each.weight)):
-        yield from _format_finding(finding)
-
-
-def _format_finding(finding: Finding) -> Iterator[str]:
-    yield f"  {localized(SEVERITY_MARKS[finding.weight])} {localized(finding.what)}"
-    yield f"      {localized(finding.means)}"
+        yield f"  {localized(SEVERITY_MARKS[finding.weight])} {localized(finding.what)}"
+        yield f"      {localized(finding.means)}"
 
 
 def _summary_rows(
@@ -75,18 +70,12 @@ def _summary_rows(
 ) -> Iterator[tuple[str, str]]:
     written = f"{backup.written:%Y-%m-%d %H:%M} UTC"
     yield message("written"), message("{written}, while Docker was running", written=written) if backup.hot else written
-    if backup.identity:
-        identity = backup.identity
-        node = message(
-            "{node_id}, {role} of swarm {cluster_id}",
-            node_id=identity.node_id,
-            role=identity.role,
-            cluster_id=identity.cluster_id,
-        )
-        yield (
-            message("node"),
-            message("{node}, at {address}", node=node, address=backup.address) if backup.address else node,
-        )
+    if identity := backup.identity:
+        node_id, role, cluster_id = identity.node_id, identity.role, identity.cluster_id
+        node = message("{node_id}, {role} of swarm {cluster_id}", node_id=node_id, role=role, cluster_id=cluster_id)
+        if backup.address:
+            node = message("{node}, at {address}", node=node, address=backup.address)
+        yield message("node"), node
         days = (identity.valid_until - now) // timedelta(days=1)
         validity = message(
             "until {valid_until}, {days} days from now", valid_until=f"{identity.valid_until:%Y-%m-%d}", days=days
@@ -98,31 +87,18 @@ def _summary_rows(
         yield message("engine"), message("Docker {engine}, inferred from its settings", engine=backup.engine)
     if backup.locked:
         yield message("autolock"), message("on: a restored manager needs the unlock key")
-    if backup.log:
-        log = backup.log
-        snapshot = (
-            message("a snapshot up to entry {snapshot}", snapshot=log.snapshot)
-            if log.snapshot
-            else message("no snapshot")
-        )
-        committed = (
-            message("all committed")
-            if log.committed >= log.last_index
-            else message("committed up to entry {committed}", committed=log.committed)
-        )
+    if log := backup.log:
+        snapshot, committed = message("no snapshot"), message("all committed")
+        if log.snapshot:
+            snapshot = message("a snapshot up to entry {snapshot}", snapshot=log.snapshot)
+        if log.committed < log.last_index:
+            committed = message("committed up to entry {committed}", committed=log.committed)
         end = message("to entry {index} of term {term}", index=log.last_index, term=log.last_term)
         yield message("log"), message("{end}, {committed}; {snapshot}", end=end, committed=committed, snapshot=snapshot)
     if state := backup.state:
-        identical_backup = next(
-            (
-                each.name
-                for each in earlier_backups
-                if each.state and _comparable_state(each.state) == _comparable_state(state)
-            ),
-            "",
-        )
         contents = message("at entry {index}: {objects} objects", index=state.index, objects=len(state.objects))
-        if identical_backup:
+        identical = (each.name for each in earlier_backups if each.state and _has_same_contents(each.state, state))
+        if identical_backup := next(identical, ""):
             yield message("state"), message("{held}, the same as in {alike}", held=contents, alike=identical_backup)
             return
         yield message("state"), contents
@@ -131,9 +107,10 @@ def _summary_rows(
             yield "" if number else message("also needs"), each.describe()
 
 
-def _comparable_state(state: StoredState) -> object:
-    """Return the objects and members, without the log position."""
-    return sorted(state.objects, key=lambda each: (each.kind, each.id)), state.members
+def _has_same_contents(one: StoredState, other: StoredState) -> bool:
+    """Compare the objects and members, but not the log positions."""
+    by_id = attrgetter("kind", "id")
+    return sorted(one.objects, key=by_id) == sorted(other.objects, key=by_id) and one.members == other.members
 
 
 def _state_rows(state: StoredState) -> Iterator[tuple[str, str]]:
@@ -148,8 +125,7 @@ def _state_rows(state: StoredState) -> Iterator[tuple[str, str]]:
     for kind, plural in _PLURALS.items():
         if objects := [each for each in state.of_kind(kind) if not each.is_predefined]:
             yield plural, _join_names([_describe_object(each) for each in objects])
-    tasks = state.of_kind(ObjectKind.TASK)
-    if tasks:
+    if tasks := state.of_kind(ObjectKind.TASK):
         running = sum(each.details["state"] == "running" for each in tasks)
         yield message("tasks"), message("{tasks}, {running} of them running", tasks=len(tasks), running=running)
 
@@ -210,15 +186,14 @@ def format_backup_set(
             yield message("· the unlock key is needed to compare their contents")
     if not backups.managers:
         yield message("· the unlock key is needed to count the swarm's managers")
-    if backups.without_backup:
-        if backups.managers:
-            yield message(
-                "! the swarm has {managers} managers, but there is no good backup of {names:,}",
-                managers=backups.managers,
-                names=backups.without_backup,
-            )
-        else:
-            yield message("! there is no good backup of {names:,}", names=backups.without_backup)
+    if backups.without_backup and backups.managers:
+        yield message(
+            "! the swarm has {managers} managers, but there is no good backup of {names:,}",
+            managers=backups.managers,
+            names=backups.without_backup,
+        )
+    elif backups.without_backup:
+        yield message("! there is no good backup of {names:,}", names=backups.without_backup)
     if not (with_advice and good_count):
         return
     if not backups.has_quorum and autolock:

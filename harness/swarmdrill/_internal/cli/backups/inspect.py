@@ -20,7 +20,7 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.backups import formatting, unlock
 from swarmdrill._internal.cli.backups.reading import add_exclude_option, add_latest_option, read_backup_arguments
-from swarmdrill._internal.cli.option_types import add_flag, add_path
+from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path
 
 if TYPE_CHECKING:
     from swarmdrill._internal.cli.backups.policy_check import PolicyCheck
@@ -32,15 +32,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_latest_option(parser)
     add_exclude_option(parser)
     unlock.add_arguments(parser)
-    parser.add_argument(
-        "--at", metavar="ENTRY", type=int, help=message("show the state at this log entry instead of the last")
-    )
+    add_option(parser, "--at", "ENTRY", message("show the state at this log entry instead of the last"), type=int)
     add_path(parser, "--policy", "FILE", message("TOML file with requirements for the backups"))
     add_path(parser, "--compare", "FILE", message("compare the backups with saved --status output"))
     add_flag(parser, "--json", message("print all details as JSON"))
     modes = parser.add_mutually_exclusive_group()
-    modes.add_argument("--status", action="store_true", help=message("print fingerprints for a later --compare"))
-    modes.add_argument("--history", action="store_true", help=message("list every change that is still in the logs"))
+    add_flag(modes, "--status", message("print fingerprints for a later --compare"))
+    add_flag(modes, "--history", message("list every change that is still in the logs"))
 
 
 def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
@@ -67,14 +65,9 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
         for number, backup in enumerate(displayed):
             formatting.print_lines(formatting.format_backup(backup, now, displayed[:number]))
         if backup_set:
-            formatting.print_lines(
-                formatting.format_backup_set(
-                    backup_set,
-                    sum(backup.is_good for backup in backups),
-                    with_advice=is_good,
-                    autolock=any(backup.locked for backup in backups),
-                )
-            )
+            good_count, autolock = sum(each.is_good for each in backups), any(each.locked for each in backups)
+            lines = formatting.format_backup_set(backup_set, good_count, with_advice=is_good, autolock=autolock)
+            formatting.print_lines(lines)
     # These outputs have no report on each backup, so name the fatal findings on stderr.
     if arguments.json or arguments.status or arguments.history:
         problems += [
@@ -97,12 +90,10 @@ def _with_state_at(
         except LookupError as problem:
             what = message("its state at entry {entry} is not known: {why}", entry=log_index, why=quoted(str(problem)))
             problems.append(message("{backup}: {what}", backup=backup.name, what=what))
-            is_later = backup.log is not None and log_index > backup.log.last_index
-            why = (
-                message("the backup ends before that entry")
-                if is_later
-                else message("that entry was compacted into a snapshot")
-            )
+            if backup.log is not None and log_index > backup.log.last_index:
+                why = message("the backup ends before that entry")
+            else:
+                why = message("that entry was compacted into a snapshot")
             note = Finding(Weight.NOTE, what, why)
             rewound.append(replace(backup, state=None, findings=(*backup.findings, note)))
     if len(problems) == len(backups):

@@ -19,9 +19,8 @@ def load_check(policy_file: Path | None, status_file: Path | None) -> PolicyChec
     """Return a function that yields broken rules and changes since the saved status. Bad files raise UsageProblem."""
     policy = read_policy(policy_file) if policy_file else None
     if policy_file and policy == Policy():
-        formatting.print_lines(
-            [message("! {file} has no rules, so the policy checks nothing", file=policy_file)], sys.stderr
-        )
+        warning = message("! {file} has no rules, so the policy checks nothing", file=policy_file)
+        formatting.print_lines([warning], sys.stderr)
     saved_statuses = read_statuses(status_file) if status_file else None
 
     def check(backups: Sequence[Inspection], backup_set: BackupSet | None, now: datetime) -> Iterator[Message]:

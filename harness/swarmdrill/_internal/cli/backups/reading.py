@@ -68,9 +68,8 @@ def _select_backups(
         yield from skip_worker_backups(scan_latest(backups, exclude, now, unlock_keys), now, unlock_keys)
     else:
         for backup in backups:
-            yield from skip_worker_backups(
-                skip_spare_copies(scan(backup, MemoryBudget(), exclude), backup), now, unlock_keys
-            )
+            results = skip_spare_copies(scan(backup, MemoryBudget(), exclude), backup)
+            yield from skip_worker_backups(results, now, unlock_keys)
 
 
 def read_backup_arguments(

@@ -21,7 +21,7 @@ from swarmdrill._internal.cli.backups.reading import add_exclude_option, add_lat
 from swarmdrill._internal.cli.backups.verdict_summary import publish_verification
 from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.engine_match import EngineMatch, match_engine
-from swarmdrill._internal.cli.option_types import add_flag, add_path, add_repeatable
+from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path, add_repeatable
 from swarmdrill._internal.commands.verify.plan import (
     RestorePlan,
     UnrestorableBackup,
@@ -55,15 +55,14 @@ class _NoVerdict(Exception):
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.usage = message("{prog} [options] BACKUP ...", prog=parser.prog)
-    add_path(
-        parser, "backups", "BACKUP", message("backups of one or more managers, as for `swarmdrill inspect`"), nargs="+"
-    )
+    backups_help = message("backups of one or more managers, as for `swarmdrill inspect`")
+    add_path(parser, "backups", "BACKUP", backups_help, nargs="+")
     add_latest_option(parser)
     add_exclude_option(parser)
     unlock.add_arguments(parser)
     add_flag(parser, "--offline", message("check the files only, without starting a lab"))
     add_path(parser, "--images", "PATH", message("archives of the services' images"))
-    parser.add_argument("--max-age", metavar="TIME", help=message("fail if a backup is older than this: 26h, 7d"))
+    add_option(parser, "--max-age", "TIME", message("fail if a backup is older than this: 26h, 7d"))
     add_repeatable(parser, "--expect", "KIND=NAME", message("fail if this object is missing: stack=web, secret=tls"))
     add_path(parser, "--policy", "FILE", message("TOML file with requirements for the backups"))
     add_flag(parser, "--json", message("print only the result, as JSON"))
@@ -73,12 +72,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_path(parser, "--key", "FILE", message("with --drill: private signing key (see `keygen`)"))
 
 
+@command_result.publishing_errors()
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    with command_result.publishing_errors():
-        return _verify_and_report(arguments, settings)
-
-
-def _verify_and_report(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     started, now = time.monotonic(), datetime.now(UTC)
     if arguments.metrics and not arguments.metrics.parent.is_dir():
         raise UsageProblem(message("{path} does not exist", path=arguments.metrics.parent))
@@ -152,9 +147,8 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
     try:
         return restore(arguments, settings, planned, result, key_text)
     except LabBroken as problem:
-        raise _NoVerdict(
-            result, problem, [message("the lab broke: {problem}", problem=message_from_error(problem))]
-        ) from problem
+        why = message("the lab broke: {problem}", problem=message_from_error(problem))
+        raise _NoVerdict(result, problem, [why]) from problem
 
 
 def _choose_engine(arguments: argparse.Namespace, settings: Settings, restore_plan: RestorePlan) -> EngineMatch:
@@ -179,16 +173,14 @@ def _check_files(
         text = message("the backups are inconsistent, so the result of a restore is unpredictable")
         yield Reason(Cause.MANAGERS_DISAGREE, text)
     if arguments.policy:
-        yield from _as_reasons(
-            Cause.TARGET_MISSED, policy_check.load_check(Path(arguments.policy), None)(backups, backup_set, now)
-        )
+        find_violations = policy_check.load_check(Path(arguments.policy), None)
+        yield from _as_reasons(Cause.TARGET_MISSED, find_violations(backups, backup_set, now))
     if arguments.max_age:
-        hours = parse_max_age(arguments.max_age, "mhd", "26h or 7d") / timedelta(hours=1)
+        hours = parse_max_age(arguments.max_age, "26h or 7d") / timedelta(hours=1)
         policy = Policy.model_validate({"max-age-hours": min(hours, MAX_POLICY_HOURS)})
         yield from _as_reasons(Cause.STALE_BACKUP, find_policy_violations(policy, backups, backup_set, now))
-    missing = (
-        name for name, exists in check_expected_objects(arguments.expect, restore_plan.objects).items() if not exists
-    )
+    expected = check_expected_objects(arguments.expect, restore_plan.objects)
+    missing = (name for name, exists in expected.items() if not exists)
     yield from _as_reasons(Cause.OBJECTS_LOST, (message("{name} is not in the backup", name=name) for name in missing))
 
 

@@ -18,7 +18,7 @@ from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli import launcher
 from swarmdrill._internal.cli.backups import formatting, unlock
 from swarmdrill._internal.cli.backups.verdict_summary import publish_verification
-from swarmdrill._internal.cli.backups.verify_in_lab import choose_subnet, find_image_archives
+from swarmdrill._internal.cli.backups.verify_in_lab import find_image_archives, single_use_settings
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.certify.drill_settings import derive_settings, with_drill_options
 from swarmdrill._internal.cli.certify.inputs import InputDigests
@@ -118,9 +118,8 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     declared_nodes = interpolated_nodes(drill.drill, stacks)
     aliases = {each.hostname: name for name, each in declared_nodes.items() if each.hostname and name in nodes}
     # The backup may name a machine by its production host name or by its name in the lab.
-    parts = layout.find_parts(
-        arguments.backups[0], drill.drill, aliases | {name: name for name in (*nodes, layout.CLIENT)}
-    )
+    machines = aliases | {name: name for name in (*nodes, layout.CLIENT)}
+    parts = layout.find_parts(arguments.backups[0], drill.drill, machines)
     size = layout.measure_backup(*(each.source for each in parts))
     result = replace(
         result,
@@ -154,7 +153,8 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
         job = Job[request.RealBackupRequest, RealBackupOutcome](
             request.RealBackupRequest(with_passwords, stacks, parts, size, identities, storage, log)
         )
-        result = _restore(job, _lab_settings(settings, identities), arguments, result)
+        lab = single_use_settings(settings, [each.address for each in identities.values()])
+        result = _restore(job, replace(lab, record_states=False, limit_disks=False), arguments, result)
         inputs.require_unchanged()
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=summarize_error(problem))
@@ -164,7 +164,7 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
 
 def _check_files(arguments: argparse.Namespace, size: layout.BackupSize) -> Iterator[Reason]:
     """Report a backup that is empty or older than `--max-age`, so that no lab is booted for it."""
-    max_age = parse_max_age(arguments.max_age, "mhd", "26h or 7d") if arguments.max_age else None
+    max_age = parse_max_age(arguments.max_age, "26h or 7d") if arguments.max_age else None
     if not size.bytes:
         yield Reason(Cause.NOTHING_BACKED_UP, message("{path} holds no data", path=arguments.backups[0]))
     elif max_age and time.time() - size.newest > max_age.total_seconds():
@@ -175,7 +175,7 @@ def _list_old_parts(arguments: argparse.Namespace, parts: Sequence[layout.Backup
     """Warn of each part that is older than `--max-age`. That is no failure: some parts, like images, rarely change."""
     if not arguments.max_age or len(parts) < 2:
         return
-    max_age = parse_max_age(arguments.max_age, "mhd", "26h or 7d")
+    max_age = parse_max_age(arguments.max_age, "26h or 7d")
     for part in parts:
         size = layout.measure_backup(part.source)
         if size.files and time.time() - size.newest > max_age.total_seconds():
@@ -189,23 +189,6 @@ def _list_warnings(drill: LoadedDrill, identities: Mapping[str, Identity]) -> It
         yield message(
             "The backup does not show the production address of {machines:,}. Add it to lab.nodes.", machines=unknown
         )
-
-
-def _lab_settings(settings: Settings, identities: Mapping[str, Identity]) -> Settings:
-    """Return the settings for a lab that holds production data. Such a lab is never kept or reused, and its nodes'
-    states are not recorded.
-    """
-    return replace(
-        settings,
-        subnet=choose_subnet(settings, [each.address for each in identities.values()]),
-        reuse=False,
-        keep="never",
-        pause=None,
-        registry=False,
-        repeat=1,
-        record_states=False,
-        limit_disks=False,
-    )
 
 
 def _restore(

@@ -98,21 +98,16 @@ def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) 
 
 def lab_settings(settings: Settings, plan: RestorePlan, engine: str) -> Settings:
     """Return the settings of a single-use lab for the backed-up managers."""
+    lab = single_use_settings(settings, [*(member.address for member in plan.members), *plan.others])
     return dataclasses.replace(
-        settings,
-        engine=engine,
-        managers=len(plan.members),
-        workers=0,
-        client=None,
-        even_managers=True,
-        subnet=choose_subnet(settings, [*(member.address for member in plan.members), *plan.others]),
-        # The lab holds production state, so it is never kept or reused.
-        reuse=False,
-        keep="never",
-        pause=None,
-        registry=False,
-        repeat=1,
+        lab, engine=engine, managers=len(plan.members), workers=0, client=None, even_managers=True
     )
+
+
+def single_use_settings(settings: Settings, addresses: Sequence[str]) -> Settings:
+    """Return the settings of a lab that holds production data at `addresses`. Such a lab is never kept or reused."""
+    subnet = choose_subnet(settings, addresses)
+    return dataclasses.replace(settings, subnet=subnet, reuse=False, keep="never", pause=None, registry=False, repeat=1)
 
 
 def choose_subnet(settings: Settings, addresses: Sequence[str]) -> str:

@@ -10,7 +10,7 @@ from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.duration_options import parse_max_age
-from swarmdrill._internal.cli.option_types import add_flag, add_path
+from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path
 from swarmdrill._internal.cli.printing import print_message, print_to_stderr
 from swarmdrill._internal.commands.certify.certificate import default_key, files, metrics
 from swarmdrill._internal.commands.certify.certificate.document import Certificate
@@ -21,27 +21,19 @@ from swarmdrill._internal.reports.fleet import batch
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--reports-dir", metavar="DIR", help=message("reports directory of `certify` (default reports)")
-    )
-    parser.add_argument(
-        "--max-age", metavar="TIME", help=message("fail if the last passing drill is older than this: 26h, 7d, 2w")
-    )
+    add_option(parser, "--reports-dir", "DIR", message("reports directory of `certify` (default reports)"))
+    add_option(parser, "--max-age", "TIME", message("fail if the last passing drill is older than this: 26h, 7d, 2w"))
     help_text = message("fail unless each drill's latest certificate and the latest certify or merge run passed")
     add_flag(parser, "--require-latest", help_text)
     add_path(parser, "--key", "FILE", message("public key (default: the one in the work directory)"))
-    parser.add_argument(
-        "--metrics", metavar="FILE", help=message("write metrics for the Prometheus textfile collector")
-    )
+    add_option(parser, "--metrics", "FILE", message("write metrics for the Prometheus textfile collector"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """List the certificates signed with the chosen key, newest last. Fail if one was changed or removed."""
-    max_age = parse_max_age(arguments.max_age, "hdw", "26h, 7d or 2w") if arguments.max_age else None
-    key = Path(arguments.key or default_key.find_public_key(settings))
-    certificates, history_errors, ignored = files.read_certificate_history(
-        settings.reports_dir, signature.read_public_key(key)
-    )
+    max_age = parse_max_age(arguments.max_age, "26h, 7d or 2w") if arguments.max_age else None
+    key = signature.read_public_key(Path(arguments.key or default_key.find_public_key(settings)))
+    certificates, history_errors, ignored = files.read_certificate_history(settings.reports_dir, key)
     for each in certificates:
         results = [f"{result.disaster.value} {result.verdict.value}" for result in each.disasters]
         disasters = ", ".join([*results, *([f"faults {each.faults.verdict.value}"] if each.faults else [])])
@@ -79,11 +71,9 @@ def _report_ages(last_passed: Mapping[str, Certificate | None], max_age: timedel
             print_message(message("✓ {name}: the last passing drill was on {issued}", name=name, issued=issued))
             continue
         all_recent = False
-        when = (
-            message("the last passing drill was {days} days ago", days=files.age(certificate).days)
-            if certificate
-            else message("no drill has ever passed")
-        )
+        when = message("no drill has ever passed")
+        if certificate:
+            when = message("the last passing drill was {days} days ago", days=files.age(certificate).days)
         print(f"✗ {name}: {localized(when)}")
     return all_recent
 

@@ -22,7 +22,7 @@ from swarmdrill._internal.cli.certify.selection import has_only_faults, select_f
 from swarmdrill._internal.cli.certify.verdict_summary import summarize_certificate, summarize_checks
 from swarmdrill._internal.cli.engine_choice import with_custom_engine
 from swarmdrill._internal.cli.engine_match import describe_substitute_build
-from swarmdrill._internal.cli.option_types import add_flag, add_path, add_repeatable
+from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path, add_repeatable
 from swarmdrill._internal.commands.certify.certificate import default_key, files
 from swarmdrill._internal.commands.certify.certificate.document import Certificate, add_faults, build_certificate
 from swarmdrill._internal.commands.certify.certificate.faults import combine_reports
@@ -61,18 +61,13 @@ EXIT_STATUSES = {
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.usage = message("{prog} [options] [{drill}]", prog=parser.prog, drill=f"{DEFAULT_DRILL_FILE} ...")
-    parser.add_argument(
-        "drills",
-        nargs="*",
-        metavar="drill",
-        help=message("drill files (default {drill}); each gets its own certificate", drill=DEFAULT_DRILL_FILE),
-    )
+    drills_help = message("drill files (default {drill}); each gets its own certificate", drill=DEFAULT_DRILL_FILE)
+    add_option(parser, "drills", "drill", drills_help, nargs="*")
     add_repeatable(parser, "--disaster", "NAME", message("test only this disaster; may be repeated"))
     add_repeatable(parser, "--fault", "ID", message("test only this fault during a backup, or `all`; may be repeated"))
-    parser.add_argument("--trials", metavar="N", type=int, help=message("number of trials per disaster (default 1)"))
-    parser.add_argument(
-        "--side-by-side", metavar="N", default="auto", help=message("number of labs to run in parallel (default: auto)")
-    )
+    add_option(parser, "--trials", "N", message("number of trials per disaster (default 1)"), type=int)
+    parallel_help = message("number of labs to run in parallel (default: auto)")
+    add_option(parser, "--side-by-side", "N", parallel_help, default="auto")
     add_flag(parser, "--publish-as-host", message("publish all ports in host mode, for labs without an ingress mesh"))
     add_flag(parser, "--stand-in", message("run a stand-in for every service whose image is not in `images`"))
     help_text = message(
@@ -158,11 +153,8 @@ def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) 
                 settings = with_custom_engine(settings, options)
             checks, _ = _run_preflight(drill, options, settings)
             checks_by_file[path] = checks
-            lines = [
-                message("✓ {file}: no problems found", file=path),
-                *output.substitution_lines(checks.substitutions),
-            ]
-            print(*map(languages.localized, lines), sep="\n  ")
+            heading = message("✓ {file}: no problems found", file=path)
+            print(*map(languages.localized, [heading, *output.substitution_lines(checks.substitutions)]), sep="\n  ")
     with combined.collect_problems():
         _require_unique_names(drills)
     combined.raise_if_problems()
@@ -178,10 +170,8 @@ def _run_preflight(
     checks = check_drill(
         drill, settings, process_environment(), host_mode_ports=arguments.publish_as_host, use_stand_ins=stand_in
     )
-    checks.problems += [
-        *find_unknown_step_nodes(drill, settings),
-        *accept_rules.find_accept_errors(drill, checks.stacks),
-    ]
+    checks.problems += find_unknown_step_nodes(drill, settings)
+    checks.problems += accept_rules.find_accept_errors(drill, checks.stacks)
     with checks.collect_problems():
         select_faults(arguments, drill.drill)
     with checks.collect_problems():
@@ -255,19 +245,14 @@ def _fault_report(job: Job[DrillRequest, DrillOutcome | FaultOutcome], trials: i
     return combine_reports(reports, request.faults, disaster, trials, job.errors) if request.faults else None
 
 
-def _print_verdict(
-    signed_certificate: Certificate, removed_disasters: Sequence[DisasterName], reports_dir: Path
-) -> None:
+def _print_verdict(certificate: Certificate, removed_disasters: Sequence[DisasterName], reports_dir: Path) -> None:
     """Print the verdict, and publish it for `--json`, `--quiet` and the job summary."""
     language = languages.resolve_language(None)
-    text = output.format_certificate(signed_certificate, reports_dir, language)
-    text += (
-        f"\n✗ {languages.translated(output.removed_disasters_message(removed_disasters), language)}"
-        if removed_disasters
-        else ""
-    )
+    text = output.format_certificate(certificate, reports_dir, language)
+    if removed_disasters:
+        text += f"\n✗ {languages.translated(output.removed_disasters_message(removed_disasters), language)}"
     print(text)
-    command_result.publish(summarize_certificate(signed_certificate, removed_disasters, text))
+    command_result.publish(summarize_certificate(certificate, removed_disasters, text))
 
 
 def _select_disasters(arguments: argparse.Namespace, drill: LoadedDrill) -> list[DisasterName]:
@@ -283,10 +268,8 @@ def _impossible_disasters(
 ) -> Iterator[Message]:
     """Yield the reason for each disaster that cannot be staged with this lab's nodes or these stacks."""
     for each in disasters:
-        if (
-            each in (Disaster.ONE_MANAGER_LOST, Disaster.QUORUM_LOST)
-            and settings.managers < MIN_MANAGERS_FOR_QUORUM_DISASTERS
-        ):
+        is_quorum_disaster = each in (Disaster.ONE_MANAGER_LOST, Disaster.QUORUM_LOST)
+        if is_quorum_disaster and settings.managers < MIN_MANAGERS_FOR_QUORUM_DISASTERS:
             yield message("{disaster} needs three managers or more", disaster=each.value)
     if Disaster.WORKER_LOST in disasters and not settings.workers:
         yield message("worker-lost needs a worker. Set lab.workers.")
@@ -303,13 +286,11 @@ def _impossible_disasters(
 
 
 def _describe_lab(settings: Settings, lab: LabSection, *, publish_as_host: bool) -> dict[str, str]:
-    names = ("provider", "engine", "managers", "workers")
+    required = {name: str(getattr(settings, name)) for name in ("provider", "engine", "managers", "workers")}
     optional = {
         "daemon.json": daemon_json.load_daemon_config(settings).text,
         "network": lab.network,
         "allow": " ".join(lab.allow),
         "ports": "rewritten to mode: host (--publish-as-host)" if publish_as_host else "",
     }
-    return {name: str(getattr(settings, name)) for name in names} | {
-        key: each for key, each in optional.items() if each
-    }
+    return required | {key: each for key, each in optional.items() if each}

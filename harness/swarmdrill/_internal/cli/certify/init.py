@@ -12,7 +12,7 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import Settings, process_environment
 from swarmdrill._internal.cli.certify import output
 from swarmdrill._internal.cli.engine_match import match_drill_engine
-from swarmdrill._internal.cli.option_types import add_path
+from swarmdrill._internal.cli.option_types import add_option, add_path
 from swarmdrill._internal.commands import schemas
 from swarmdrill._internal.commands.certify.scaffold import from_files, from_swarm, gaps
 from swarmdrill._internal.commands.certify.scaffold.discovery import find_stack
@@ -36,17 +36,11 @@ _NOT_FOR_GIT = ("reports/", f"{locations.STATE_DIRECTORY_NAME}/")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
+    context_help = message("model the lab on the swarm of this Docker context (read-only)")
+    add_option(parser, "--from-context", "NAME", context_help)
+    stack_help = message("a stack file; repeat it to add override files, as with `docker stack deploy`")
     parser.add_argument(
-        "--from-context", metavar="NAME", help=message("model the lab on the swarm of this Docker context (read-only)")
-    )
-    parser.add_argument(
-        "-c",
-        "--compose-file",
-        metavar="FILE",
-        action="append",
-        default=[],
-        type=locations.expand_home,
-        help=message("a stack file; repeat it to add override files, as with `docker stack deploy`"),
+        "-c", "--compose-file", metavar="FILE", action="append", default=[], type=locations.expand_home, help=stack_help
     )
     add_path(parser, "--backup", "FILE", message("test this backup script instead of writing one; needs --restore"))
     add_path(parser, "--restore", "FILE", message("the restore script that belongs to --backup"))

@@ -17,7 +17,9 @@ _MAX_NAMES = 6
 def summarize_pass(certificate: Certificate) -> list[Message]:
     """Return at most `MAX_LINES` lines. Every assumption and substitution is shown, and the id of every warning."""
     measured = [*sentences.describe_recovery_times(certificate), *_passed_faults(certificate)]
-    gaps, substitutions = [*_gaps(certificate)], [*_substitutions(certificate)]
+    gaps, substitutions = [*_gaps(certificate)], list[Message]()
+    if certificate.substitutions:
+        substitutions.append(message("substituted: {what}", what=join_messages(map(quoted, certificate.substitutions))))
     assumptions, warnings = [*map(quoted, certificate.assumptions)], [*_warnings(certificate)]
     # Reserve one line each for assumptions and warnings. Spare lines go to an outage, then warnings, then assumptions.
     spare = MAX_LINES - len(measured) - len(gaps) - len(substitutions) - bool(assumptions) - bool(warnings)
@@ -53,11 +55,6 @@ def _fit_warnings(warnings: list[tuple[Message, Message]], lines: int) -> list[t
         return warnings
     names = [name for name, _ in warnings[lines - 1 :]]
     return [*warnings[: lines - 1], (names[0], message("warnings in the certificate: {names:,}", names=names))]
-
-
-def _substitutions(certificate: Certificate) -> Iterator[Message]:
-    if certificate.substitutions:
-        yield message("substituted: {what}", what=join_messages(map(quoted, certificate.substitutions)))
 
 
 def _gaps(certificate: Certificate) -> Iterator[Message]:

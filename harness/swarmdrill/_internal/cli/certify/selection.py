@@ -10,9 +10,7 @@ from swarmdrill._internal.pipeline.request.faults import ALL_FAULTS, expand_faul
 
 
 def select_faults(arguments: argparse.Namespace, drill: Drill) -> list[Fault]:
-    """Return the faults that --fault names. Without --fault, return the faults in drill.yaml, or none if --disaster is
-    given.
-    """
+    """Return the faults that --fault names, else those in drill.yaml. With only --disaster, return none."""
     names = getattr(arguments, "fault", ())
     if unknown := [each for each in names if each not in (*Fault, ALL_FAULTS)]:
         choices = [*map(str, Fault), ALL_FAULTS]

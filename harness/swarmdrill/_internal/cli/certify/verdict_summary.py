@@ -47,7 +47,7 @@ def _failures(certificate: Certificate) -> Iterator[str]:
     failures = [each for each in certificate.reasons if each.severity is not Severity.WARNING]
     disasters = [each.disaster for each in failures]
     for reason in sorted(failures, key=lambda each: (disasters.index(each.disaster), causal_rank(each.id))):
-        yield _labelled(reason.disaster.value, _labelled(reason.id, sentences.prefix_with_machine(reason)))
+        yield _labelled(reason.disaster.value, sentences.describe_reason(reason))
     if report := certificate.faults:
         yield from (_labelled(each.id, each.text) for each in report.findings)
         yield from report.unknown_causes
@@ -61,7 +61,7 @@ def _qualifications(certificate: Certificate) -> Iterator[str]:
     warnings = [each for each in certificate.reasons if each.severity is Severity.WARNING]
     if certificate.lab.get("managers") == "1":  # every cold backup of a single manager stops the quorum
         warnings = [each for each in warnings if each.id != Cause.QUORUM_LOST]
-    lines = (_labelled(each.id, sentences.prefix_with_machine(each)) for each in warnings)
+    lines = map(sentences.describe_reason, warnings)
     yield from dict.fromkeys(message("warning: {reason}", reason=each) for each in lines)
     yield from (message("{disaster}: not tested in this run", disaster=each.value) for each in certificate.left_out)
     yield from dict.fromkeys(line for each in certificate.disasters for line in not_checked_lines(each.not_checked))

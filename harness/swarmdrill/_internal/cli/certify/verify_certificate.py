@@ -12,16 +12,14 @@ from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import Message, message, message_from_error
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.cli.option_types import add_path
+from swarmdrill._internal.cli.option_types import add_option, add_path
 from swarmdrill._internal.commands.certify.certificate import default_key, files
 from swarmdrill._internal.judge import recording
 from swarmdrill._internal.pipeline import signature
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument(
-        "--reports-dir", metavar="DIR", help=message("reports directory of `certify` (default reports)")
-    )
+    add_option(parser, "--reports-dir", "DIR", message("reports directory of `certify` (default reports)"))
     envelope_help = message(
         "the signed certificate, or the directory that it is in (default: {envelope} in the reports)",
         envelope=files.ENVELOPE,

@@ -34,19 +34,15 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         raise UsageProblem(message("a bundle can include only built-in Docker versions, not {names:,}", names=custom))
     registry.selected_provider(settings).require()
     show_progress()
-    lines = (
-        *bundle_builder.build_bundle(file, engines, hosts.selected_host(settings)),
-        message(
-            "{file}: {size:.0f} MB, SHA-256 {digest}",
-            file=file,
-            size=file.stat().st_size / 1e6,
-            digest=contents.file_digest(file),
-        ),
+    lines = [*bundle_builder.build_bundle(file, engines, hosts.selected_host(settings))]
+    megabytes, digest = file.stat().st_size / 1e6, contents.file_digest(file)
+    lines += [
+        message("{file}: {size:.0f} MB, SHA-256 {digest}", file=file, size=megabytes, digest=digest),
         message(
             "to install it on a computer with {system} and Python {python}, run: python3 {name}",
             system=contents.this_system(),
             python=contents.running_python_version(),
             name=file.name,
         ),
-    )
+    ]
     print(*(translated(line, language) for line in lines), sep="\n")

@@ -1,8 +1,6 @@
 """Remove what swarmdrill created on this host, and report what must stay (`swarmdrill clean`)."""
 
 import argparse
-import sys
-from contextlib import AbstractContextManager
 from pathlib import Path
 
 from swarmdrill._internal.base import locations, trace
@@ -11,8 +9,9 @@ from swarmdrill._internal.base.locks import LockPurpose
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.host import state_removal
-from swarmdrill._internal.cli.option_types import add_flag
+from swarmdrill._internal.cli.option_types import add_flag, add_option
 from swarmdrill._internal.cli.printing import print_message, print_to_stderr
+from swarmdrill._internal.cli.progress import show_progress
 from swarmdrill._internal.host import address, engine
 from swarmdrill._internal.host.host import Host, this_host
 from swarmdrill._internal.host.setup import engine as host_engine, libvirt
@@ -20,15 +19,12 @@ from swarmdrill._internal.lab.machines import hosts, removal
 from swarmdrill._internal.lab.machines.build import sandbox
 from swarmdrill._internal.lab.machines.lab import Lab, labs_dir
 from swarmdrill._internal.lab.machines.registry import running_providers
-from swarmdrill._internal.reports.console import Console
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_flag(parser, "--labs", message("remove only labs; keep the node images and the engine"))
     add_flag(parser, "--everybody", message("also remove labs kept by other projects and clones"))
-    parser.add_argument(
-        "--lab", metavar="ID", help=message("remove only resources labelled with this lab, and no directories")
-    )
+    add_option(parser, "--lab", "ID", message("remove only resources labelled with this lab, and no directories"))
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
@@ -39,7 +35,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     skipped and reported; the images, engine and state directory then stay too. The command fails if a lab of this
     project stays, or if the state directory has files that are foreign or in use.
     """
-    trace.TRACE.subscribe(Console(sys.stdout))
+    show_progress()
     host = hosts.require_selected_host(settings)
     if arguments.lab is not None:
         removal.remove_labelled_resources(arguments.lab, host, include_kept_by_others=arguments.everybody)
@@ -135,14 +131,12 @@ def _clean_lab(lab: Lab, settings: Settings, *, include_kept_by_others: bool) ->
                 )
             if reason := removal.unreachable_reason(lab):
                 return message("not removed: {directory}: {reason}", directory=lab.directory, reason=reason)
-            with _removal_phase(lab):
+            if lab.kept:
+                removal_phase = trace.phase("remove the kept lab in {directory}", directory=lab.directory)
+            else:
+                removal_phase = trace.phase("remove the lab in {directory}", directory=lab.directory)
+            with removal_phase:
                 removal.remove_without_vagrant(lab)
     except UsageProblem:
         return message("not removed: {directory} is in use", directory=lab.directory)
     return ""
-
-
-def _removal_phase(lab: Lab) -> AbstractContextManager[None]:
-    if lab.kept:
-        return trace.phase("remove the kept lab in {directory}", directory=lab.directory)
-    return trace.phase("remove the lab in {directory}", directory=lab.directory)

@@ -30,9 +30,8 @@ def format_report(
     plugin_tables: Sequence[str] = (),
 ) -> str:
     versions = localized(message("Docker Engine versions for the machines: {engines:,}", engines=engines))
-    return "\n\n".join(
-        (requirements_table(requirements, findings, remedy), providers_table(providers), *plugin_tables, versions)
-    )
+    tables = (requirements_table(requirements, findings, remedy), providers_table(providers), *plugin_tables)
+    return "\n\n".join((*tables, versions))
 
 
 def providers_table(providers: Sequence[ProviderReport]) -> str:

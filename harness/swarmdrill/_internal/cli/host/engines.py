@@ -26,14 +26,8 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     # Virtual machines show the digest of their box. Containers get the details of their image below.
     digests = provider.digests() if is_reachable and not are_containers else {}
     extra_headings = (message("SIZE"), "CONTAINERD", "RUNC", "API") if are_containers else ()
-    rows: list[tuple[str, ...]] = [
-        (
-            message("VERSION"),
-            message("FROM"),
-            message("BUILT FOR {provider}", provider=provider.name.upper()),
-            *extra_headings,
-        )
-    ]
+    built_heading = message("BUILT FOR {provider}", provider=provider.name.upper())
+    rows: list[tuple[str, ...]] = [(message("VERSION"), message("FROM"), built_heading, *extra_headings)]
     for name in sorted(engines, key=parse_version):
         columns: tuple[str, ...] = (digests.get(name, message("not yet")), *("" for _ in extra_headings))
         if is_reachable and are_containers:

@@ -1,18 +1,16 @@
 """Manage the remote hosts of `swarmdrill drill --host` (`swarmdrill hosts setup | doctor | clean`)."""
 
 import argparse
-import sys
 from functools import partial
 
-from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.option_types import add_path, add_repeatable
+from swarmdrill._internal.cli.progress import show_progress
 from swarmdrill._internal.lab.remote import provisioning
 from swarmdrill._internal.lab.remote.inventory import load_remote_hosts
-from swarmdrill._internal.reports.console import Console
 
 
 def add_host_options(parser: argparse.ArgumentParser) -> None:
@@ -28,7 +26,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    trace.TRACE.subscribe(Console(sys.stdout))
+    show_progress()
     hosts = load_remote_hosts(arguments.hosts, arguments.host)
     if not hosts:
         raise UsageProblem(message("specify the hosts with --host user@host or --hosts FILE"))

@@ -71,16 +71,10 @@ def remove_state_files() -> list[Message]:
         return []
     if directories.list_entries(state) and not directories.is_state_directory(state):
         return [_describe_kept_entry(state, message("swarmdrill did not create it"))]
-    markers = [
-        *([state / directories.GIT_IGNORE] if directories.is_hidden_from_git(state) else []),
-        state / directories.STATE_MARKER_FILE,
-    ]
-    remaining = [
-        line
-        for path in directories.list_entries(state)
-        if path not in (*markers, state / KEYS_DIRECTORY)
-        for line in _remove_entry(path)
-    ]
+    markers = [state / directories.GIT_IGNORE] if directories.is_hidden_from_git(state) else []
+    markers.append(state / directories.STATE_MARKER_FILE)
+    entries = [path for path in directories.list_entries(state) if path not in (*markers, state / KEYS_DIRECTORY)]
+    remaining = [line for path in entries for line in _remove_entry(path)]
     if not remaining and not (state / KEYS_DIRECTORY).exists():
         # Remove the markers last, because they protect whatever stays.
         for marker in markers:
@@ -162,14 +156,11 @@ def _why_in_use(directory: Path) -> Message | None:
         except LabBroken:
             return message("a build is in progress")
     if directory.name == LABS_DIRECTORY_NAME and any(
-        path.is_dir() or _why_locked(path) for path in directory.iterdir()
+        each.is_dir() or _why_locked(each) for each in directory.iterdir()
     ):
         return message("it contains labs")
-    if (
-        (proof := OWNERSHIP_MARKERS.get(directory.name))
-        and any(directory.iterdir())
-        and not (directory / proof).is_file()
-    ):
+    proof = OWNERSHIP_MARKERS.get(directory.name)
+    if proof and any(directory.iterdir()) and not (directory / proof).is_file():
         return message("there is no {file} in it", file=proof)
     return None
 

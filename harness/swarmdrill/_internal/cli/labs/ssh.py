@@ -2,13 +2,12 @@
 
 import argparse
 import os
-import sys
 from collections.abc import Sequence
 
 from swarmdrill._internal.base.errors import UsageProblem
-from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
+from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.lab.machines import parallel_ssh
 from swarmdrill._internal.lab.machines.lab import Lab, running_lab
 from swarmdrill._internal.training import command_history
@@ -16,12 +15,8 @@ from swarmdrill._internal.training import command_history
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.usage = message("{prog} [options] [MACHINE] [-- COMMAND ...]", prog=parser.prog)
-    parser.add_argument(
-        "machine",
-        nargs="?",
-        default="manager1",
-        help=message("node name (default manager1); with a command, also `managers`, `workers` or `all`"),
-    )
+    help_text = message("node name (default manager1); with a command, also `managers`, `workers` or `all`")
+    parser.add_argument("machine", nargs="?", default="manager1", help=help_text)
 
 
 def run(arguments: argparse.Namespace, _: Settings) -> int:
@@ -52,5 +47,5 @@ def _run_on_group(lab: Lab, group: str, command: Sequence[str]) -> int:
     for machine, status in statuses.items():
         if status:
             failure = message("the command exited with status {status} on {machine}", status=status, machine=machine)
-            print(localized(failure), file=sys.stderr)
+            print_to_stderr(failure)
     return max(statuses.values())

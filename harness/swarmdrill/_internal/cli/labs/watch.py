@@ -3,7 +3,7 @@
 import argparse
 import time
 from collections.abc import Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 
 from swarmdrill._internal.base import locations, programs
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
@@ -36,33 +36,25 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     lab = running_lab()
     if arguments.serve is not None:
         lab.plan()  # raises now if there is no lab
-        return screens.serve(
-            arguments.serve, ["watch", f"--every={seconds}", f"--state-dir={locations.state_directory()}"]
-        )
-    cluster = Cluster.of(lab, Clock(settings.timeout_scale))
-    pollers = [NodePoller(each) for each in cluster.machines]
-    try:
+        argv = ["watch", f"--every={seconds}", f"--state-dir={locations.state_directory()}"]
+        return screens.serve(arguments.serve, argv)
+    with closing(Cluster.of(lab, Clock(settings.timeout_scale))) as cluster:
+        pollers = [NodePoller(each) for each in cluster.machines]
         if arguments.served or screens.is_terminal():
             return _show_screen(lab, pollers, seconds, language, shells=not arguments.served)
         with suppress(KeyboardInterrupt):  # this command leaves nothing to clean up
             _print_changes(lab, cluster, pollers, seconds, language)
         return ExitStatus.GOOD
-    finally:
-        cluster.close()
 
 
-def _show_screen(
-    lab: Lab, pollers: Sequence[NodePoller], refresh_seconds: float, language: str, *, shells: bool
-) -> ExitStatus:
+def _show_screen(lab: Lab, pollers: Sequence[NodePoller], seconds: float, language: str, *, shells: bool) -> ExitStatus:
     """Show the view until the user quits. It closes to open a shell on a machine, and reopens afterwards."""
     screens.require_full_screen_support()
     from swarmdrill._internal.training.board.screen import BoardScreen  # noqa: PLC0415  (an extra, and slow to load)
 
     board, notices = Board(), list[str]()
     while True:
-        screen = BoardScreen(
-            pollers, board, notices, poll_seconds=refresh_seconds, language=language, allow_shells=shells
-        )
+        screen = BoardScreen(pollers, board, notices, poll_seconds=seconds, language=language, allow_shells=shells)
         machine = screen.run()
         if machine is None:
             return ExitStatus.FAILED if screen.return_code else ExitStatus.GOOD
@@ -71,9 +63,7 @@ def _show_screen(
             notices.append(translated(message("{machine} cannot be reached", machine=machine), language))
 
 
-def _print_changes(
-    lab: Lab, cluster: Cluster, pollers: Sequence[NodePoller], refresh_seconds: float, language: str
-) -> None:
+def _print_changes(lab: Lab, cluster: Cluster, pollers: Sequence[NodePoller], seconds: float, language: str) -> None:
     board, by_name = Board(), {each.machine.name: each for each in pollers}
     while lab.ssh_config.exists():
         now = time.strftime("%H:%M:%S")
@@ -85,4 +75,4 @@ def _print_changes(
                 changes.append(message("{machine}: {rows:,}", machine=name, rows=rows))
             for line in changes:
                 print(f"{now}  {translated(line, language)}", flush=True)
-        time.sleep(refresh_seconds)
+        time.sleep(seconds)

@@ -34,16 +34,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> None:
     """Write the page, the JSON and with `--docs` the documentation; print their paths and any unexpected results."""
-    missing = [directory for directory in arguments.results or () if not directory.is_dir()]
-    if missing:
+    if missing := [directory for directory in arguments.results or () if not directory.is_dir()]:
         raise UsageProblem(message("--results {missing}: there is no such directory", missing=missing[0]))
     matrix = load_matrix(arguments.results or [store.COMMITTED_RUNS, settings.stored_runs], settings.procedure)
     out = arguments.out or settings.reports_dir / "claims"
     owned_files.require_own_claims(out)
-    paths = [
-        _write(out / "index.html", html.as_html(matrix)),
-        _write(out / "claims.json", json.as_json(matrix)),
-    ]
+    paths = [_write(out / "index.html", html.as_html(matrix)), _write(out / "claims.json", json.as_json(matrix))]
     if arguments.docs and settings.claims is not None:
         raise UsageProblem(message("--docs covers only the built-in claims: remove --claims"))
     if arguments.docs and locations.CHECKOUT is None:
@@ -80,8 +76,7 @@ def _print_summary(matrix: Matrix) -> None:
         rows = matrix.rows_of_kind(kind)
         print(f"{localized(heading).lower()}:", localized(labels.summarize_findings(rows, kind) or message("none")))
     for row in matrix.rows:
-        columns = [labels.column_name(cell.column) for cell in row.cells if cell.unexpected]
-        if columns:
+        if columns := [labels.column_name(cell.column) for cell in row.cells if cell.unexpected]:
             print_message(message("unexpected: {id} on {where:;}", id=row.claim.id, where=columns))
     if matrix.unregistered_claims:
         print_to_stderr(message("unregistered claims, left out: {strays:,}", strays=matrix.unregistered_claims))

@@ -9,7 +9,7 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import from_stored_text, message
 from swarmdrill._internal.base.settings import Settings
-from swarmdrill._internal.cli.option_types import add_path
+from swarmdrill._internal.cli.option_types import add_option, add_path
 from swarmdrill._internal.cli.printing import print_message
 from swarmdrill._internal.reports import owned_files
 from swarmdrill._internal.reports.fleet.history import grid, html, index, json_report
@@ -21,9 +21,7 @@ MAX_PRINTED_LINES = 10
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     results_help = message("directory of stored runs; may be repeated (default: results/ in the reports directory)")
     add_path(parser, "--results", "DIR", results_help, action="append")
-    parser.add_argument(
-        "--last", metavar="N", type=int, default=30, help=message("number of recent runs to show (default 30)")
-    )
+    add_option(parser, "--last", "N", message("number of recent runs to show (default 30)"), type=int, default=30)
     add_path(parser, "--out", "DIR", message("output directory (default: history/ in the reports directory)"))
 
 
@@ -78,5 +76,4 @@ def _print_summary(history: grid.Grid) -> None:
         print_message(message("and {number} more changes", number=len(changes) - MAX_PRINTED_LINES))
     for reason in history.lab_failures[:MAX_PRINTED_LINES]:
         example = reason.example or message("no reason is known")
-        note = message("the lab broke {times} times: {example}", times=reason.occurrences, example=example)
-        print_message(note)
+        print_message(message("the lab broke {times} times: {example}", times=reason.occurrences, example=example))

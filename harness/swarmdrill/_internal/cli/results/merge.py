@@ -3,7 +3,6 @@ run that one computer ran: scenarios of `drill`, or a batch of `certify` or `upg
 """
 
 import argparse
-import sys
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus
@@ -13,6 +12,7 @@ from swarmdrill._internal.base.settings import Settings
 from swarmdrill._internal.cli.certify.removed_disasters import fail_jobs_with_removed_disasters
 from swarmdrill._internal.cli.duration_options import parse_max_age
 from swarmdrill._internal.cli.option_types import add_path
+from swarmdrill._internal.cli.printing import print_to_stderr
 from swarmdrill._internal.reports import attempts, markdown, summary
 from swarmdrill._internal.reports.allure import page as allure_page
 from swarmdrill._internal.reports.fleet import batch, merged_batch, merged_files, merging
@@ -27,13 +27,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Check that the shards belong to one run, merge them into the reports directory, and print the result."""
-    merged_files.require_separate_target(
-        arguments.parts, settings.reports_dir, *(settings.reports_dir / batch.JOBS_DIR).glob("*/")
-    )
+    job_directories = (settings.reports_dir / batch.JOBS_DIR).glob("*/")
+    merged_files.require_separate_target(arguments.parts, settings.reports_dir, *job_directories)
     # Remove the previous merge's verdicts first, so that a rejected merge cannot leave them behind.
     batch.remove_last_batch(settings.reports_dir)
     attempt = attempts.record_start(attempts.MERGE_COMMAND, settings.reports_dir)
-    max_age = parse_max_age(arguments.max_age, "hdw", "26h, 7d or 2w")
+    max_age = parse_max_age(arguments.max_age, "26h, 7d or 2w")
     if any(map(merged_batch.is_batch_shard, arguments.parts)):
         whole_batch = merged_batch.merge(arguments.parts, max_age)
         checked_batch = fail_jobs_with_removed_disasters(whole_batch, *arguments.parts, settings.reports_dir)
@@ -52,8 +51,7 @@ def _report_drills(merged: merging.MergedRun, settings: Settings) -> ExitStatus:
     report = _build_html_report(results, settings)
     print(summary.as_text(merged.records, report), end="")
     summary.write_job_summary(merged.records, report, merged.problems)
-    for problem in merged.problems:
-        print(f"  {localized(problem)}", file=sys.stderr)
+    print_to_stderr(*(f"  {localized(problem)}" for problem in merged.problems))
     return merged.status
 
 
@@ -63,8 +61,7 @@ def _report_batch(merged: merged_batch.MergedBatch, settings: Settings) -> ExitS
     problems = [*map(localized, (*merged.failure_reasons.values(), *merged.missing_jobs, *merged.unmet_requirements))]
     print(*lines, localized(message("  report: {report}", report=report)), sep="\n")
     summary.append_job_summary("".join(f"- {markdown.escape(line)}\n" for line in (*lines, *problems)))
-    for problem in problems:
-        print(f"  {problem}", file=sys.stderr)
+    print_to_stderr(*(f"  {problem}" for problem in problems))
     return merged.status
 
 

@@ -40,10 +40,8 @@ def pytest_arguments(
     options = {**_settings_as_options(settings), **selection}
     # A setting that the user set to its default gets no option. Its origin alone then tells the plugin to use the
     # default, whatever the environment and ini files say.
-    origins = [
-        *(_origin_argument(each, settings) for each in OPTIONS if each.name in settings.named),
-        *options.values(),
-    ]
+    origins = [_origin_argument(each, settings) for each in OPTIONS if each.name in settings.named]
+    origins += options.values()
     paths = paths_in_arguments(user_argv)
     root = _find_rootdir(paths) if paths else scenarios.parent
     isolation_options = [
@@ -60,11 +58,8 @@ def pytest_arguments(
         *("-W", "ignore:Module already imported so cannot be rewritten:pytest.PytestAssertRewriteWarning"),
     ]
     if not {"--collect-only", "--co", "--junitxml", "--junit-xml"} & {word.partition("=")[0] for word in user_argv}:
-        base_options += [
-            f"--junitxml={owned_files.junit_file_path(settings.reports_dir)}",
-            "-o",
-            f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}",
-        ]
+        junit_file = owned_files.junit_file_path(settings.reports_dir)
+        base_options += [f"--junitxml={junit_file}", "-o", f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}"]
     return [*base_options, *options, *user_argv, *([] if paths else [str(scenarios)])]
 
 
@@ -82,9 +77,8 @@ def _conftest_option(file: Path, root: Path) -> tuple[str, ...]:
     try:
         names = set(_possible_fixture_names(ast.parse(file.read_bytes())))
     except SyntaxError as problem:
-        raise UsageProblem(
-            message("{file}:{line}: {problem}", file=file, line=problem.lineno or 1, problem=problem.msg)
-        ) from None
+        error = message("{file}:{line}: {problem}", file=file, line=problem.lineno or 1, problem=problem.msg)
+        raise UsageProblem(error) from None
     return ("-o", f"swarmdrill_conftest={file}") if names & OVERRIDABLE_FIXTURES else ()
 
 

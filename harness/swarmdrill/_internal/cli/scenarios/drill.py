@@ -45,9 +45,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         from swarmdrill._internal.cli.scenarios import host_preparation, remote_run  # noqa: PLC0415  (rarely remote)
 
         host_preparation.reject_fixture_overrides(pytest_argv)
-        options = host_preparation.build_worker_options(
-            settings, arguments.rest, selection, paths_in_arguments(arguments.rest)
-        )
+        paths = paths_in_arguments(arguments.rest)
+        options = host_preparation.build_worker_options(settings, arguments.rest, selection, paths)
         ready_hosts = host_preparation.prepare_hosts(hosts, options)
         lost_hosts = host_preparation.find_lost_hosts(hosts)
         ready_hosts = [each for each in ready_hosts if each.host.name not in lost_hosts]

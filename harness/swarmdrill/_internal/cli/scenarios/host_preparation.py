@@ -25,12 +25,12 @@ _UNSUPPORTED_SETTINGS = ("claims", "reuse", "pause", "daemon_json")
 
 @dataclass(frozen=True)
 class WorkerOptions:
-    """The options that are sent to a remote worker. `given` has the user's own pytest arguments, and `wanted` has the
-    options that select scenarios.
+    """The options that are sent to a remote worker.
 
     Args:
         settings: the non-default settings as command-line text, by name.
-        wanted: the `selection` parameter of `arguments.pytest_arguments`.
+        given: the user's own pytest arguments.
+        wanted: the options that select scenarios (`selection` in `arguments.pytest_arguments`).
     """
 
     settings: Mapping[str, str]
@@ -67,9 +67,8 @@ def build_worker_options(
         # The hosts lack the profile file, so select by id. The controller checks that enough trials ran.
         origin, ids = settings.origin["profile"], read_profile(settings.profile).scenarios
         selection = {**selection, **{f"--swarmdrill-scenario={id_}": f"swarmdrill_scenario={origin}" for id_ in ids}}
-    return WorkerOptions(
-        {name: text for name, text in values.items() if name not in _LOCAL_ONLY_SETTINGS}, tuple(user_argv), selection
-    )
+    sent = {name: text for name, text in values.items() if name not in _LOCAL_ONLY_SETTINGS}
+    return WorkerOptions(sent, tuple(user_argv), selection)
 
 
 def reject_fixture_overrides(pytest_argv: Sequence[str]) -> None:
@@ -129,9 +128,8 @@ def _prepare_host(options: WorkerOptions, host: RemoteHost) -> ReadyHost:
                 "host {host} does not have this version of swarmdrill: run `swarmdrill hosts setup`", host=host.name
             )
             raise UsageProblem(error)
-    output = provisioning.run_readiness_check(
-        host, options.settings, *([f"--clusters={host.clusters}"] if host.clusters else [])
-    )
+    lab_limit = [f"--clusters={host.clusters}"] if host.clusters else []
+    output = provisioning.run_readiness_check(host, options.settings, *lab_limit)
     # `pytestplugin.xdist.ready` prints this JSON.
     readiness = json.loads(output.splitlines()[-1])
     return ReadyHost(host, directory, readiness["clusters"], readiness["place"])

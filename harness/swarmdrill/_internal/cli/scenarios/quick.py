@@ -20,9 +20,7 @@ from swarmdrill._internal.reports.results.records import ScenarioRecord
 
 @dataclass(frozen=True)
 class Question:
-    """A question for `--quick` to answer. `answer_if_passed` applies if `scenario` passes and `claim`, the id of a
-    statement about Docker, holds.
-    """
+    """A question for `--quick`. `answer_if_passed` applies if `scenario` passes and `claim` (a claim's id) holds."""
 
     scenario: str
     claim: str
@@ -48,12 +46,8 @@ QUESTIONS = (
 
 def reject_conflicting_options(arguments: argparse.Namespace, settings: Settings) -> None:
     """Raise UsageProblem if other options contradict `--quick`."""
-    if (
-        arguments.scenario
-        or settings.shard
-        or settings.profile
-        or (arguments.rest and paths_in_arguments(arguments.rest))
-    ):
+    has_selection = arguments.scenario or settings.shard or settings.profile
+    if has_selection or (arguments.rest and paths_in_arguments(arguments.rest)):
         raise UsageProblem(
             message("--quick selects its own scenarios: remove --scenario, --shard, --profile and files")
         )

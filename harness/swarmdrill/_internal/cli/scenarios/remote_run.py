@@ -31,6 +31,8 @@ NO_HOST_LEFT_MESSAGE = "every host is gone"
 class RemoteWorkersPlugin:
     """The controller's plugin: sends workers their options, receives their results, and handles the loss of a host."""
 
+    _config: pytest.Config  # set by `pytest_configure`
+
     def __init__(
         self,
         hosts: Sequence[ReadyHost],
@@ -59,7 +61,6 @@ class RemoteWorkersPlugin:
         self._scenarios_with_outcome: set[tuple[object, str]] = set()
         # Scenarios that have already failed or finished their teardown, so that `_failing_verdicts` is not needed.
         self._finalized_scenarios: set[tuple[object, str]] = set()
-        self._config: pytest.Config | None = None
         # Pytest registers a plugin object under this name.
         self.__name__ = REMOTE_CONTROLLER
         # The facts that each host reported about itself, by name. The run file records them.
@@ -145,7 +146,6 @@ class RemoteWorkersPlugin:
 
     def pytest_runtest_logreport(self, report: Any) -> None:
         """Remember which scenarios have an outcome, so that it survives the loss of their host."""
-        assert self._config is not None
         key = getattr(report, "node", None), report.nodeid
         if report.when == "call" or (report.when == "setup" and not report.passed):
             self._scenarios_with_outcome.add(key)
@@ -168,11 +168,9 @@ class RemoteWorkersPlugin:
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         """Fail the session if dead workers left scenarios unrun, even though none failed."""
         scheduler: Any = getattr(session.config.pluginmanager.get_plugin("dsession"), "sched", None)
-        unfinished = (
-            len(scheduler.pending) + sum(map(len, scheduler.node2pending.values()))
-            if scheduler and scheduler.collection
-            else 0
-        )
+        unfinished = 0
+        if scheduler and scheduler.collection:
+            unfinished = len(scheduler.pending) + sum(map(len, scheduler.node2pending.values()))
         if self._has_dead_worker and (unfinished or session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED):
             if session.exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.NO_TESTS_COLLECTED):
                 session.exitstatus = pytest.ExitCode.INTERNAL_ERROR
@@ -221,20 +219,16 @@ class RemoteWorkersPlugin:
             group._gateways_to_join.remove(gateway)
 
     def _next_host(self) -> str | None:
-        """Return the next usable host in round-robin order, or None if there is none. End the session if there is
-        neither a usable host nor a live worker.
-        """
+        """Return the next usable host in round-robin order, or None. If no worker is alive either, end the session."""
         if usable := [name for name in self.places if name not in self._lost_hosts | self._unfit_hosts]:
             return usable[len(self._replacement_workers) % len(usable)]
-        if all(
-            each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in self._dsession()._active_nodes
-        ):
+        workers = self._dsession()._active_nodes
+        if all(each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in workers):
             pytest.exit(NO_HOST_LEFT_MESSAGE)
         return None
 
     def _dsession(self) -> Any:
         """Return xdist's session plugin, which has the active workers and the scheduler."""
-        assert self._config is not None
         return self._config.pluginmanager.get_plugin("dsession")
 
     def _replace_worker(self, clone_worker: Callable[[Any], Any], node: Any) -> Any:
@@ -254,7 +248,6 @@ class RemoteWorkersPlugin:
                 node.lost = True
 
     def _print_line(self, text: Message) -> None:
-        assert self._config is not None
         self._config.get_terminal_writer().line(f"\n{localized(text)}")
 
     def is_lost(self, node: object) -> bool:
@@ -279,7 +272,6 @@ class RemoteWorkersPlugin:
         if (node, nodeid) in self._scenarios_with_outcome:
             return False
         self._print_line(message("restarting {scenario}", scenario=nodeid.rpartition("::")[2]))
-        assert self._config is not None
         reporting: Any = self._config.pluginmanager.get_plugin(REPORTING)
         reporting.forget(node, nodeid)
         return True

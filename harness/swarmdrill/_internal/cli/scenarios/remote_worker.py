@@ -56,11 +56,9 @@ def run_worker(channel: Any) -> None:
     xdist_main = Path(xdist.remote.__file__)
     # xdist has no entry function: the worker's main code is at the top level of that module.
     # It expects (worker input, pytest arguments, option overrides, sys.path) as its first message.
-    patched_channel = _FirstMessageChannel(
-        channel, (worker_input, [*load_this_plugin, *argv], {"basetemp": None}, sys.path)
-    )
+    first_message = (worker_input, [*load_this_plugin, *argv], {"basetemp": None}, sys.path)
     code = compile(xdist_main.read_text(encoding="utf-8"), xdist_main, "exec")
-    exec(code, {"__name__": "__channelexec__", "channel": patched_channel})
+    exec(code, {"__name__": "__channelexec__", "channel": _FirstMessageChannel(channel, first_message)})
 
 
 def _read_worker_settings(worker_input: Mapping[str, Any]) -> Settings:
@@ -192,8 +190,7 @@ class ResultSender:
         if not isinstance(event, VerdictGiven) or event.outcome is Outcome.UNKNOWN:
             return
         expected = [expected_claim_outcome(claim) for claim in event.claims] or [Outcome.HELD]
-        is_unexpected = any(each not in (event.outcome, Outcome.VARIED) for each in expected)
-        if is_unexpected:
+        if any(each not in (event.outcome, Outcome.VARIED) for each in expected):
             reporting: Any = item.config.pluginmanager.get_plugin(REPORTING)
             with suppress(OSError):
                 self._channel.send({item.nodeid: reporting.notes.failure_attributes(item, event)})

@@ -50,25 +50,15 @@ _GAME_DAY_OVER = message("the game day is over; its terminal shows the debrief")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.usage = message(
-        "{synopsis} [options]", synopsis=f"{parser.prog} {{{' | '.join(ACTIONS)}}} [CHALLENGE | STEP]"
+    synopsis = f"{parser.prog} {{{' | '.join(ACTIONS)}}} [CHALLENGE | STEP]"
+    parser.usage = message("{synopsis} [options]", synopsis=synopsis)
+    action_help = message(
+        "the action: list, start, check (your repair), hint, explain (the fault), solve (automatically), reset, "
+        "or try (test a challenge that you wrote)"
     )
-    parser.add_argument(
-        "what",
-        nargs="?",
-        default="list",
-        choices=ACTIONS,
-        metavar="WHAT",
-        help=message(
-            "the action: list, start, check (your repair), hint, explain (the fault), solve (automatically), reset, "
-            "or try (test a challenge that you wrote)"
-        ),
-    )
-    parser.add_argument(
-        "which",
-        nargs="?",
-        help=message("a challenge's number, name or folder (`start`, `try`), or a step number (`check`)"),
-    )
+    parser.add_argument("what", nargs="?", default="list", choices=ACTIONS, metavar="WHAT", help=action_help)
+    target_help = message("a challenge's number, name or folder (`start`, `try`), or a step number (`check`)")
+    parser.add_argument("which", nargs="?", help=target_help)
     add_flag(parser, "--brief", message("show the task of the current challenge or game day again"))
 
 
@@ -79,12 +69,10 @@ class Printer:
         self.language = language
 
     def print_message(self, content: Message | BilingualText) -> None:
-        text = (
-            content.in_language(self.language)
-            if isinstance(content, BilingualText)
-            else translated(content, self.language)
-        )
-        print(redact(text))
+        if isinstance(content, BilingualText):
+            print(redact(content.in_language(self.language)))
+        else:
+            print(redact(translated(content, self.language)))
 
     def print_row(self, label: str, content: Message) -> None:
         print(redact(f"{label:<10}{translated(content, self.language)}"))
@@ -208,14 +196,10 @@ def _connect_to_lab(lab: Lab, settings: Settings) -> closing[Cluster]:
 
 def _check(lab: Lab, state: ChallengeState, step: str | None, printer: Printer, settings: Settings) -> ExitStatus:
     """Check one step or the whole swarm, and print what is still wrong on each machine."""
-    challenge = state.challenge
-    open_steps = [each for each in range(1, len(challenge.steps) + 1) if each not in state.done]
-    if step is not None and step not in map(str, range(1, len(challenge.steps) + 1)):
-        steps = (
-            message("it has {number} steps", number=len(challenge.steps))
-            if challenge.steps
-            else message("it has no steps")
-        )
+    step_count = len(state.challenge.steps)
+    open_steps = [each for each in range(1, step_count + 1) if each not in state.done]
+    if step is not None and step not in map(str, range(1, step_count + 1)):
+        steps = message("it has {number} steps", number=step_count) if step_count else message("it has no steps")
         raise UsageProblem(message("there is no step {which}: {steps}", which=step, steps=steps))
     # Do not check a step twice, because later steps undo what its check looks for.
     if step is not None and int(step) in state.done:
@@ -309,10 +293,8 @@ def _solve(lab: Lab, state: ChallengeState, printer: Printer, settings: Settings
         if done_count < len(state.challenge.solve):
             scores.record_score(lab, state, "shown")
         for number, action in enumerate(state.challenge.solve[done_count:], done_count + 1):
-            note = message(
-                "on {machines}:", machines=[each.name for each in challenge_setup.resolve_target(cluster, action.on)]
-            )
-            printer.print_message(note)
+            machines = [each.name for each in challenge_setup.resolve_target(cluster, action.on)]
+            printer.print_message(message("on {machines}:", machines=machines))
             print("    " + action.run.strip().replace("\n", "\n    "))
             challenge_setup.run_scripts(cluster, [action])
             if state.challenge.steps:

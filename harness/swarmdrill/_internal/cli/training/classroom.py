@@ -38,9 +38,8 @@ NOTICE_SECONDS, MAX_NOTICE_SECONDS = 15, 3600
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
-    parser.usage = message(
-        "{synopsis} [options]", synopsis=f"{parser.prog} {{up --labs=N | serve | start CHALLENGE | board | down}}"
-    )
+    synopsis = f"{parser.prog} {{up --labs=N | serve | start CHALLENGE | board | down}}"
+    parser.usage = message("{synopsis} [options]", synopsis=synopsis)
     add = parser.add_argument
     action_help = message(
         "`up` boots the labs, `serve` accepts logins, `start` starts a challenge for everyone, `board` shows the "
@@ -98,9 +97,8 @@ def _boot_class(arguments: argparse.Namespace, settings: Settings, language: str
     if not min_seats <= seat_count <= MAX_SEATS:
         raise UsageProblem(message("--labs: expected a number from {least} to {most}", least=min_seats, most=MAX_SEATS))
     node_limits = _read_limits(arguments.memory, arguments.cpus)
-    offered = {
-        folder.name: str(folder) for folder in (locations.expand_home(each).resolve() for each in arguments.offer)
-    }
+    folders = [locations.expand_home(each).resolve() for each in arguments.offer]
+    offered = {folder.name: str(folder) for folder in folders}
     for folder in offered.values():
         challenge.load_challenge(folder)
     # Keep the settings of an existing class, except for those that the trainer has set explicitly now.
@@ -116,18 +114,15 @@ def _boot_class(arguments: argparse.Namespace, settings: Settings, language: str
     class_roster = class_roster.with_seats(seat_count)
     without_lab = [seat for seat in class_roster.seats if not seat.lab.kept and not seat.lab.in_use()]
     show_progress()
-    class_settings = Settings.read(
-        {each.name: class_roster.settings.get(each.environment_variable) for each in OPTIONS}, lambda _: None
-    )
+    stored = {each.name: class_roster.settings.get(each.environment_variable) for each in OPTIONS}
+    class_settings = Settings.read(stored, lambda _: None)
     all_seats.prepare_host(class_settings, seat_count, len(without_lab))
     class_roster.save()
     node_limits.save()
     _print_line(message("labs to boot: {number}", number=len(without_lab)), language)
     status = _report_seats(all_seats.run_for_each_seat(class_roster, without_lab, "up"), language)
-    _print_line(
-        message("logins: swarmdrill class serve    board: swarmdrill class board    end: swarmdrill class down"),
-        language,
-    )
+    hint = message("logins: swarmdrill class serve    board: swarmdrill class board    end: swarmdrill class down")
+    _print_line(hint, language)
     return status
 
 
@@ -136,9 +131,8 @@ def _start_challenge(name: str, notice_seconds: int, language: str) -> ExitStatu
         raise UsageProblem(message("--notice: expected 0 to {most} seconds", most=MAX_NOTICE_SECONDS))
     class_roster = roster.load_roster()
     allowlist.resolve_challenge(name, class_roster.challenges)
-    _print_line(
-        message("warning the trainees; their labs are replaced in {seconds} s", seconds=notice_seconds), language
-    )
+    note = message("warning the trainees; their labs are replaced in {seconds} s", seconds=notice_seconds)
+    _print_line(note, language)
     return _report_seats(all_seats.start_for_each_seat(class_roster, name, language, notice_seconds), language)
 
 
@@ -175,11 +169,9 @@ def _serve(listen: str, port: int, language: str) -> None:
 
     class_roster = roster.load_roster()
     host = socket.gethostname() if address.is_unspecified else listen
-    access_note = (
-        message("Only local logins are accepted; use --listen=ADDRESS to allow other computers.")
-        if address.is_loopback
-        else message("Nodes are privileged containers: anyone with a login can take over this host.")
-    )
+    access_note = message("Nodes are privileged containers: anyone with a login can take over this host.")
+    if address.is_loopback:
+        access_note = message("Only local logins are accepted; use --listen=ADDRESS to allow other computers.")
 
     def print_logins(bound_port: int) -> None:
         for seat in class_roster.seats:

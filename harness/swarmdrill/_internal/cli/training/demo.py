@@ -96,9 +96,7 @@ def _output_files(arguments: argparse.Namespace) -> dict[str, Path]:
 
 def _recording_rows() -> list[tuple[str, ...]]:
     runs = {name: recordings.load_recording(name) for name in recordings.list_recordings()}
-    return [
-        (name, f"{recorded_run.seconds:4.0f} s", localized(recorded_run.title)) for name, recorded_run in runs.items()
-    ]
+    return [(name, f"{each.seconds:4.0f} s", localized(each.title)) for name, each in runs.items()]
 
 
 def _scenario_rows(provider: str) -> list[tuple[str, ...]]:
@@ -161,11 +159,10 @@ def _present_live(arguments: argparse.Namespace, settings: Settings) -> ExitStat
 
     drill = LiveDrill(arguments.scenario, settings)
     cursor = PageCursor(build_pages(drill.events(), all_claims(), current_language()))
+    # No shell in a browser: anyone who reaches the port would be root on the machines.
+    lab = LiveLab(drill.machine_states, None if arguments.served else drill.open_shell)
     try:
-        # No shell in a browser: anyone who reaches the port would be root on the machines.
-        display_status = _present(
-            cursor, arguments, LiveLab(drill.machine_states, None if arguments.served else drill.open_shell)
-        )
+        display_status = _present(cursor, arguments, lab)
     finally:
         status, output = drill.close()
     if status not in (ExitStatus.GOOD, ExitStatus.INTERRUPTED):

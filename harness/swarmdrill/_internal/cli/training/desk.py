@@ -63,10 +63,8 @@ class TraineeShell:
             case []:
                 pass
             case ["help"]:
-                print(
-                    *align_columns((f"  {name}", translated(text, self.language)) for name, text in HELP.items()),
-                    sep="\n",
-                )
+                rows = ((f"  {name}", translated(text, self.language)) for name, text in HELP.items())
+                print(*align_columns(rows), sep="\n")
             case ["lang", language]:
                 self.language = resolve_language(language)
             case ["brief"]:
@@ -112,10 +110,8 @@ class TraineeShell:
         """Prompt for commands until the trainee logs out."""
         with suppress(ImportError):
             self._readline = import_module("readline")  # gives `input` a history and the arrow keys
-        note = message(
-            "You are {seat}. The trainer sees your challenges, hints and times.", seat=locations.current_trainee()
-        )
-        self._print_line(note)
+        seat = locations.current_trainee()
+        self._print_line(message("You are {seat}. The trainer sees your challenges, hints and times.", seat=seat))
         self.run_line("help")
         with suppress(UsageProblem):
             print(f"\n{briefing.current_brief(default_lab(), self.language)}\n")

@@ -7,6 +7,7 @@ import sys
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 
 from swarmdrill._internal.base import locations, trace
@@ -58,9 +59,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         raise UsageProblem(message("a lab is already running: remove it with `swarmdrill down`"))
     registry.provider_for_run(lab, lab_settings).require()
     reap_dead_labs(settings)
-    directory = (
-        settings.reports_dir / "gameday" / locations.current_trainee() / time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
-    )
+    timestamp = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+    directory = settings.reports_dir / "gameday" / locations.current_trainee() / timestamp
     with lab.lock(), _recording_transcript(directory):
         cluster = boot.boot(lab, lab_settings, clock)
         try:
@@ -109,40 +109,32 @@ def _print_line(text: Message, language: str) -> None:
 def _print_debrief(game_day: GameDay, title: str, explain: str, language: str) -> None:
     for at, text in game_day.timeline():
         print(redact(f"{time.strftime('%H:%M:%S', time.localtime(at))}  {translated(text, language)}"))
+    show = partial(_print_line, language=language)
     if game_day.lab_failure:
-        _print_line(message("the lab broke, so the team's response cannot be judged"), language)
+        show(message("the lab broke, so the team's response cannot be judged"))
         return
     print(f"\n{title}\n")
     if game_day.fault_at is None:
-        _print_line(
-            as_message(GameDayEvent.GIVEN_UP)
-            if game_day.was_interrupted
-            else message("the game day ended before the fault occurred"),
-            language,
-        )
+        too_early = message("the game day ended before the fault occurred")
+        show(as_message(GameDayEvent.GIVEN_UP) if game_day.was_interrupted else too_early)
         return
-    if game_day.machines_with_unread_history:
-        _print_line(
-            message("the command history of {machines} is unavailable", machines=game_day.machines_with_unread_history),
-            language,
-        )
+    if unread := game_day.machines_with_unread_history:
+        show(message("the command history of {machines} is unavailable", machines=unread))
     if diagnosis := game_day.first_diagnosis:
         seconds = diagnosis.at - game_day.fault_at
-        _print_line(message("noticed after {seconds:.0f} s: {line}", seconds=seconds, line=diagnosis.line), language)
-    elif not game_day.machines_with_unread_history:
-        _print_line(message("nobody investigated"), language)
+        show(message("noticed after {seconds:.0f} s: {line}", seconds=seconds, line=diagnosis.line))
+    elif not unread:
+        show(message("nobody investigated"))
     for line in game_day.describe_user_impact():
-        _print_line(line, language)
+        show(line)
     if game_day.repaired_at:
-        _print_line(
-            message("repaired after {seconds:.0f} s", seconds=game_day.repaired_at - game_day.fault_at), language
-        )
+        show(message("repaired after {seconds:.0f} s", seconds=game_day.repaired_at - game_day.fault_at))
     elif game_day.last_check_failures:
-        _print_line(as_message(GameDayEvent.NOT_REPAIRED), language)
+        show(as_message(GameDayEvent.NOT_REPAIRED))
         for machine, text in game_day.last_check_failures:
             print(redact(f"{machine or '-':<10}{translated(text, language)}"))
     elif game_day.was_interrupted:
-        _print_line(as_message(GameDayEvent.GIVEN_UP), language)
+        show(as_message(GameDayEvent.GIVEN_UP))
     else:
-        _print_line(message("undecided: the swarm may still have been recovering when time ran out"), language)
+        show(message("undecided: the swarm may still have been recovering when time ran out"))
     print(f"\n{explain}\n")

@@ -109,14 +109,11 @@ class LiveDrill:
             os.dup2(self._output.fileno(), stream)
         signal.signal(signal.SIGINT, signal.default_int_handler)
         selection = {f"--swarmdrill-scenario={scenario}": "swarmdrill_scenario=SCENARIO"}
-        status_plugin = ExitStatusPlugin()
+        status_plugin, options = ExitStatusPlugin(), ["-n0", "-q", "-rs", "--tb=short"]
         try:
-            argv = pytest_arguments(
-                ["-n0", "-q", "-rs", "--tb=short"], selection, settings, locations.scenarios_directory()
-            )
-            sys.exit(
-                status_plugin.exit_status(pytest.main(argv, plugins=[status_plugin, _PresenterPlugin(connection)]))
-            )
+            argv = pytest_arguments(options, selection, settings, locations.scenarios_directory())
+            exit_code = pytest.main(argv, plugins=[status_plugin, _PresenterPlugin(connection)])
+            sys.exit(status_plugin.exit_status(exit_code))
         except KeyboardInterrupt:
             sys.exit(ExitStatus.INTERRUPTED)
         except Exception as problem:  # exit with LAB_BROKE, because Python's default, 1, means a failed scenario

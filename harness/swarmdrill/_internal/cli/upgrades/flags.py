@@ -5,7 +5,7 @@ import argparse
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.cli import command_result
 from swarmdrill._internal.cli.backups import reading, unlock
-from swarmdrill._internal.cli.option_types import add_flag, add_path, add_repeatable
+from swarmdrill._internal.cli.option_types import add_flag, add_option, add_path, add_repeatable
 from swarmdrill._internal.commands.upgrade.move_plan import MemberOrder
 from swarmdrill._internal.commands.upgrade.request import Depth
 
@@ -45,12 +45,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     command_result.add_output_options(parser)
     plan = parser.add_argument_group(message("the plan"))
     add = plan.add_argument
-    add(
-        "--order",
-        help=message(
-            "{orders:,} (default {default})", orders=map(str, MemberOrder), default=MemberOrder.FOLLOWERS_FIRST.value
-        ),
-    )
+    orders, default_order = map(str, MemberOrder), MemberOrder.FOLLOWERS_FIRST.value
+    add("--order", help=message("{orders:,} (default {default})", orders=orders, default=default_order))
     add("--seed", type=int, default=0, metavar="N", help=message("seed for --order=random"))
     add("--trials", type=int, metavar="N", help=message("test N consecutive seeds and minimize the first NO-GO"))
     add("--moves", help=message("explicit upgrade steps, as printed by --plan"))
@@ -60,9 +56,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("--max-outage", metavar="TIME", help=message("NO-GO if a service outage lasts longer than this: 5s"))
     add("--max-failed", metavar="N", type=int, help=message("NO-GO if more than N requests fail"))
     checks = parser.add_argument_group(message("preflight checks (without --from, only these run)"))
-    checks.add_argument(
-        "--check-context", metavar="NAME", help=message("check the swarm of this Docker context (read-only)")
-    )
+    add_option(checks, "--check-context", "NAME", message("check the swarm of this Docker context (read-only)"))
     add_path(checks, "--backup", "PATH", message("check this backup"), action="append", default=[])
     add_repeatable(checks, "--api-client", "NAME=API", message("check a client's API version: traefik=1.24"))
     rules_help = message("additional known-risk rules (TOML); may be repeated")

@@ -77,9 +77,7 @@ def starting_engine(swarm_copy: SwarmCopy, arguments: argparse.Namespace, settin
 
 
 def lab_settings(swarm_copy: SwarmCopy, settings: Settings) -> Settings:
-    """Return the settings of the lab in which the backed-up swarm is restored. Raises UsageProblem if the lab's engine
-    is too old for the backup.
-    """
+    """Return the settings of the lab that restores the swarm. Raises UsageProblem if its engine is too old for that."""
     if is_older_release(settings.engine, swarm_copy.restore.engine):
         raise UsageProblem(describe_older_engine(settings.engine, swarm_copy.restore))
     verify_settings = verify_in_lab.lab_settings(settings, swarm_copy.restore, settings.engine)

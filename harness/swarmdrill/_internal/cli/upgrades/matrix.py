@@ -23,9 +23,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     if malformed := [pair for pair in arguments.pair if pair.count(",") != 1 or not all(pair.split(","))]:
         raise UsageProblem(message("--pair {pair}: expected two versions, such as 26.1.5,28.5.2", pair=malformed[0]))
     pairs = [pair.split(",") for pair in arguments.pair] or [[arguments.before, arguments.after]]
-    pair_options = [
-        vars(arguments) | {"before": before, "after": after} | batches.JOB_SETTINGS for before, after in pairs
-    ]
+    pair_options = [vars(arguments) | {"before": old, "after": new} | batches.JOB_SETTINGS for old, new in pairs]
     jobs = [job for each in pair_options for job in _build_jobs(argparse.Namespace(**each), settings)]
     if arguments.plan:
         record = batches.plan_shards(jobs, settings)

@@ -21,13 +21,8 @@ def _choose_next_step(
 ) -> tuple[Message, list[str]]:
     target = _repeat_options(arguments, after="--to")
     sources = _repeat_options(arguments, stack="--stack", backup="--backup", check_context="--check-context")
-    others = _repeat_options(
-        arguments,
-        daemon_json="--daemon-json",
-        api_client="--api-client",
-        rules="--rules",
-        unlock_key_file="--unlock-key-file",
-    )
+    others = _repeat_options(arguments, daemon_json="--daemon-json", api_client="--api-client", rules="--rules")
+    others += _repeat_options(arguments, unlock_key_file="--unlock-key-file")
     if vars(arguments).get("ask_unlock_key"):
         others.append("--ask-unlock-key")
     if status is ExitStatus.FAILED:
@@ -47,10 +42,8 @@ def _repeat_options(arguments: argparse.Namespace, **option_by_attribute: str) -
     """Rebuild options that the user gave, as OPTION=VALUE, for use in the suggested command. Each keyword maps an
     attribute of `arguments` to its option. For example, `after="--to"` returns `["--to=29.0.0"]`.
     """
-    given = ((option, vars(arguments).get(attribute)) for attribute, option in option_by_attribute.items())
-    return [
-        f"{option}={each}"
-        for option, value in given
-        if value
-        for each in (value if isinstance(value, list) else [value])
-    ]
+    options = []
+    for attribute, option in option_by_attribute.items():
+        if value := vars(arguments).get(attribute):
+            options += [f"{option}={each}" for each in (value if isinstance(value, list) else [value])]
+    return options

@@ -54,7 +54,7 @@ def build_request(
         raise UsageProblem(message("--max-failed {number}: expected 0 or more", number=arguments.max_failed))
     max_outage = None
     if arguments.max_outage is not None:
-        max_outage = parse_duration("--max-outage", arguments.max_outage, "sm", "5s or 1m").total_seconds()
+        max_outage = parse_duration("--max-outage", arguments.max_outage, "5s or 1m").total_seconds()
     order = _parse_choice(MemberOrder, "--order", arguments.order or MemberOrder.FOLLOWERS_FIRST)
     if arguments.moves is not None and arguments.order:
         raise UsageProblem(message("use --order or --moves, not both"))

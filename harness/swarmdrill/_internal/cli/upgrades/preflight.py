@@ -83,10 +83,9 @@ def run_checks(
     swarms, results = [*extra_swarms, *_read_sources(arguments)], list[Check]()
     # Facts without nodes or backups come from a Compose file. A rehearsal (--from) checks the deployed stack instead.
     for swarm in (each for each in swarms if each.nodes or each.backups or not current_version):
-        results += [
-            *run_preflight_checks(swarm, *target_versions),
-            *(check_start_version(swarm, current_version) if current_version else ()),
-        ]
+        results += run_preflight_checks(swarm, *target_versions)
+        if current_version:
+            results += check_start_version(swarm, current_version)
     if not target_versions:
         results.append(Check(KNOWN_RISKS, CheckResult.UNKNOWN, message("not checked: add --to=VERSION"), of="Docker"))
     # An empty start version makes the rules use the versions that the user's nodes run.

@@ -45,13 +45,9 @@ def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Sett
         if outcome.verdict is Decision.NO_GO:
             _shrink_failing_plan(base_argv, swarm_size, outcome, settings.reports_dir / f"seed-{seed}-shrunk")
             break
+    labels, total = page.DECISION_LABELS, verdicts.total()
     counts = (
-        message(
-            "{verdict} {number} of {total}",
-            verdict=page.DECISION_LABELS[each],
-            number=verdicts[each],
-            total=verdicts.total(),
-        )
+        message("{verdict} {number} of {total}", verdict=labels[each], number=verdicts[each], total=total)
         for each in Decision
         if verdicts[each]
     )
@@ -91,10 +87,7 @@ class _Reproducer:
         try:
             outcome = _run_trial([*self.argv, f"--moves={format_moves(moves)}"], self.reports_dir / str(self.run_count))
         except (LabBroken, UsageProblem) as problem:  # the original NO-GO stands
-            print(
-                f"{localized(page.DECISION_LABELS[Decision.UNKNOWN])} {localized(message_from_error(problem))}",
-                flush=True,
-            )
+            print(*map(localized, (page.DECISION_LABELS[Decision.UNKNOWN], message_from_error(problem))), flush=True)
             self.undecided_count += 1
             return False
         # A run is undecided if it stopped before the last step without a cause for a NO-GO.
@@ -108,10 +101,8 @@ def _run_trial(argv: Sequence[str], reports_dir: Path) -> UpgradeOutcome:
     process = programs.run(command, timeout=TRIAL_TIMEOUT_SECONDS)
     if process.exit_status not in EXIT_STATUS_BY_DECISION.values() or not (reports_dir / page.JSON).exists():
         error_type = UsageProblem if process.exit_status == ExitStatus.BAD_REQUEST else LabBroken
-        raise error_type(
-            message("{command} ended without a decision", command=batches.format_command_line(argv)),
-            process.stderr.strip(),
-        )
+        summary = message("{command} ended without a decision", command=batches.format_command_line(argv))
+        raise error_type(summary, process.stderr.strip())
     outcome = UPGRADE_ADAPTER.validate_json((reports_dir / page.JSON).read_bytes())
     heading = f"{localized(page.verdict_line(outcome))} {outcome.moves}: {reports_dir / page.HTML}"
     print(heading, *outcome.reasons, *outcome.assumptions, sep="\n  ", flush=True)

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import cached_property
+from itertools import groupby
 
 from swarmdrill._internal.backup.raft.elections import parse_start_positions
 from swarmdrill._internal.base.errors import LabBroken
@@ -72,14 +73,9 @@ class EvidenceCollector:
     @cached_property
     def _engine_events(self) -> _Lines:
         """The times at which each engine started and stopped, and its state directory was read."""
-        current_activity = {**backup_checks.read_engine_activity(self._reachable_cluster)}
         # Merge in the earlier events, because a replacement machine has no record of the backups.
-        events = {
-            (at, name, event)
-            for log in (self._engine_activity, current_activity)
-            for name in log
-            for at, event in log[name]
-        }
+        logs = (self._engine_activity, backup_checks.read_engine_activity(self._reachable_cluster))
+        events = {(at, name, event) for log in logs for name in log for at, event in log[name]}
         return [
             (name, message("{time} {what}", time=_format_time(at), what=_ENGINE_EVENTS[event]))
             for at, name, event in sorted(events)
@@ -115,16 +111,11 @@ class EvidenceCollector:
     def _probe_changes(self) -> Iterator[tuple[str, Message]]:
         """Yield the first result of each probe and each change between passing and failing, in order of time."""
         monitor = self._context.monitor
-        changes = []
-        for name, samples in {**monitor.samples(), "docker node ls": monitor.management_samples}.items():
-            last_passed = None
-            for sample in samples:
-                if sample.passed != last_passed:
-                    changes.append((sample.at, name, sample))
-                last_passed = sample.passed
-        for at, name, each in sorted(changes, key=lambda change: change[0]):
+        series = {**monitor.samples(), "docker node ls": monitor.management_samples}
+        changes = [(name, next(run)) for name in series for _, run in groupby(series[name], lambda each: each.passed)]
+        for name, each in sorted(changes, key=lambda change: change[1].at):
             what = message("{name}: {why}", name=name, why=each.error or message("good"))
-            yield "", message("{time} {what}", time=_format_time(at), what=what)
+            yield "", message("{time} {what}", time=_format_time(each.at), what=what)
 
     @cached_property
     def _manager_views(self) -> _Lines:

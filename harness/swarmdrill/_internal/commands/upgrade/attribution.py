@@ -43,10 +43,9 @@ def require_upgrade_at_fault(cluster: Cluster, step: UpgradeStep, results_so_far
         failed = sum(each.requests.failed for each in (*results_so_far.steps, step))
         if results_so_far.lost_quorum(step):
             reasons.append(timeout_finding(message("management outage {unmanaged:.1f} s", unmanaged=step.unmanaged)))
-        if request.max_outage is not None and step.requests.longest_outage_seconds > request.max_outage:
-            reasons.append(
-                timeout_finding(message("service outage {longest:.1f} s", longest=step.requests.longest_outage_seconds))
-            )
+        outage = step.requests.longest_outage_seconds
+        if request.max_outage is not None and outage > request.max_outage:
+            reasons.append(timeout_finding(message("service outage {longest:.1f} s", longest=outage)))
         if request.max_failed is not None and step.requests.failed and failed > request.max_failed:
             text = message("{number} requests failed; the limit is {most}", number=failed, most=request.max_failed)
             reasons.append(timeout_finding(text))
@@ -96,10 +95,8 @@ class OverloadGuard:
 
     def _describe_overload(self, since: float) -> Message | None:
         context = self.deployment.context
-        late = max(
-            self.late,
-            load.summarize_requests(context.monitor, self.deployment.required_responses, since, time.time()).late,
-        )
+        requests = load.summarize_requests(context.monitor, self.deployment.required_responses, since, time.time())
+        late = max(self.late, requests.late)
         if load.is_overloaded(late, self.pace):
             return message("requests were late by {seconds:.2f} s: this host is overloaded", seconds=late)
         if names := find_overloaded_machines(context.cluster):

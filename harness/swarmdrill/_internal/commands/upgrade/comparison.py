@@ -45,16 +45,13 @@ def find_changes(
     Raises ConditionNotMet, after the findings, if the swarm's objects cannot be read.
     """
     context, stage = deployment.context, message("compare the swarm with the baseline")
-    observation = replace(
-        deployment.baseline, state=before, marks=tuple(each.name for each in context.monitor.timed_writes)
-    )
+    marks = tuple(each.name for each in context.monitor.timed_writes)
+    observation = replace(deployment.baseline, state=before, marks=marks)
     baseline = Baseline(observation, data=context.data_tracker.baseline)
     checkpoint = check_recovery(context, stage, create_observer(deployment, time.time()), baseline, seconds=seconds)
     yield from checkpoint.assess().failures
-    yield from map(
-        difference_finding,
-        find_new_members(before, checkpoint.observation.state or read_objects(context), replaced_machines),
-    )
+    after = checkpoint.observation.state or read_objects(context)
+    yield from map(difference_finding, find_new_members(before, after, replaced_machines))
 
 
 def check_workload(
@@ -72,9 +69,8 @@ def check_workload(
     context, checkpoints = deployment.context, deployment.context.journal.checkpoints
     reported = {each.key for each in checkpoints[-1].assess().failures} if after_failure else set()
     baseline = Baseline(deployment.baseline, data=context.data_tracker.baseline)
-    checkpoint = check_recovery(
-        context, stage, create_observer(deployment, since), baseline, checks, reported_keys=reported
-    )
+    observer = create_observer(deployment, since)
+    checkpoint = check_recovery(context, stage, observer, baseline, checks, reported_keys=reported)
     if reported and not checkpoint.assess().failures:
         # The wait ended early, with at most the old failures left. Count them against this step too.
         checkpoint = checkpoints[-1] = replace(checkpoint, stopped_early=False)
@@ -96,10 +92,8 @@ def read_placements(cluster: Cluster) -> Mapping[str, Placement]:
         answer = read_running_containers(cluster, working_manager(cluster))
     if not isinstance(answer, Done):
         return {}
-    services = sorted(
-        {each.service for each in answer.value.containers if not each.service.startswith(OWN_NAME_PREFIX)}
-    )
-    return {name: answer.value.placement(name) for name in services}
+    services = {each.service for each in answer.value.containers if not each.service.startswith(OWN_NAME_PREFIX)}
+    return {name: answer.value.placement(name) for name in sorted(services)}
 
 
 def count_moved_tasks(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> dict[str, int]:

@@ -156,19 +156,18 @@ def _coverage_gaps(results: UpgradeResults) -> Iterator[Message]:
     A run at full depth is complete only if it reached its last test, which restores a backup taken after the last
     upgrade step.
     """
-    if results.plan.request.depth is not Depth.FULL:
+    request = results.plan.request
+    restored_after = [each.after for each in results.rollbacks if each.way is RollbackMethod.LATER_BACKUP]
+    if request.depth is not Depth.FULL:
         yield from NEEDS_FULL_DEPTH
-    elif not any(
-        each.way is RollbackMethod.LATER_BACKUP and each.after == len(results.steps) for each in results.rollbacks
-    ):
+    elif len(results.steps) not in restored_after:
         yield message("the remaining rollbacks and interruptions (the drill ended early)")
     yield from results.notes.not_covered
     yield from (each.found for each in results.checks if each.id == FROM_VERSION_CHECK_ID)
     if not any(step.tested_mixed_versions for step in results.steps):
         yield message("management commands on managers with different versions")
-    if not results.plan.request.daemon_json:
+    if not request.daemon_json:
         yield NO_CONFIGURATION
-    request = results.plan.request
     yield from daemon_json.adapt_for_lab(request.daemon_json, request.versions[0]).dropped_keys_message
 
 
@@ -209,10 +208,8 @@ def _exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
     # Count only the part of the outage during which requests were really sent.
     measured_outage = requests.longest_outage_seconds - _unmeasured_seconds(results)
     if request.max_outage is not None and measured_outage > request.max_outage:
-        seconds, limit = requests.longest_outage_seconds, request.max_outage
-        yield message(
-            "a service outage of {seconds:.1f} s exceeds the limit of {most:g} s", seconds=seconds, most=limit
-        )
+        outage, limit = requests.longest_outage_seconds, request.max_outage
+        yield message("a service outage of {seconds:.1f} s exceeds the limit of {most:g} s", seconds=outage, most=limit)
     if request.max_failed is not None and requests.failed > request.max_failed:
         yield message("{number} requests failed; the limit is {most}", number=requests.failed, most=request.max_failed)
 

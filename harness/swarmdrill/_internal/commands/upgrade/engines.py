@@ -95,10 +95,8 @@ class DockerInstaller:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
                 # Restart the watch so that it leaves out the installation, unless that already stopped an engine
                 # (recorded in `taken`) or caused an election.
-                if (
-                    not any(InjectedFault.ENGINE in each.taken for each in machines)
-                    and watch.leaderless_seconds() is None
-                ):
+                has_stopped = any(InjectedFault.ENGINE in each.taken for each in machines)
+                if not has_stopped and watch.leaderless_seconds() is None:
                     watch = LeaderWatch.start(others or self.cluster.managers)
                 self.restart(machines)
             self.wait_ready(machines)
@@ -127,17 +125,14 @@ class DockerInstaller:
             return message("no packages are available for this version")
 
         def find_problem(machine: Machine) -> Message:
-            if not machine.shell.quietly(f"mkdir -p {PACKAGE_DIRECTORY}/{engine}; ls {PACKAGE_DIRECTORY}/{engine}"):
-                destination = f"{machine.name}:{PACKAGE_DIRECTORY}/{engine}"
-                programs.check_output(
-                    "scp", "-F", str(machine.remote.ssh_config), *map(str, files), destination, timeout=600
-                )
+            directory = f"{PACKAGE_DIRECTORY}/{engine}"
+            if not machine.shell.quietly(f"mkdir -p {directory}; ls {directory}"):
+                scp = ("scp", "-F", str(machine.remote.ssh_config))
+                programs.check_output(*scp, *map(str, files), f"{machine.name}:{directory}", timeout=600)
             if self.engine_by_node[machine.name] and releases.find_release(self.engine_by_node[machine.name]).programs:
                 return message("the current engine was installed from static binaries")
             why = message("check that the packages can be installed")
-            simulation = machine.run(
-                f"{APT_INSTALL} --simulate {PACKAGE_DIRECTORY}/{engine}/*.deb", why=why, check=False
-            )
+            simulation = machine.run(f"{APT_INSTALL} --simulate {directory}/*.deb", why=why, check=False)
             unmet = [" ".join(line.split()) for line in simulation.stdout.splitlines() if "Depends:" in line]
             error = unmet[0] if unmet else simulation.stderr.strip()
             problem = message("{machine} reported: {words}", machine=machine, words=error)

@@ -123,9 +123,8 @@ class ImageTracker:
         """Record that a replacement node would have to pull its images. The lab reuses the machine, which has them."""
         self.refresh([machine])
         if last := self._last_listing.get(machine.name):
-            self._record_missing(
-                machine.name, last.names, message("A replacement node starts without images."), lost=False
-            )
+            cause = message("A replacement node starts without images.")
+            self._record_missing(machine.name, last.names, cause, lost=False)
 
     def reload_lost_images(self, machines: Sequence[Machine]) -> None:
         """Load the drill's images on the nodes that lost any, as a pull would. Raises ConditionNotMet."""
@@ -160,11 +159,8 @@ class ImageTracker:
             lost |= before.names - now.names - now.digests
         if has_changed_location:
             # Swarm pulls as soon as the engine runs, so an image that is present may have been lost too.
-            lost |= {
-                *filter(
-                    self._can_pull, before.names - self._images_by_location.get((node_name, now.location), frozenset())
-                )
-            }
+            known = self._images_by_location.get((node_name, now.location), frozenset())
+            lost |= set(filter(self._can_pull, before.names - known))
         return lost
 
     def _can_pull(self, image: str) -> bool:
@@ -184,13 +180,11 @@ def _describe_cause(before: NodeImages, now: NodeImages) -> Message:
         old, new = before.version, now.version
         when = message("Images were lost in the change from Docker {old} to {new}.", old=old, new=new)
     if before.image_store != now.image_store:
-        why = message(
-            "Likely cause: the image store changed from {old} to {new}.", old=before.image_store, new=now.image_store
-        )
+        old, new = before.image_store, now.image_store
+        why = message("Likely cause: the image store changed from {old} to {new}.", old=old, new=new)
     elif before.data_root != now.data_root:
-        why = message(
-            "Likely cause: the data root changed from {old} to {new}.", old=before.data_root, new=now.data_root
-        )
+        old, new = before.data_root, now.data_root
+        why = message("Likely cause: the data root changed from {old} to {new}.", old=old, new=new)
     else:
         why = message("Likely cause: they were deleted, or this version cannot read them.")
     return message("{when} {why}", when=when, why=why)
@@ -215,7 +209,9 @@ def describe_image_assumptions(missing: Sequence[MissingImage]) -> Iterator[Mess
     for (machine, cause), names in images.items():
         machines[cause, tuple(sorted(names))].append(machine)
     for (cause, needed), nodes in machines.items():
-        who = sorted(nodes)
         yield message(
-            "assumes that {machines} can pull {images} again. {cause}", machines=who, images=needed, cause=cause
+            "assumes that {machines} can pull {images} again. {cause}",
+            machines=sorted(nodes),
+            images=needed,
+            cause=cause,
         )

@@ -87,9 +87,8 @@ class Interrupter:
         invalid_config = message("daemon.json is invalid")
         yield _InterruptionCase(invalid_config, self._break_configuration, config_advice, self._fix_configuration)
         if not self._in_place_obstacle:
-            yield _InterruptionCase(
-                message("packages are half installed"), self._unpack_only, reinstall_advice, self._reinstall
-            )
+            half_installed = message("packages are half installed")
+            yield _InterruptionCase(half_installed, self._unpack_only, reinstall_advice, self._reinstall)
             if self.installer.cluster.hypervisor.there:
                 yield _InterruptionCase(message("the power is cut"), self._cut_power, reinstall_advice, self._reinstall)
         replace_advice = message(

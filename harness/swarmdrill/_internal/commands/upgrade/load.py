@@ -36,9 +36,8 @@ def summarize_requests(
     `required_responses` maps each probe to the number of nodes that must answer it.
     """
     samples = _http_samples(monitor)
-    in_period = [
-        (name, each) for name, each in _expected_samples(samples, required_responses) if since <= each.at < until
-    ]
+    expected = _expected_samples(samples, required_responses)
+    in_period = [(name, each) for name, each in expected if since <= each.at < until]
     if not in_period:
         return Requests()
     # A target's name is its probe, the separator and its node.

@@ -85,9 +85,8 @@ def _run_object_calls(cluster: Cluster, machine: Machine, object_name: str, cont
         yield call
     remove_network = partial(_try_remove_network, machine, object_name, why)
     what = message("the network is removed after its last task")
-    yield _attempt_call(
-        "remove the network", machine, partial(cluster.wait, what, remove_network, seconds=CALL_TIMEOUT_SECONDS)
-    )
+    wait_for_removal = partial(cluster.wait, what, remove_network, seconds=CALL_TIMEOUT_SECONDS)
+    yield _attempt_call("remove the network", machine, wait_for_removal)
 
 
 def _task_errors(manager: Machine, service: str) -> list[str]:

@@ -18,7 +18,6 @@ class UpgradeRequest:
     """The upgrade to rehearse: the engine names to go through (`versions`), and the steps (`moves`).
 
     Args:
-        moves: the steps, in order.
         order, seed: how the steps were generated, for the report.
         max_outage, max_failed: limits in seconds and in requests; None for no limit.
         daemon_json: the user's daemon configuration, if any.

@@ -90,10 +90,8 @@ class RollbackTester:
         return self._run_and_record(RollbackMethod.LATER_BACKUP, step_number, roll_back)
 
     def _upgrade(self, engine_by_node: Mapping[str, str]) -> None:
-        cluster = self.installer.cluster
-        outdated = [
-            each for each in cluster.machines if engine_by_node[each.name] != self.installer.engine_by_node[each.name]
-        ]
+        cluster, current = self.installer.cluster, self.installer.engine_by_node
+        outdated = [each for each in cluster.machines if engine_by_node[each.name] != current[each.name]]
         for engine in dict.fromkeys(engine_by_node[each.name] for each in outdated):
             machines = [each for each in outdated if engine_by_node[each.name] == engine]
             self.installer.change_and_recover(self._deployment, machines, engine)
@@ -122,11 +120,10 @@ class RollbackTester:
 
         Raises LabBroken if the lab or Docker explains them.
         """
-        if others := [name for name, engine in self.installer.engine_by_node.items() if engine != self.original_engine]:
+        original = self.original_engine
+        if others := [name for name, engine in self.installer.engine_by_node.items() if engine != original]:
             text = message(
-                "{machines:,} could not be downgraded to Docker {version}",
-                machines=others,
-                version=self.original_engine,
+                "{machines:,} could not be downgraded to Docker {version}", machines=others, version=original
             )
             return [timeout_finding(text)]
         context = self._deployment.context

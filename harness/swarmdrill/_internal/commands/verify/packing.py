@@ -18,14 +18,13 @@ def repack_state(files: StateFiles) -> bytes:
     packed, hard_link_targets = BytesIO(), dict[str, str]()
     with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as target:
         for path, mtime, open_file, size, link in _list_files(source, root):
-            info = tarfile.TarInfo(path)
-            info.mtime, info.mode = int(mtime), 0o600
             if path not in files.contents:
                 continue
             if link:  # to another file, anywhere in the archive
                 hard_link_targets[path] = link
                 continue
-            info.size = size
+            info = tarfile.TarInfo(path)
+            info.size, info.mtime, info.mode = size, int(mtime), 0o600
             with open_file() as stream:
                 target.addfile(info, stream)
         if hard_link_targets:

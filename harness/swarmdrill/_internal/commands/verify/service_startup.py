@@ -53,17 +53,14 @@ def find_startup_blockers(
     """Return why each service cannot start, by id."""
     services = _wait_for_listing(cluster, manager, _SERVICE_NEEDS_ENDPOINT)
     needs = {row["ID"]: requirements.ServiceNeeds(**json.loads(row["Needs"])) for row in services}
-    others = [
-        row for row in _wait_for_listing(cluster, manager, _NODE_TRAITS_ENDPOINT) if row["ID"] not in restored_node_ids
-    ]
+    listed_nodes = _wait_for_listing(cluster, manager, _NODE_TRAITS_ENDPOINT)
+    others = [row for row in listed_nodes if row["ID"] not in restored_node_ids]
     stored_nodes = [each for each in objects if each.kind is ObjectKind.NODE]
     engines = {row["ID"]: EngineTraits(*json.loads(row["Traits"])) for row in others}
     nodes = requirements.BackedUpNodes(stored_nodes, restored_node_ids, engines)
     drivers = {each.id: str(each.details["driver"]) for each in objects if each.kind is ObjectKind.NETWORK}
     resources = _read_resources(manager, sorted({path for each in needs.values() for path in each.bind_paths}))
-    return {
-        service: requirements.unmet_requirements(each, resources, nodes, drivers) for service, each in needs.items()
-    }
+    return {id_: requirements.unmet_requirements(each, resources, nodes, drivers) for id_, each in needs.items()}
 
 
 def _wait_for_listing(cluster: Cluster, manager: Machine, endpoint: ListEndpoint) -> Sequence[Row]:
@@ -121,21 +118,18 @@ class ServiceStartup:
         if not isinstance(answer, Done):
             return answer
         self._tasks = answer.value
-        self._tasks_with_container = {
-            each.task_id for own in cluster.on_each(list_task_containers, cluster.managers).values() for each in own
-        }
+        containers = cluster.on_each(list_task_containers, cluster.managers).values()
+        self._tasks_with_container = {each.task_id for own in containers for each in own}
         idle = (each for each in self.name_by_id if not self._is_running(each))
-        pending = [self.name_by_id[each] for each in idle if not self._permanent_failure(each)]
-        if pending:
+        if pending := [self.name_by_id[each] for each in idle if not self._permanent_failure(each)]:
             return NotYet(message("not running: {names:,}", names=pending))
         return Done(message("each service is running or cannot start"))
 
     def _new_tasks(self, service: str) -> list[Row]:
         """Return the tasks created since the restore, on lab nodes or unassigned, newest first."""
-        own = (
-            task for task in self._tasks or () if task["ServiceID"] == service and task["ID"] not in self.stale_task_ids
-        )
-        here = (task for task in own if task["NodeID"] in ("", *self.restored_node_ids))
+        own = (task for task in self._tasks or () if task["ServiceID"] == service)
+        new = (task for task in own if task["ID"] not in self.stale_task_ids)
+        here = (task for task in new if task["NodeID"] in ("", *self.restored_node_ids))
         return sorted(here, key=lambda task: task["Made"], reverse=True)
 
     def _is_running(self, service: str) -> bool:
@@ -149,9 +143,8 @@ class ServiceStartup:
             error, complete = task["Error"], task["CurrentState"] == "Complete"
             if _LOG_DRIVER_ERROR in error:
                 return UnmetRequirement(RequirementKind.LOG_DRIVER, error)
-            if service in self.stand_in_service_ids and (
-                complete or any(marker in error for marker in (*_NOT_IN_IMAGE_ERRORS, *_EXIT_ERRORS))
-            ):
+            has_failed = complete or any(marker in error for marker in (*_NOT_IN_IMAGE_ERRORS, *_EXIT_ERRORS))
+            if service in self.stand_in_service_ids and has_failed:
                 return _stand_in_failure(error or task["CurrentState"].lower())
             if any(marker in error for marker in _NOT_IN_IMAGE_ERRORS):
                 return UnmetRequirement(RequirementKind.OTHER, error)

@@ -59,15 +59,9 @@ def index_targets(columns: str) -> list[str]:
 
 def resolve_alternatives(packages: Sequence[str]) -> tuple[list[str], list[str]]:
     """Split `packages` (`a|b` for alternatives) into the names to install and the unavailable entries."""
-    available: list[str] = []
-    absent: list[str] = []
-    for entry in packages:
-        name = next((each for each in entry.split("|") if candidate_version(each)), None)
-        if name is None:
-            absent.append(entry)
-        else:
-            available.append(name)
-    return list(dict.fromkeys(available)), absent
+    resolved = {entry: next(filter(candidate_version, entry.split("|")), None) for entry in packages}
+    absent = [entry for entry in packages if resolved[entry] is None]
+    return list(dict.fromkeys(filter(None, resolved.values()))), absent
 
 
 def install_command(packages: Sequence[str], sudo_prefix: Sequence[str] = (), options: Sequence[str] = ()) -> list[str]:
@@ -85,8 +79,7 @@ def require_root_prefix(packages: Sequence[str]) -> tuple[str, ...]:
             names=" ".join(names),
         )
         raise steps.UserMustAct(problem)
-    prefix = root_prefix()
-    if prefix is None:
+    if (prefix := root_prefix()) is None:
         update, command = shlex.join(("sudo", *UPDATE_COMMAND)), shlex.join(install_command(names, ("sudo",)))
         raise root_needed_error(f"{update} && {command}")
     return prefix

@@ -44,8 +44,7 @@ def backports_source() -> AptSource:
             file = Path(entry.rpartition(":")[0])
             suite = f"{codename}-backports"
             rewrite = _rewrite_stanza if file.suffix == ".sources" else _rewrite_line
-            text = rewrite(file.read_text(encoding="utf-8"), release, suite)
-            if text:
+            if text := rewrite(file.read_text(encoding="utf-8"), release, suite):
                 return AptSource(suite, file.suffix, text)
     raise BackportsUnavailable(message("no Debian mirror is configured, so backports are unavailable"))
 
@@ -66,9 +65,8 @@ def install(packages: Sequence[str], minimum_version: Version, sudo_prefix: Sequ
             description = message("the package list of {suite}", suite=backports.suite)
             apt.update(sudo_prefix, (*lists, *backports_only), description=description)
         except steps.StepFailed as problem:
-            raise BackportsUnavailable(
-                message("{suite} is unavailable:\n  {problem}", suite=backports.suite, problem=problem)
-            ) from None
+            reason = message("{suite} is unavailable:\n  {problem}", suite=backports.suite, problem=problem)
+            raise BackportsUnavailable(reason) from None
         version = apt.candidate_version(packages[0], (*lists, *all_sources))
         if tools.parse_version(version) < minimum_version:
             reason = message(

@@ -73,12 +73,8 @@ class Daemon:
 
     def _start_error(self, reason: Message) -> steps.StepFailed:
         log_text = self.log_file.read_text(encoding="utf-8", errors="replace") if self.log_file.exists() else ""
-        summary = message(
-            "{command}\n  {what}; last lines of {log}:",
-            command=shlex.join(self.command),
-            what=reason,
-            log=self.log_file,
-        )
+        command, log = shlex.join(self.command), self.log_file
+        summary = message("{command}\n  {what}; last lines of {log}:", command=command, what=reason, log=log)
         return steps.StepFailed(summary, steps.last_lines(log_text))
 
     def pid(self) -> int | None:

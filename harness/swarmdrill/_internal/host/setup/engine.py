@@ -175,8 +175,7 @@ def raise_inotify_limit() -> None:
     # Write the file directly, because a host may lack sysctl(8).
     line = f"echo {inotify.RECOMMENDED_LIMIT} > {shlex.quote(str(inotify.LIMIT_FILE))}"
     manual_command = shlex.join(("sudo", "sh", "-c", line))
-    prefix = apt.root_prefix()
-    if prefix is None:
+    if (prefix := apt.root_prefix()) is None:
         raise steps.StepFailed(message("root is needed: {command}", command=manual_command))
     with steps.step("allow {number} inotify instances until the next reboot", number=inotify.RECOMMENDED_LIMIT):
         if prefix:
@@ -185,10 +184,6 @@ def raise_inotify_limit() -> None:
         try:
             inotify.LIMIT_FILE.write_text(f"{inotify.RECOMMENDED_LIMIT}\n", encoding="ascii")
         except OSError as problem:
-            reason = message(
-                "{command}\n  {file}: {problem}",
-                command=manual_command,
-                file=inotify.LIMIT_FILE,
-                problem=str(problem.strerror),
-            )
+            file, why = inotify.LIMIT_FILE, str(problem.strerror)
+            reason = message("{command}\n  {file}: {problem}", command=manual_command, file=file, problem=why)
             raise steps.StepFailed(reason) from problem

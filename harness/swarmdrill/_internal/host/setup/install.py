@@ -1,6 +1,7 @@
 """Run the setup: list the missing requirements, install them, and skip optional ones that are unavailable."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 
 from swarmdrill._internal.base.languages import localized
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, message_from_error
@@ -26,8 +27,7 @@ def set_up(required: Sequence[Requirement], *, suggested_command: str = "") -> N
         if not requirement.optional and (why := requirement.unavailable_reason()):
             problem = statuses[requirement.name].problem
             raise UserMustAct(message("This host is not supported: {problem}, and {why}.", problem=problem, why=why))
-        reason = _skip_reason(requirement, skipped) if requirement.optional else NO_MESSAGE
-        if reason:
+        if requirement.optional and (reason := _skip_reason(requirement, skipped)):
             skipped[requirement.name] = reason
         else:
             missing.append(requirement)
@@ -84,11 +84,11 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
     prefix = _require_root_prefix(missing)
     apt.update(prefix)
     backported = [each for each in required if _too_old_reason(each)]
-    packages = [package for each in required if each not in backported for package in each.packages]
-    if packages:
+    if packages := [package for each in required if each not in backported for package in each.packages]:
         apt.install(packages, prefix)
     for each in backported:
-        _install_from_backports(each, prefix)
+        with _explaining_missing_backports(each):
+            backports.install(each.packages, each.minimum_version, prefix)
     for each in missing:
         if each.optional:
             skipped.update(_try_to_install(each, prefix))
@@ -110,20 +110,16 @@ def _require_root_prefix(missing: Sequence[Requirement]) -> tuple[str, ...]:
     ordinary = [package for each in missing if each not in backported for package in each.packages]
     # Backports need a separate command: the ordinary one would install the version that is too old.
     if backported and not ordinary and apt.root_prefix() is None:
-        raise apt.root_needed_error(_manual_command(backported[0]))
+        with _explaining_missing_backports(backported[0]):
+            command = backports.manual_install_command(backported[0].packages)
+        raise apt.root_needed_error(command)
     return apt.require_root_prefix(ordinary or [package for each in backported for package in each.packages])
 
 
-def _manual_command(requirement: Requirement) -> str:
+@contextmanager
+def _explaining_missing_backports(requirement: Requirement) -> Iterator[None]:
     try:
-        return backports.manual_install_command(requirement.packages)
-    except backports.BackportsUnavailable as problem:
-        raise _unavailable_error(requirement, problem) from None
-
-
-def _install_from_backports(requirement: Requirement, sudo_prefix: Sequence[str]) -> None:
-    try:
-        backports.install(requirement.packages, requirement.minimum_version, sudo_prefix)
+        yield
     except backports.BackportsUnavailable as problem:
         raise _unavailable_error(requirement, problem) from None
 

@@ -11,13 +11,14 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import Any
 
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.base.programs import CALL_TIMEOUT_SECONDS
 from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.host import acceleration, client, engine, inotify, kernel, libvirt, qemu, support, tools
-from swarmdrill._internal.host.host import AUTO, Host, this_host
+from swarmdrill._internal.host.host import AUTO, this_host
 from swarmdrill._internal.host.setup import allure_install, apt, engine as setup_engine, environment, steps
 from swarmdrill._internal.host.setup.libvirt import start as start_libvirt
 from swarmdrill._internal.host.setup.steps import UserMustAct
@@ -81,9 +82,9 @@ def _make_environment() -> None:
         environment.build_venv(locations.CHECKOUT)
 
 
-def _waive_if_engine_runs(status: ToolStatus, host: Host) -> ToolStatus:
+def _waive_if_engine_runs(status: ToolStatus, docker_host: str) -> ToolStatus:
     """Waive a requirement of the local dockerd if an engine already responds."""
-    if not status.ok and not engine.query_engine(host).error:
+    if not status.ok and not engine.query_engine(this_host(docker_host)).error:
         return ToolStatus(message("not needed: a Docker Engine is already running"))
     return status
 
@@ -127,15 +128,15 @@ def _check_nodejs() -> ToolStatus:
     return status
 
 
+def _program_requirement(name: str, purpose: Message, package: str, program: str, **options: Any) -> Requirement:
+    """Return the requirement for a `program` from a Debian `package`. `options` go to `tools.check_program`."""
+    return Requirement(name, purpose, lambda: tools.check_program(program, **options), (package,))
+
+
 # In installation order. All Debian packages are installed before any `custom_installer` runs.
 _COMMON_REQUIREMENTS: tuple[Requirement, ...] = (
     Requirement("Python", message("runs the harness"), _check_python, ("python3-venv",)),
-    Requirement(
-        "Vagrant",
-        message("boots the machines"),
-        lambda: tools.check_program("vagrant", minimum=MINIMUM_VAGRANT),
-        ("vagrant",),
-    ),
+    _program_requirement("Vagrant", message("boots the machines"), "vagrant", "vagrant", minimum=MINIMUM_VAGRANT),
     Requirement(
         "Docker client", message("sends commands to Docker"), client.check_any_client, ("docker-cli|docker.io",)
     ),
@@ -145,12 +146,9 @@ _COMMON_REQUIREMENTS: tuple[Requirement, ...] = (
         client.check_pinned_client,
         custom_installer=setup_engine.pin_client,
     ),
-    Requirement("iproute2", message("finds a free subnet"), lambda: tools.check_program("ip", "-V"), ("iproute2",)),
-    Requirement(
-        "OpenSSH client",
-        message("connects to the nodes"),
-        lambda: tools.check_program("ssh", "-V"),
-        ("openssh-client",),
+    _program_requirement("iproute2", message("finds a free subnet"), "iproute2", "ip", version_flag="-V"),
+    _program_requirement(
+        "OpenSSH client", message("connects to the nodes"), "openssh-client", "ssh", version_flag="-V"
     ),
     Requirement(
         "mmdebstrap",
@@ -184,14 +182,8 @@ _COMMON_REQUIREMENTS: tuple[Requirement, ...] = (
 
 
 # Needed only in a checkout, which has the tests.
-_CHECKOUT_REQUIREMENTS = (
-    Requirement(
-        "bubblewrap",
-        message("isolates the unit tests from this host"),
-        lambda: tools.check_program("bwrap"),
-        ("bubblewrap",),
-        optional=True,
-    ),
+_BUBBLEWRAP = _program_requirement(
+    "bubblewrap", message("isolates the unit tests from this host"), "bubblewrap", "bwrap"
 )
 
 
@@ -223,12 +215,10 @@ def _docker_requirements(docker_host: str) -> tuple[Requirement, ...]:
     """Return the `docker` provider's requirements. The host is resolved lazily, as setup may first pin its client."""
 
     def dockerd() -> ToolStatus:
-        return _waive_if_engine_runs(
-            tools.check_program("dockerd", minimum=engine.MINIMUM_VERSION), this_host(docker_host)
-        )
+        return _waive_if_engine_runs(tools.check_program("dockerd", minimum=engine.MINIMUM_VERSION), docker_host)
 
     def iptables() -> ToolStatus:
-        return _waive_if_engine_runs(tools.check_program("iptables"), this_host(docker_host))
+        return _waive_if_engine_runs(tools.check_program("iptables"), docker_host)
 
     return (
         Requirement("dockerd", message("provides this host's Docker Engine"), dockerd, ("docker.io",)),
@@ -253,26 +243,21 @@ def _docker_requirements(docker_host: str) -> tuple[Requirement, ...]:
 
 def _disk_tool_requirements() -> tuple[Requirement, ...]:
     purpose = message("creates VM disks")
-    mke2fs = Requirement("mke2fs", purpose, lambda: tools.check_program("mke2fs", "-V", MINIMUM_MKE2FS), ("e2fsprogs",))
+    mke2fs = _program_requirement("mke2fs", purpose, "e2fsprogs", "mke2fs", version_flag="-V", minimum=MINIMUM_MKE2FS)
     # mke2fs copies file owners from a directory. Without root, fakeroot supplies them.
-    fakeroot_purpose = message("preserves file ownership in VM disks")
-    fakeroot = Requirement("fakeroot", fakeroot_purpose, lambda: tools.check_program("fakeroot"), ("fakeroot",))
+    fakeroot = _program_requirement("fakeroot", message("preserves file ownership in VM disks"), "fakeroot", "fakeroot")
     return (mke2fs,) if os.geteuid() == 0 else (mke2fs, fakeroot)
 
 
 def _libvirt_requirements() -> tuple[Requirement, ...]:
     accel = acceleration.detect_acceleration()
     return (
-        Requirement(
-            "libvirt client", message("controls libvirt"), lambda: tools.check_program("virsh"), ("libvirt-clients",)
-        ),
+        _program_requirement("libvirt client", message("controls libvirt"), "libvirt-clients", "virsh"),
         # No firewall tool is listed: this package depends on iptables or nftables, whichever it works with.
         Requirement(
             "libvirtd", message("provides this host's libvirt daemon"), _check_libvirtd, ("libvirt-daemon-system",)
         ),
-        Requirement(
-            "dnsmasq", message("assigns addresses to VMs"), lambda: tools.check_program("dnsmasq"), ("dnsmasq-base",)
-        ),
+        _program_requirement("dnsmasq", message("assigns addresses to VMs"), "dnsmasq-base", "dnsmasq"),
         Requirement(
             "QEMU",
             message("runs virtual machines"),
@@ -310,7 +295,7 @@ def require_virtualbox() -> None:
 
 def _virtualbox_requirements() -> tuple[Requirement, ...]:
     return (
-        Requirement("qemu-img", message("converts VM disks"), lambda: tools.check_program("qemu-img"), ("qemu-utils",)),
+        _program_requirement("qemu-img", message("converts VM disks"), "qemu-utils", "qemu-img"),
         *_disk_tool_requirements(),
         Requirement(
             "syslinux",
@@ -345,7 +330,7 @@ def list_requirements(provider: str, docker_host: str = AUTO) -> tuple[Requireme
         replace(each, optional=True) if needs_base_image and each.check is _check_mmdebstrap else each
         for each in _COMMON_REQUIREMENTS
     )
-    for_checkout = _CHECKOUT_REQUIREMENTS if locations.CHECKOUT else ()
+    for_checkout = (replace(_BUBBLEWRAP, optional=True),) if locations.CHECKOUT else ()
     return (*common, *for_checkout, *(provider_table(docker_host) if provider_table else ()))
 
 

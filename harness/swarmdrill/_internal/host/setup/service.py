@@ -29,8 +29,7 @@ def start(name: Message, units: Sequence[str], launch: Callable[[], None]) -> No
         with steps.step("start {name}", name=name):
             launch()
     else:
-        manual_command = " && ".join(f"sudo service {unit} start" for unit in units)
-        raise _root_needed_error(name, manual_command)
+        raise _root_needed_error(name, " && ".join(f"sudo service {unit} start" for unit in units))
 
 
 def _root_needed_error(name: Message, command_line: str) -> steps.UserMustAct:

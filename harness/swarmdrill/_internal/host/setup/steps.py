@@ -51,9 +51,8 @@ def run(command: Sequence[str], *, timeout: float, env: Mapping[str, str] | None
     try:
         result = programs.run(command, timeout=timeout, more=extra, merged=True)
     except OSError as problem:
-        raise StepFailed(
-            message("{command}\n  cannot start: {problem}", command=command_line, problem=problem)
-        ) from problem
+        summary = message("{command}\n  cannot start: {problem}", command=command_line, problem=problem)
+        raise StepFailed(summary) from problem
     if result.exit_status is None:
         summary = message("{command}\n  timed out after {seconds:.0f} s", command=command_line, seconds=timeout)
         raise StepFailed(summary, last_lines(result.stdout))

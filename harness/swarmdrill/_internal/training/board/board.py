@@ -21,8 +21,7 @@ ACTIVE_ROLES = (SwarmRole.LEADS, SwarmRole.FOLLOWS, SwarmRole.LEADERLESS)
 class BoardRow:
     """One labelled line in a machine's column.
 
-    A row about a Raft log is drawn with a bar. `share` is then the log's length relative to the newest log, from 0 to
-    1.
+    A row about a Raft log is drawn with a bar. `share` is then its length relative to the newest log, from 0 to 1.
     """
 
     name: Message
@@ -38,7 +37,6 @@ class Board:
     statuses: Mapping[str, NodeStatus] = field(default_factory=dict)
 
     def with_status(self, status: NodeStatus) -> "Board":
-        """Return a copy of the board with this machine's new status."""
         return Board({**self.statuses, status.machine: status})
 
     @property
@@ -55,9 +53,9 @@ class Board:
     def rows_for(self, status: NodeStatus) -> Iterator[BoardRow]:
         """Yield a machine's display rows: role, term, logs, containers and probes."""
         leader = self.name_of_raft_id(status.leader_raft_id)
-        role = (
-            message("follows {leader}", leader=leader) if status.role is SwarmRole.FOLLOWS else as_message(status.role)
-        )
+        role = as_message(status.role)
+        if status.role is SwarmRole.FOLLOWS:
+            role = message("follows {leader}", leader=leader)
         yield BoardRow(message("swarm"), role)
         if status.role is SwarmRole.UNREACHABLE:
             return

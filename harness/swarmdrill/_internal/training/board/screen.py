@@ -103,7 +103,6 @@ class BoardScreen(App[str]):
         self.set_interval(COLLECT_SECONDS, self._collect_polls)
 
     def action_pause(self) -> None:
-        """Pause or resume polling."""
         self._is_paused = not self._is_paused
         if self._is_paused:
             self._poll_timer.pause()
@@ -117,7 +116,6 @@ class BoardScreen(App[str]):
             each.start_poll()
 
     def action_explain(self) -> None:
-        """Open a popup that explains the quorum."""
         self.push_screen(ExplanationPopup([self._translate(line) for line in self.board.explain_quorum()]))
 
     def action_shell(self, machine: str) -> None:

@@ -1,7 +1,4 @@
-"""Act on all seats of a class: check the host's capacity, run a command for each seat, or remove them.
-
-A seat is a trainee's account.
-"""
+"""Act on all seats (trainees' accounts) of a class: check the host's capacity, run a command each, or remove them."""
 
 import time
 from collections.abc import Iterator, Sequence
@@ -49,15 +46,13 @@ def run_for_each_seat(
     class_roster: ClassRoster, seats: Sequence[Seat], *argv: str
 ) -> Iterator[tuple[Seat, ProgramResult]]:
     """Run `swarmdrill` with these arguments for each seat, a few at a time. A failure does not stop the others."""
-
     with ThreadPoolExecutor(MAX_PARALLEL) as pool:
         yield from pool.map(lambda seat: (seat, _run_for(class_roster, seat, *argv)), seats)
 
 
 def _run_for(class_roster: ClassRoster, seat: Seat, *argv: str) -> ProgramResult:
-    return programs.run(
-        [*SWARMDRILL_COMMAND, *argv], timeout=SEAT_TIMEOUT_SECONDS, more=class_roster.environment_for(seat)
-    )
+    variables = class_roster.environment_for(seat)
+    return programs.run([*SWARMDRILL_COMMAND, *argv], timeout=SEAT_TIMEOUT_SECONDS, more=variables)
 
 
 def start_for_each_seat(

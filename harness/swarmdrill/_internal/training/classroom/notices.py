@@ -23,12 +23,9 @@ NoticeKind = Literal["starting", "ready", "failed"]
 
 @dataclass(frozen=True)
 class Notice:
-    """The latest news for a seat. Times are in seconds since the epoch.
+    """The latest news on a seat's next challenge. `posted_at` is in seconds since the epoch.
 
-    Args:
-        kind: whether the seat's challenge is about to start, is ready, or could not be started.
-        posted_at: when the notice was written.
-        delay_seconds: with `starting`, the time left until the trainee's current lab is replaced.
+    With `starting`, `delay_seconds` is the time left until the trainee's current lab is replaced.
     """
 
     kind: NoticeKind

@@ -67,7 +67,6 @@ class ClassRoster:
         return next((each for each in self.seats if secrets.compare_digest(each.login.encode(), login.encode())), None)
 
     def environment_for(self, seat: Seat) -> dict[str, str]:
-        """Return the environment variables for the seat's commands."""
         seat_variables = {
             locations.STATE_VARIABLE: str(locations.state_directory()),
             locations.SEAT_VARIABLE: seat.name,
@@ -104,6 +103,5 @@ def load_roster() -> ClassRoster:
     except FileNotFoundError:
         raise UsageProblem(message("no class is running: start one with `swarmdrill class up --labs=N`")) from None
     except ValidationError as error:
-        raise UsageProblem(
-            message("{path}: {problem}", path=roster_file(), problem=describe_validation_error(error))
-        ) from None
+        problem = describe_validation_error(error)
+        raise UsageProblem(message("{path}: {problem}", path=roster_file(), problem=problem)) from None

@@ -1,7 +1,4 @@
-"""Render a class's results as a table of seats and challenges, or as CSV with every attempt.
-
-A seat is a trainee's account.
-"""
+"""Render a class's results as a table of seats (trainees' accounts) and challenges, or as CSV with every attempt."""
 
 import csv
 import io

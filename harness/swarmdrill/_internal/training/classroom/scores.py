@@ -1,7 +1,6 @@
 """Record each trainee's progress in a journal file that outlives their labs.
 
-A seat is a trainee's account in a class, and each seat has its own journal. Outside a class there is a single, personal
-one.
+A seat is a trainee's account in a class, and has its own journal. Outside a class there is a single, personal one.
 """
 
 import time

@@ -3,6 +3,7 @@
 Formats: docs.asciinema.org/manual/asciicast/v2, and w3.org/TR/webvtt1.
 """
 
+import html
 import json
 from collections.abc import Sequence
 from itertools import accumulate, pairwise
@@ -45,12 +46,8 @@ def render_captions(pages: Sequence[Page], recorded_pages: Sequence[Page]) -> st
     cues = ["WEBVTT\n"]
     for (began, ended), page in zip(times, (each for each in pages if each.heading), strict=True):
         text = "\n".join(map(collapse_whitespace, (page.heading, *page.prose[:1])))
-        cues.append(f"{_timestamp(began)} --> {_timestamp(ended)}\n{_escaped(text)}\n")
+        cues.append(f"{_timestamp(began)} --> {_timestamp(ended)}\n{html.escape(text, quote=False)}\n")
     return "\n".join(cues)
-
-
-def _escaped(text: str) -> str:
-    return text.replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
 
 
 def _timestamp(seconds: float) -> str:

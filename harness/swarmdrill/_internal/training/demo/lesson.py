@@ -1,8 +1,7 @@
 """Render a recorded run as an HTML lesson: an introduction, a glossary, the steps with their questions, and a quiz.
 
-The quiz covers the claims that the run tested. A claim is a statement about Docker.
-
-The page is self-contained. Its only script drives the timeline slider; everything else works without JavaScript.
+The quiz covers the claims (statements about Docker) that the run tested. The page is self-contained. Its only script
+drives the timeline slider; everything else works without JavaScript.
 """
 
 from base64 import b64encode
@@ -51,19 +50,16 @@ class LessonScene:
 def render_lesson(run: RecordedRun, pages: Sequence[Page], claims: Mapping[str, Claim], language: str) -> str:
     """Render the lesson in the language of `pages`. The output is deterministic."""
     timeline, script = ScenarioTimeline(run.events), SCRIPT.read_text(encoding="utf-8")
-    return (
-        templates.create_environment("swarmdrill._internal.training.demo", "page", language)
-        .get_template("lesson.html")
-        .render(
-            run=run,
-            pages=pages,
-            timeline=Markup(lanes.as_svg(timeline, run.title, language)) if timeline.samples else "",
-            scenes=list(_scenes(timeline, language)),
-            script=Markup(script),
-            script_digest=b64encode(sha256(script.encode()).digest()).decode(),
-            quiz=list(_quiz(run.events, claims, language)),
-            glossary=GLOSSARY,
-        )
+    environment = templates.create_environment("swarmdrill._internal.training.demo", "page", language)
+    return environment.get_template("lesson.html").render(
+        run=run,
+        pages=pages,
+        timeline=Markup(lanes.as_svg(timeline, run.title, language)) if timeline.samples else "",
+        scenes=list(_scenes(timeline, language)),
+        script=Markup(script),
+        script_digest=b64encode(sha256(script.encode()).digest()).decode(),
+        quiz=list(_quiz(run.events, claims, language)),
+        glossary=GLOSSARY,
     )
 
 

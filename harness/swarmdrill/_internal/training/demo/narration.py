@@ -137,8 +137,7 @@ NARRATIONS = (
         message("How many managers count towards the quorum now, and how many are running?"),
     ),
     Narration(
-        r"remove|^(many |one more )?change|changes one|newest|"
-        r"\bnew\b|\bgo(es)?\b|^rotate",
+        r"remove|^(many |one more )?change|changes one|newest|\bnew\b|\bgo(es)?\b|^rotate",
         message("This change is not in any earlier backup."),
         message("Each change adds entries to the log, which makes it newer."),
     ),

@@ -110,10 +110,8 @@ class _PageBuilder:
 
     def with_context(self, page: Page) -> Page:
         """Add the current step number and the machines' states to a page."""
-        timeline = self._timeline
-        return replace(
-            page, step=self._step, machines=timeline.machines, state_descriptions=timeline.state_descriptions
-        )
+        machines, states = self._timeline.machines, self._timeline.state_descriptions
+        return replace(page, step=self._step, machines=machines, state_descriptions=states)
 
     def pages_for(self, event: Event) -> Iterator[Page]:
         """Record an event, and yield the pages that it produces."""
@@ -153,9 +151,8 @@ class _PageBuilder:
         yield from self._flush()
         yield from self._quiz.close()
         summaries = summarise_claims(self._verdicts, self._claims, has_passed=status == "passed")
-        yield self._with_machines(
-            Page(PageKind.ENDING, self._translate(_ENDINGS[status]), tuple(map(self._translate, summaries)))
-        )
+        page = Page(PageKind.ENDING, self._translate(_ENDINGS[status]), tuple(map(self._translate, summaries)))
+        yield self._with_machines(page)
 
     def _introduce(self, event: ScenarioStarted) -> Iterator[Page]:
         """Yield the story and the terms, and prepare the story's questions."""
@@ -185,12 +182,10 @@ class _PageBuilder:
         self._phases[event.id] = []
         self._step += 1
         yield from self._quiz.ask_before(event.title)
-        narration = find_narration(event.title)
-        prose = (
-            (message("Why: {why}", why=narration.purpose), message("Watch for: {look}", look=narration.watch_for))
-            if narration
-            else ()
-        )
+        prose = []
+        if narration := find_narration(event.title):
+            prose.append(message("Why: {why}", why=narration.purpose))
+            prose.append(message("Watch for: {look}", look=narration.watch_for))
         yield Page(PageKind.STEP, self._translate(event.title).strip(), tuple(map(self._translate, prose)))
         machines, states = self._timeline.machines, self._timeline.state_descriptions
         letters = sorted({each.state_letter for each in machines.values() if each.state_letter})
@@ -208,9 +203,8 @@ class _PageBuilder:
             ]
             question = self._translate(message("Which state will the leader hold after this step?"))
             choices.append(message("no leader will be elected"))
-            yield Page(
-                PageKind.QUESTION, question, choices=tuple(map(self._translate, choices)), question_number=number
-            )
+            options = tuple(map(self._translate, choices))
+            yield Page(PageKind.QUESTION, question, choices=options, question_number=number)
 
     def _election_answer(self, question: _ElectionQuestion, event: StepFinished) -> Page:
         """Return the answer to an election question. Machine states may be stale unless the step succeeded."""
@@ -218,11 +212,8 @@ class _PageBuilder:
         leaders = find_raft_leaders(machines)
         is_known = event.status is StepStatus.OK and all(m.role is not EngineRole.UNKNOWN for m in machines.values())
         if is_known and not leaders:
-            return Page(
-                PageKind.ANSWER,
-                self._translate(message("There is currently no leader.")),
-                correct_choice=len(letters) + 1,
-            )
+            no_leader = self._translate(message("There is currently no leader."))
+            return Page(PageKind.ANSWER, no_leader, correct_choice=len(letters) + 1)
         if not is_known or len(leaders) > 1 or not (state := machines[leaders[0]].state_letter):
             return Page(PageKind.ANSWER, self._translate(UNKNOWN_RESULT))
         answer = message("{leader} is the leader and holds state {state}.", leader=leaders[0], state=state)
@@ -292,9 +283,7 @@ class _PageBuilder:
         return [*(f"  {line}" for line in lines[:MAX_SHOWN_LINES]), *rest]
 
     def _verdict_pages(self, event: VerdictGiven) -> Iterator[Page]:
-        """Yield the answer page if the verdict answers a quiz question. Otherwise yield a result page, if the verdict
-        is worth showing.
-        """
+        """Yield the answer page if the verdict answers a quiz question, or else a result page if it is worth one."""
         self._verdicts.append(event)
         if answer := self._quiz.answer_from(event):
             yield self._with_machines(replace(answer, lines=self._pop_pending_lines()))

@@ -36,7 +36,6 @@ class PageCursor:
 
     @property
     def page(self) -> Page:
-        """The page at the viewer's position."""
         return self.pages[self.position]
 
     def advance(self) -> bool:

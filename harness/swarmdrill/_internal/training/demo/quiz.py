@@ -1,6 +1,4 @@
-"""Ask the audience a demo's questions as the run reaches their steps. The answers come from the run's verdicts, which
-are the results of the scenario's checks.
-"""
+"""Ask the audience a demo's questions as the run reaches their steps, and answer them from the scenario's checks."""
 
 from collections.abc import Iterator, Sequence
 from functools import partial

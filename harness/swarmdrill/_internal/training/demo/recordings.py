@@ -78,9 +78,8 @@ def load_recording(name: str, scenario: str | None = None) -> RecordedRun:
     `scenario` selects one of several: by id, by name, or as `full-flow, trial 2`. Raises UsageProblem if the run does
     not exist, has a newer format, or has no single matching scenario.
     """
-    path = (
-        RECORDINGS_DIR / f"{name}{RECORDING_SUFFIX}" if name in list_recordings() else Path(locations.expand_home(name))
-    )
+    is_bundled = name in list_recordings()
+    path = RECORDINGS_DIR / f"{name}{RECORDING_SUFFIX}" if is_bundled else Path(locations.expand_home(name))
     files = [path] if path.is_file() else sorted(path.glob("events*.jsonl"))
     if not files:
         raise UsageProblem(message("recording {name} not found; use `--replay list` to see the recordings", name=name))
@@ -111,10 +110,8 @@ def _read(file: Path) -> Iterator[tuple[str, RecordedRun]]:
         raise UsageProblem(message("{file} requires a newer version of swarmdrill", file=file))
     starts = {index: event for index, event in enumerate(events) if isinstance(event, ScenarioStarted)}
     for index, end in pairwise([*starts, len(events)]):
-        yield (
-            trial_label(starts[index].name, starts[index].trial),
-            RecordedRun(starts[index].title, tuple(events[index:end]), description),
-        )
+        start = starts[index]
+        yield trial_label(start.name, start.trial), RecordedRun(start.title, tuple(events[index:end]), description)
 
 
 def _read_recording(file: Path) -> tuple[Message, list[Event]]:

@@ -152,10 +152,7 @@ class DemoScreen(App[None]):
         ends = {name: last_log_position(each.log) for name, each in self._machines_to_show().items() if each.log}
         newest = [name for name, end in ends.items() if end == max(ends.values())]
         return [
-            *(
-                message("state {letter}: {objects}", letter=letter, objects=objects)
-                for letter, objects in states.items()
-            ),
+            *(message("state {letter}: {objects}", letter=letter, objects=states[letter]) for letter in states),
             NO_MESSAGE,
             message(
                 "The newest log is on {names}. Logs are compared by the term of their last entry, then by its index.",

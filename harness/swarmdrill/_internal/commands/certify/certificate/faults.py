@@ -85,8 +85,7 @@ def terminal_lines(report: FaultReport) -> Iterator[tuple[int, Message]]:
         is_partial = status is CheckStatus.HOLDS and CheckStatus.NOT_CHECKED in row.values()
         mark, result = ("-", message("partly checked")) if is_partial else _HEADINGS[status]
         yield 0, message("{mark} fault {fault}: {result}", mark=mark, fault=fault.value, result=result)
-        lines = (line for each in report.trials if each.fault is fault for line in _trial_lines(each))
-        yield from lines
+        yield from (line for each in report.trials if each.fault is fault for line in _trial_lines(each))
     if report.not_exercised:
         yield 0, message("not exercised: {names:,}", names=report.not_exercised)
     yield from ((0, line) for line in advice_lines({each.id: each.advice for each in all_findings(report)}))

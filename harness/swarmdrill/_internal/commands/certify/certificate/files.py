@@ -132,9 +132,8 @@ def latest_certificate_digest(directory: Path) -> str:
 
 def _history_files(directory: Path) -> Sequence[Path]:
     """Return the history's certificate files, oldest first."""
-    return sorted(
-        path for path in (directory / HISTORY_DIRECTORY).glob("*.json") if not path.name.endswith(SIGNATURE_SUFFIX)
-    )
+    files = (directory / HISTORY_DIRECTORY).glob("*.json")
+    return sorted(path for path in files if not path.name.endswith(SIGNATURE_SUFFIX))
 
 
 def find_removed_disasters(
@@ -178,14 +177,12 @@ def find_last_passes(certificates: Sequence[Certificate]) -> Mapping[str, Certif
         has_omissions = certificate.left_out or certificate.faults_left_out
         is_complete = not has_omissions and disasters >= required_disasters.get(certificate.name, set())
         newest_pass.setdefault(certificate.name, None)
-        if (
-            certificate.verdict is DrillVerdict.RESTORES
-            and is_complete
-            and disasters
-            and age(certificate) > timedelta(0)  # one dated in the future would satisfy any --max-age
-        ):
+        if certificate.verdict is not DrillVerdict.RESTORES:
+            continue
+        # A certificate that is dated in the future would satisfy any --max-age.
+        if is_complete and disasters and age(certificate) > timedelta(0):
             newest_pass[certificate.name] = certificate
-        if certificate.verdict is DrillVerdict.RESTORES and not certificate.left_out:
+        if not certificate.left_out:
             required_disasters[certificate.name] = disasters
     return newest_pass
 

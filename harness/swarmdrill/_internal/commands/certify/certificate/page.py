@@ -1,6 +1,6 @@
 """Render a certificate as a printable HTML page without scripts, and as a badge for a README."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 
@@ -13,7 +13,7 @@ from swarmdrill._internal.judge.faults.names import Property
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Severity
 from swarmdrill._internal.judge.results import Coverage
 from swarmdrill._internal.pipeline import measurements
-from swarmdrill._internal.pipeline.outcome import Costs, StoredPhase
+from swarmdrill._internal.pipeline.outcome import Costs
 from swarmdrill._internal.reports import templates, timing_chart
 from swarmdrill._internal.reports.timeline import lanes
 from swarmdrill._internal.reports.timeline.scenes import ScenarioTimeline
@@ -79,10 +79,8 @@ _COLOURS = {
 
 def render_badge(certificate: Certificate) -> str:
     template = templates.create_environment(_PACKAGE, "page").get_template("badge.svg")
-    drilled_count = len(certificate.disasters)
-    caveats = (
-        f" ({drilled_count} of {drilled_count + len(certificate.left_out)} drilled)" if certificate.left_out else ""
-    )
+    drilled, left_out = len(certificate.disasters), len(certificate.left_out)
+    caveats = f" ({drilled} of {drilled + left_out} drilled)" if left_out else ""
     caveats += " (data not proven)" if certificate.unproven else ""
     text = f"{certificate.verdict.value}{caveats}, {certificate.issued:%Y-%m-%d}"
     return template.render(label="swarm restore", text=text, colour=_COLOURS[certificate.verdict])
@@ -137,10 +135,8 @@ def _measurement_cells(costs: Costs) -> Iterator[str]:
 
 def _phase_svgs(result: DisasterResult, language: str) -> Iterator[str]:
     """Yield a bar chart of the recovery's phases for each trial."""
-    trials: Mapping[int, Sequence[StoredPhase]] = {
-        number: each.phases for number, each in enumerate(result.each_trial, 1)
-    }
-    trials = trials or {result.trials: result.phases}  # an older certificate has only the last trial's phases
+    # An older certificate has only the last trial's phases.
+    trials = {number: each.phases for number, each in enumerate(result.each_trial, 1)} or {result.trials: result.phases}
     recovery_times = {number: each.rto for number, each in enumerate(result.measured, 1)}
     for number, phases in trials.items():
         spans = tuple(

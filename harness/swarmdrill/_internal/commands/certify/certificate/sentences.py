@@ -35,8 +35,7 @@ def trial_summary(result: DisasterResult) -> Iterator[Message]:
     )
     measured = result.measured
     # Without probes, the RTO ends when the services run.
-    has_probes = any(each.services for each in measured)
-    if has_probes:
+    if any(each.services for each in measured):
         rto_label = message("time until users were served again (RTO)")
     else:
         rto_label = message("time until services ran again (RTO)")
@@ -94,27 +93,24 @@ def introduce_step_errors(errors: StepErrors) -> Message:
 
 def describe_recovery_times(certificate: Certificate) -> Iterator[Message]:
     """Yield one line with the recovery time after each disaster that was restored. Trials give a median and a range."""
-    parts = []
-    for result in (each for each in certificate.disasters if each.verdict is DrillVerdict.RESTORES):
-        if not (spread := median_and_range([rto(each) for each in result.measured], result.trials)):
-            parts.append(message("not measured after {disaster}", disaster=result.disaster.value))
-        elif result.trials == 1:
-            parts.append(
-                message("{time} after {disaster}", time=spread.median.formatted, disaster=result.disaster.value)
-            )
-        else:
-            parts.append(
-                message(
-                    "median {time} after {disaster} ({lowest} to {highest}, {trials} trials)",
-                    time=spread.median.formatted,
-                    disaster=result.disaster.value,
-                    lowest=spread.lowest.formatted,
-                    highest=spread.highest.formatted,
-                    trials=result.trials,
-                )
-            )
-    if parts:
-        yield message("recovery time: {times:,}", times=parts)
+    restored = (each for each in certificate.disasters if each.verdict is DrillVerdict.RESTORES)
+    if times := [*map(_describe_recovery_time, restored)]:
+        yield message("recovery time: {times:,}", times=times)
+
+
+def _describe_recovery_time(result: DisasterResult) -> Message:
+    if not (spread := median_and_range([rto(each) for each in result.measured], result.trials)):
+        return message("not measured after {disaster}", disaster=result.disaster.value)
+    if result.trials == 1:
+        return message("{time} after {disaster}", time=spread.median.formatted, disaster=result.disaster.value)
+    return message(
+        "median {time} after {disaster} ({lowest} to {highest}, {trials} trials)",
+        time=spread.median.formatted,
+        disaster=result.disaster.value,
+        lowest=spread.lowest.formatted,
+        highest=spread.highest.formatted,
+        trials=result.trials,
+    )
 
 
 def describe_backup_outages(results: Sequence[DisasterResult]) -> Iterator[Message]:

@@ -19,18 +19,8 @@ STACK_FILE_NAMES = tuple(
 _MAX_DEPTH, _MAX_LISTED = 2, 20
 _SKIPPED_DIRECTORIES = ("node_modules", "vendor", "venv", "reports")
 _SWARM_WORDS = {"stack", "stacks", "swarm"}
-_NON_PRODUCTION_WORDS = {
-    "dev",
-    "development",
-    "local",
-    "test",
-    "tests",
-    "ci",
-    "override",
-    "example",
-    "examples",
-    "staging",
-}
+_DEVELOPMENT_WORDS = {"dev", "development", "local", "override"}
+_NON_PRODUCTION_WORDS = _DEVELOPMENT_WORDS | {"test", "tests", "ci", "example", "examples", "staging"}
 
 
 def find_stack(project: Path) -> list[Path]:
@@ -49,13 +39,12 @@ def find_stack(project: Path) -> list[Path]:
         listed = [f"  {each}" for each in [best, *others][:_MAX_LISTED]]
         if len(others) >= _MAX_LISTED:
             listed.append("  ...")
-        raise UsageProblem(
-            message(
-                "Found {count} possible stack files. Name one or more: swarmdrill init FILE ...\n{files:lines}",
-                count=len(others) + 1,
-                files=listed,
-            )
+        problem = message(
+            "Found {count} possible stack files. Name one or more: swarmdrill init FILE ...\n{files:lines}",
+            count=len(others) + 1,
+            files=listed,
         )
+        raise UsageProblem(problem)
     # A file with services that have no image is an override. Its base is a file beside it that defines them all.
     imageless = {name for name, service in files[best].data["services"].items() if not {"image", "build"} & {*service}}
     bases = (path for name in STACK_FILE_NAMES if (path := best.with_name(name)) in files and path != best)

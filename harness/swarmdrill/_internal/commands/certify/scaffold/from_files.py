@@ -110,9 +110,7 @@ def _bind_data(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer)
 
 
 def _host_names(lab: Mapping[str, Any]) -> list[str]:
-    """Return a name for each lab node. Use the host name that a placement constraint gives it, unless that contains a
-    variable. Otherwise use the node's name in the lab.
-    """
+    """Return each lab node's host name from a placement constraint. If none or a variable, use its name in the lab."""
     names = placement.lab_nodes(lab.get("managers", _MANAGERS), lab.get("workers", 0), {})
     hostnames = {name: node.get("hostname", "") for name, node in lab.get("nodes", {}).items()}
     return [host if (host := hostnames.get(name)) and "$" not in host else name for name in names]

@@ -35,14 +35,11 @@ def warn_of_uncovered_data(
         for key in referenced_keys(service, "volumes")
         if not is_backed_up(section(stack.file.data, "volumes", key))
     )
-    skipped_by_backup = declared.resolve_stores(*skipped_volumes) | {
-        each for each in uncovered.binds if is_system_path(each)
-    }
+    skipped_binds = {each for each in uncovered.binds if is_system_path(each)}
+    skipped_by_backup = declared.resolve_stores(*skipped_volumes) | skipped_binds
     # Mounts that the backup skips, including all remote volumes, get their own warning below.
-    volumes, binds = (
-        [each for each in names if each not in skipped_by_backup]
-        for names in (uncovered.named_volumes, uncovered.binds)
-    )
+    volumes = [each for each in uncovered.named_volumes if each not in skipped_by_backup]
+    binds = [each for each in uncovered.binds if each not in skipped_by_backup]
     yield from replace(uncovered, named_volumes=volumes, remote_volumes=(), binds=binds).warnings()
     if uncovered.nested_anonymous_volumes or uncovered.anonymous_volumes:
         yield message(

@@ -125,9 +125,8 @@ def missing_backup_check() -> Check:
 
 
 def _check_backups(facts: SwarmFacts) -> Check:
-    if damaged := [
-        message("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in facts.backups if each.fatal
-    ]:
+    damaged = [message("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in facts.backups if each.fatal]
+    if damaged:
         advice = message("take a new backup: a rollback depends on it")
         if any(each.locked and each.fatal for each in facts.backups):
             advice = message("Check the unlock key. If it is right, take a new backup: a rollback depends on it.")

@@ -13,11 +13,8 @@ from swarmdrill._internal.commands.upgrade.risks.matching import COVERAGE
 
 MARKS = {CheckResult.PASSING: "✓", CheckResult.UNKNOWN: "?", CheckResult.WARNING: "!", CheckResult.ERROR: "✗"}
 _MAX_COLUMNS = 100
-_MUST_FIX, _AFFECTED, _WHOLE_SWARM = (
-    message("Must be fixed:"),
-    message("May be affected:"),
-    message("For the whole swarm:"),
-)
+_MUST_FIX, _AFFECTED = message("Must be fixed:"), message("May be affected:")
+_WHOLE_SWARM = message("For the whole swarm:")
 _GENERAL, _NOT_CHECKED, _PASSED = message("Before any upgrade:"), message("Not checked:"), message("Passed:")
 
 
@@ -83,18 +80,19 @@ def _format_risk(check: Check, risk: RiskMatch) -> Iterator[str]:
         names = message("network {names:,}", names=risk.names)
     elif risk.kind == "volume":
         names = message("volume {names:,}", names=risk.names)
-    yield from _wrap(f"{MARKS[check.result]} {localized(names)} ({check.id}, {localized(check.of)})", "  ", "    ")
+    yield from _format_title(check, names)
     yield from _wrap(risk.symptom)
     if risk.undetermined:
         yield from _wrap(message("This also depends on {values}.", values=risk.undetermined))
     yield from _wrap(check.advice)
 
 
-def _format_general_check(check: Check) -> Iterator[str]:
-    yield from _wrap(
-        f"{MARKS[check.result]} {localized(check.found)} ({check.id}, {localized(check.of)})", "  ", "    "
-    )
-    yield from _wrap(check.advice)
+def _format_general_check(check: Check) -> list[str]:
+    return [*_format_title(check, check.found), *_wrap(check.advice)]
+
+
+def _format_title(check: Check, title: str) -> list[str]:
+    return _wrap(f"{MARKS[check.result]} {localized(title)} ({check.id}, {localized(check.of)})", "  ", "    ")
 
 
 def _wrap(text: str, first_indent: str = "      ", indent: str = "      ") -> list[str]:

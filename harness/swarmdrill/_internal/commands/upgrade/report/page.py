@@ -97,15 +97,9 @@ def rollback_summary(outcome: UpgradeOutcome) -> str:
         step = message("step {number}", number=number)
         if number:
             step = message("step {number} ({who})", number=number, who=step_title(outcome.steps[number - 1]))
-        earlier_steps_tested = all(
-            any(each.after == earlier for each in outcome.way_back) for earlier in range(1, number)
-        )
-        when = (
-            step
-            if earlier_steps_tested
-            else message("{step} or earlier (not all earlier steps were tested)", step=step)
-        )
-        return message("Point of no return: {when}. No tested rollback works after it.", when=when)
+        if not {each.after for each in outcome.way_back}.issuperset(range(1, number)):
+            step = message("{step} or earlier (not all earlier steps were tested)", step=step)
+        return message("Point of no return: {when}. No tested rollback works after it.", when=step)
     steps = sorted({each.after for each in outcome.way_back if each.works})
     if len(steps) < len(outcome.steps):
         others = message("no rollback is known to work after other steps")

@@ -90,9 +90,8 @@ def _translate_placement(spec: Spec, service: Document, lab: LabResources) -> It
     """Keep the constraints on labels and roles, which the lab shares, and turn the others into lab host names."""
     placement, eligible = spec["TaskTemplate"].setdefault("Placement", {}), lab.eligible_machines(service)
     portable = [each for each in constraints(service) if Constraint.parse(each).key.startswith((LABEL, ROLE))]
-    excluded = [
-        name for name, node in lab.nodes.items() if satisfies_constraints(node, portable) and name not in eligible
-    ]
+    matching = (name for name, node in lab.nodes.items() if satisfies_constraints(node, portable))
+    excluded = [name for name in matching if name not in eligible]
     placement["Constraints"] = [*portable, *(f"node.hostname!={name}" for name in excluded)]
     placement.pop("Platforms", None)
     if (lookup(spec, "Mode.Replicated.Replicas") or 0) > len(eligible):

@@ -76,9 +76,8 @@ def check_risks(
             yield from check([daemon], message("storage driver of {node}", node=daemon.name), facts.nodes, {})
     engine = f"Docker {target_version}"
     if daemon_config is not None:
-        daemon = Subject(
-            "daemon", message("all nodes"), {"storage_driver": config_values.get("config.storage-driver", ())}
-        )
+        storage_driver = config_values.get("config.storage-driver", ())
+        daemon = Subject("daemon", message("all nodes"), {"storage_driver": storage_driver})
         yield from check([daemon], "daemon.json", known_nodes, config_values)
     else:
         text = message("daemon settings were not checked; add --daemon-json")
@@ -204,11 +203,9 @@ def _format_with_unknowns(names: Sequence[str], unknown: Sequence[str]) -> Messa
 
 
 def _advice(rule: Rule) -> Message:
-    if rule.reproduced:
+    remedy, version, source = rule.remedy, rule.reproduced, rule.source
+    if version:
         return message(
-            "{remedy} Reproduced on {version}. Source: {source}",
-            remedy=rule.remedy,
-            version=rule.reproduced,
-            source=rule.source,
+            "{remedy} Reproduced on {version}. Source: {source}", remedy=remedy, version=version, source=source
         )
-    return message("{remedy} Not reproduced in a lab. Source: {source}", remedy=rule.remedy, source=rule.source)
+    return message("{remedy} Not reproduced in a lab. Source: {source}", remedy=remedy, source=source)

@@ -176,10 +176,9 @@ def _parse_patterns(field: str, value: object) -> list[str]:
     included = patterns if field == "image" else [each for each in patterns if not is_exclusion(each)]
     if ranges := [each for each in included if each.lstrip().startswith(tuple("<=>!~^"))]:
         _parse_ranges(field, ranges)
-    if field in ATTRIBUTE_CHOICES and not all(
-        matches(ATTRIBUTE_CHOICES[field], [each.lstrip("!")]) for each in patterns
-    ):
-        raise _wrong_value_error(field, " | ".join(ATTRIBUTE_CHOICES[field]))
+    choices = ATTRIBUTE_CHOICES.get(field)
+    if choices and not all(matches(choices, [each.lstrip("!")]) for each in patterns):
+        raise _wrong_value_error(field, " | ".join(choices))
     return patterns
 
 

@@ -72,9 +72,8 @@ def swarm_subjects(facts: SwarmFacts, min_api: str) -> Iterator[Subject]:
 
 
 def whole_swarm_subject(state_bytes: int | None = None) -> Subject:
-    return Subject(
-        "swarm", message("all nodes"), {"state_mib": None if state_bytes is None else str(state_bytes // 2**20)}
-    )
+    state_mib = None if state_bytes is None else str(state_bytes // 2**20)
+    return Subject("swarm", message("all nodes"), {"state_mib": state_mib})
 
 
 def node_attributes(nodes: Sequence[Document], target_version: str, previous_version: str) -> dict[str, Value]:
@@ -113,9 +112,8 @@ def _service_subject(service: Document, facts: SwarmFacts, min_api: str) -> Subj
     networks = [_attached_network(each, facts) for each in _network_ids(spec)]
     attributes = {**_service_attributes(spec, min_api), "pinned": facts.is_pinned(service)}
     _, _, digest = split_image(container.get("Image") or "")
-    return Subject(
-        "service", spec["Name"], attributes, digest, {"spec": spec, "container": container, "network": networks}
-    )
+    documents = {"spec": spec, "container": container, "network": networks}
+    return Subject("service", spec["Name"], attributes, digest, documents)
 
 
 def _network_ids(spec: Document) -> list[str]:

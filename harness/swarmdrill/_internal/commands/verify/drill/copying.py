@@ -55,9 +55,8 @@ def _copy_files(lab: Lab, part: BackupPart, machine: Machine, owner: str) -> Non
     resolve = f"cd ~{owner} && realpath --canonicalize-missing -- {shlex.quote(part.target)}"
     target = PurePosixPath(machine.shell.quietly(resolve).removesuffix("\n"))
     machine.run(f"mkdir -p {shlex.quote(str(target.parent))}")
-    _run_helper(
-        lab, part, "--network=none", "cp", "--archive", "--no-target-directory", _SOURCE, f"/proc/1/root{target}"
-    )
+    copy = ("cp", "--archive", "--no-target-directory", _SOURCE, f"/proc/1/root{target}")
+    _run_helper(lab, part, "--network=none", *copy)
     if owner:
         # The user's copy may be read-only, but tools such as restic write a lock file.
         path = shlex.quote(str(target))

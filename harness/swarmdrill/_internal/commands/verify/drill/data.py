@@ -152,9 +152,8 @@ class DataReader:
             # A job has no running task, so any node may hold its volume.
             can_search = mounts[0].kind == "volume" and service not in stand_ins
             holder = next((each for each in machines if can_search and self._holds_volume(each, name)), "")
-            yield RestoredVolume(
-                name, service, holder, VolumeContent.RESTORED_FILES if holder else VolumeContent.NO_TASK
-            )
+            content = VolumeContent.RESTORED_FILES if holder else VolumeContent.NO_TASK
+            yield RestoredVolume(name, service, holder, content)
 
     def _holds_volume(self, machine_name: str, volume: str) -> bool:
         machine = self._cluster.machine(machine_name)
@@ -164,12 +163,8 @@ class DataReader:
     def _classify(self, machine: Machine, path: str, containers: Sequence[Document]) -> VolumeContent:
         """Tell restored files from those that Docker copied from an image, or that an application created."""
         if self._contents.get((machine.name, path)) is not VolumeContent.RESTORED_FILES:
-            of_services = (
-                each for each in containers if "com.docker.swarm.task.id" in (each["Config"]["Labels"] or {})
-            )
-            lifetimes = [
-                _lifetime(each) for each in of_services if any(one["Source"] == path for one in each["Mounts"])
-            ]
+            tasks = (each for each in containers if "com.docker.swarm.task.id" in (each["Config"]["Labels"] or {}))
+            lifetimes = [_lifetime(each) for each in tasks if any(one["Source"] == path for one in each["Mounts"])]
             lifetimes += [(0.0, self._copy_began), *_lifetimes_of_removed(machine, path)]
             command = classify_files_command(path, lifetimes, self._declared.data.ignore)
             contents = (VolumeContent.EMPTY, VolumeContent.OWN_FILES, VolumeContent.RESTORED_FILES)

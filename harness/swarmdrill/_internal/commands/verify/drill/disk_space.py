@@ -33,7 +33,7 @@ def describe_shortage(directories: Sequence[Path], needed_bytes: int = 0) -> Mes
 @contextmanager
 def watching_disk_space(directories: Sequence[Path], stop_writers: Callable[[], None]) -> Iterator[None]:
     """If space runs short, interrupt the block, call `stop_writers` and raise LabBroken. Use it in the main thread."""
-    finished, shortages = threading.Event(), list[Message]()
+    finished, ran_short = threading.Event(), threading.Event()
 
     def interrupt(*_: object) -> None:
         if not finished.is_set():
@@ -42,12 +42,7 @@ def watching_disk_space(directories: Sequence[Path], stop_writers: Callable[[], 
     def watch() -> None:
         while not finished.wait(_POLL_SECONDS):
             if describe_shortage(directories):
-                shortages.append(
-                    message(
-                        "Less than {size:.0f} GB of this host's disk were left. Free some disk space.",
-                        size=RESERVE_BYTES / 1e9,
-                    )
-                )
+                ran_short.set()
                 signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGUSR1)
                 stop_writers()
                 return
@@ -65,5 +60,7 @@ def watching_disk_space(directories: Sequence[Path], stop_writers: Callable[[], 
     finally:
         watcher.join()
         signal.signal(signal.SIGUSR1, previous_handler)
-    if shortages:
-        raise LabBroken(shortages[0])
+    if ran_short.is_set():
+        size = RESERVE_BYTES / 1e9
+        problem = message("Less than {size:.0f} GB of this host's disk were left. Free some disk space.", size=size)
+        raise LabBroken(problem)

@@ -52,12 +52,11 @@ class ImageSupplier:
 
     def supply(self) -> None:
         """Try once to supply the remaining services. Errors are ignored: engines stop and start during a restore."""
+        why = message("list the services")
         with trace.polling(), trace.hiding_command_output():
             for manager in self._cluster.managers if self._pending else ():
                 with suppress(DaemonError, LabBroken, ConditionNotMet):
-                    listing = manager.engine.listed(
-                        SERVICES.full_documents, why=message("list the services"), timeout=5
-                    )
+                    listing = manager.engine.listed(SERVICES.full_documents, why=why, timeout=5)
                     for service in (each for each in listing.documents() if each["Spec"]["Name"] in self._pending):
                         with suppress(EngineRefused):  # an image id cannot be a stand-in's tag, for example
                             self._supply_service(manager, service)

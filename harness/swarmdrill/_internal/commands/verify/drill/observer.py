@@ -124,10 +124,8 @@ class RealBackupObserver(Observer):
         )
         state = (observation.services or {})[name]
         lacks = self._blockers.get(name, NO_MESSAGE)
-        if name in self._images.stand_ins:
-            lacks = message(
-                "The lab does not have the image {name}. Supply it with --images.", name=self._images.stand_ins[name]
-            )
+        if (image := self._images.stand_ins.get(name)) is not None:
+            lacks = message("The lab does not have the image {name}. Supply it with --images.", name=image)
         elif not lacks and not state.running:
             lacks = self._describe_missing_bind(spec, state.error)
         if not lacks and "failed to initialize logging driver" in state.error and not state.running:
@@ -135,9 +133,8 @@ class RealBackupObserver(Observer):
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
         is_server = bool(container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports"))
         has_completed = any(each["Status"]["State"] == "complete" for each in tasks)
-        return ExpectedService(
-            section(model, "deploy").get("replicas") != 0, not is_server, lacks, unplaceable, has_completed
-        )
+        has_replicas = section(model, "deploy").get("replicas") != 0
+        return ExpectedService(has_replicas, not is_server, lacks, unplaceable, has_completed)
 
     def _describe_missing_bind(self, spec: Document, task_error: str) -> Message:
         """Return a message if a task failed because the lab lacks a bind path; otherwise an empty message.
@@ -146,10 +143,8 @@ class RealBackupObserver(Observer):
         """
         listed = {each.target for each in listed_mounts(self._declared) if each.service == spec["Name"]}
         for mount in (spec["TaskTemplate"].get("ContainerSpec") or {}).get("Mounts") or ():
-            if (
-                task_error.endswith(f"{_MISSING_BIND}{mount.get('Source')}")
-                and mount["Target"].rstrip("/") not in listed
-            ):
+            is_missing = task_error.endswith(f"{_MISSING_BIND}{mount.get('Source')}")
+            if is_missing and mount["Target"].rstrip("/") not in listed:
                 self._concealer.publish(mount["Source"])
                 return message("the bind path {path} does not exist in the lab", path=mount["Source"])
         return NO_MESSAGE
@@ -162,10 +157,8 @@ class RealBackupObserver(Observer):
         unmet, blockers = find_startup_blockers(self.cluster, manager, objects, in_lab), {}
         for service in self._services:
             lacks = [each.what for each in unmet.get(service["ID"], ()) if each.kind not in _NOT_LAB_LIMITS]
-            if any(
-                each.lower().startswith("engine.labels.") and "==" in each
-                for each in service_needs(service).constraints
-            ):
+            constraints = service_needs(service).constraints
+            if any(each.lower().startswith("engine.labels.") and "==" in each for each in constraints):
                 lacks.append(message("The lab's engines have no labels"))
             self._concealer.publish(*lacks)
             blockers[service["Spec"]["Name"]] = join_messages(lacks) if lacks else NO_MESSAGE
@@ -187,12 +180,9 @@ class RealBackupObserver(Observer):
         return message("The lab's kernel has no IPVS") if is_mesh and not now.has_ipvs else ""
 
     def _read_probes(self, observation: Observation, expectations: Expectations) -> dict[str, ProbeResult]:
-        names = {
-            probe: name for probe, name in self._monitor.probe_names.items() if name not in expectations.skipped_probes
-        }
-        wanted = {
-            name: self._count_required_responses(probe, observation) for probe, name in names.items() if probe.url
-        }
+        skipped = expectations.skipped_probes
+        names = {probe: name for probe, name in self._monitor.probe_names.items() if name not in skipped}
+        wanted = {name: self._count_required_responses(each, observation) for each, name in names.items() if each.url}
         results = probe_counts.probe_results(self._monitor.fresh_samples(), wanted)
         for probe, name in names.items():
             if probe.service:
@@ -212,12 +202,9 @@ class RealBackupObserver(Observer):
 def _read_nodes_and_networks(manager: Machine) -> Iterator[StoredObject]:
     why = message("check which services can run in the lab")
     for node in manager.engine.listed(NODES.full_documents, why=why).documents():
-        spec, hostname = node["Spec"], (node.get("Description") or {}).get("Hostname", "")
-        details = {
-            "role": spec["Role"],
-            "availability": spec["Availability"],
-            "address": node["Status"].get("Addr", ""),
-        }
+        spec, address = node["Spec"], node["Status"].get("Addr", "")
+        hostname = (node.get("Description") or {}).get("Hostname", "")
+        details = {"role": spec["Role"], "availability": spec["Availability"], "address": address}
         yield StoredObject(ObjectKind.NODE, node["ID"], hostname, 0, labels=spec.get("Labels") or {}, details=details)
     for network in manager.engine.listed(NETWORKS.full_documents, why=why).documents():
         yield StoredObject(ObjectKind.NETWORK, network["Id"], network["Name"], 0, details={"driver": network["Driver"]})

@@ -29,16 +29,9 @@ _LOG_RETENTION_SECONDS = 14 * 86400
 _VOCABULARY = (
     *("", "ready", "down", "unknown", "disconnected", "active", "pause", "drain", "reachable", "unreachable"),
     *("inactive", "pending", "locked", "error", "replicated", "global", "job"),
-    *(
-        "services",
-        "scheduling",
-        "probes",
-        "raft",
-        "expectations",
-        "data",
-        *CHECKS_BY_ID,
-        *(each.value for each in Cause),
-    ),
+    *("services", "scheduling", "probes", "raft", "expectations", "data"),
+    *CHECKS_BY_ID,
+    *(each.value for each in Cause),
 )
 WRONG_PASSWORD = message("the password or key is wrong")
 DAMAGED_BACKUP = message("the backup is damaged")

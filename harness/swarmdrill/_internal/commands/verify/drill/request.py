@@ -64,13 +64,12 @@ def with_real_variables(drill: LoadedDrill, names: Sequence[str], environment: M
 def require_isolating_provider(settings: Settings) -> Containers:
     """Return the provider. Raises UsageProblem unless it keeps the nodes from other networks and from this host."""
     if not isinstance(provider := registry.selected_provider(settings), Containers):
-        raise UsageProblem(
-            message(
-                "{name} cannot keep a lab away from both the network and this host, so it must not run a real backup. "
-                "Use --provider=docker.",
-                name=provider.name,
-            )
+        problem = message(
+            "{name} cannot keep a lab away from both the network and this host, so it must not run a real backup. "
+            "Use --provider=docker.",
+            name=provider.name,
         )
+        raise UsageProblem(problem)
     return provider
 
 

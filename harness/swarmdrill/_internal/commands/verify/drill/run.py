@@ -100,10 +100,9 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     """Copy the backup into the lab, run the restore steps, check the swarm if they succeed, and fill in `outcome`."""
     cluster, drill, log = roles.cluster, request.drill.drill, request.private_log
     declared = DeclaredData(request.drill, request.stacks)
+    listed_binds = [each.name for each in listed_mounts(declared) if each.kind == "bind"]
     with servers.attribute_errors_to_failed_servers(cluster):
-        machines.provision_machines(
-            request, roles, [each.name for each in listed_mounts(declared) if each.kind == "bind"]
-        )
+        machines.provision_machines(request, roles, listed_binds)
     cluster.on_each(watch_removed_containers, cluster.machines)
     copy_began = time.time()
     copy_backup(request, roles)
@@ -195,9 +194,8 @@ def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: 
     for name in sorted(failed & {*(observation.services or ())}):
         logs = ("service", "logs", "--raw", f"--tail={_TASK_LOG_LINES}", name)
         with suppress(LabBroken), trace.polling():
-            reply = cluster.machine(observation.leader).engine.docker(
-                *logs, why=message("collect diagnostics"), timeout=10
-            )
+            leader = cluster.machine(observation.leader)
+            reply = leader.engine.docker(*logs, why=message("collect diagnostics"), timeout=10)
             request.private_log.write(f"output of {name}", reply.stdout + reply.stderr)
 
 

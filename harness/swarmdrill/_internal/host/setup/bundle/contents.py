@@ -11,7 +11,9 @@ import zlib
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
+from io import BufferedIOBase
 from pathlib import Path
+from typing import cast
 
 from swarmdrill._internal.base import locations, locks
 from swarmdrill._internal.base.errors import UsageProblem
@@ -97,11 +99,8 @@ def verify_bundle(file: Path) -> BundleIndex:
             index = _read_index(file, archive)
             names = set(archive.namelist()) - {INDEX_FILE}
             for name in sorted(names | set(index.files)):
-                if (
-                    name not in names
-                    or not _ALLOWED_NAME.fullmatch(name)
-                    or _member_digest(archive, name) != index.files.get(name)
-                ):
+                is_expected = name in names and _ALLOWED_NAME.fullmatch(name)
+                if not is_expected or _member_digest(archive, name) != index.files.get(name):
                     problem = message(
                         "{file}: {name} failed its integrity check; copy the bundle again", file=file, name=name
                     )
@@ -136,11 +135,8 @@ def version_mismatch_error(file: Path) -> UsageProblem:
 
 
 def _member_digest(archive: zipfile.ZipFile, name: str) -> str:
-    digest = hashlib.sha256()
     with archive.open(name) as content:
-        while chunk := content.read(1 << 20):
-            digest.update(chunk)
-    return digest.hexdigest()
+        return hashlib.file_digest(cast(BufferedIOBase, content), "sha256").hexdigest()
 
 
 def extract_files(file: Path, prefix: str, directory: Path) -> list[Path]:

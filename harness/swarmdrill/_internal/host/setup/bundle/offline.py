@@ -60,10 +60,8 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
         table.append(Requirement(tag, message("provides the node image"), check, custom_installer=load))
     package_folders = {str(Path(name).parent) for name in index.files if name.startswith(contents.ENGINES_DIRECTORY)}
     for folder in sorted(package_folders):
-        why = message("provides the upgrade packages")
-        table.append(
-            Requirement(folder, why, partial(_check_unpacked, folder), custom_installer=partial(_unpack, file, folder))
-        )
+        check, unpack = partial(_check_unpacked, folder), partial(_unpack, file, folder)
+        table.append(Requirement(folder, message("provides the upgrade packages"), check, custom_installer=unpack))
     return table
 
 

@@ -12,10 +12,9 @@ from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 def read_lab(cluster: Cluster) -> SwarmFacts:
     leader, why = wait_for_leader(cluster), message("collect data for the preflight checks")
     with trace.hiding_command_output():
-        listed = [
+        nodes, services, networks = (
             leader.engine.listed(kind.full_documents, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)
-        ]
-    nodes, services, networks = listed
+        )
     return SwarmFacts(nodes, services, networks, volumes=cluster_volumes(leader))
 
 
