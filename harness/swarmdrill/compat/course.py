@@ -22,7 +22,7 @@ from swarmdrill._internal.lab.workload.probes import ProbeService
 from swarmdrill._internal.observe.observer import Observer
 from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS
 from swarmdrill._internal.observe.tasks import TaskReader
-from swarmdrill._internal.pipeline.backup import find_backup_flaws, run_backup
+from swarmdrill._internal.pipeline.backup import checking_backups, run_backup
 from swarmdrill._internal.pipeline.backups import backup_checks
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import (
@@ -193,7 +193,8 @@ def check_backups(course: Course) -> None:
     `course.found`.
     """
     course.watched = backup_checks.read_engine_activity(course.cast.cluster)
-    course.found += find_backup_flaws(course.context, course.watched)
+    with checking_backups(course.context, course.watched):
+        pass
 
 
 def record_restore_point(course: Course) -> RestorePoint:

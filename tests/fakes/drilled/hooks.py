@@ -16,7 +16,7 @@ def do_nothing(*arguments, **keywords):
     """Replaces the checks of this host's engine and labs."""
 
 
-def no_report(*arguments):
+def no_report(*arguments, **keywords):
     raise page.ReportError(message("not made in this test"))
 
 
@@ -40,3 +40,4 @@ drill.removal.remove_dead_labs = do_nothing
 swarmdrill._version = lambda: "0.1"
 drill.check_host = fake_check_host
 page.generate = no_report
+page.preload_generator = lambda: None

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from swarmdrill._internal.base import background
 from swarmdrill._internal.lab.swarm import parallel
 
 
@@ -31,5 +32,6 @@ class SerialExecutor:
 
 
 def install_serial_executor(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Make `parallel.on_each` handle one machine after another."""
+    """Make `parallel.on_each` handle one machine after another, and `in_background` finish before its block."""
+    monkeypatch.setattr(background, "ThreadPoolExecutor", SerialExecutor)
     monkeypatch.setattr(parallel, "ThreadPoolExecutor", SerialExecutor)

@@ -10,10 +10,14 @@ import pytest
 
 from swarmdrill._internal.base import locations
 from swarmdrill._internal.reports.allure import page as allure_page
+from swarmdrill._internal.reports.allure.preloaded_generator import PreloadedGenerator
 from swarmdrill._internal.reports.allure.session import write_session
 
 # Installed by `swarmdrill setup`.
 INSTALLED = locations.state_directory() / allure_page.GENERATOR
+pytestmark = pytest.mark.skipif(
+    not INSTALLED.exists() or shutil.which("node") is None, reason="Allure's generator is not installed"
+)
 RESULT = {
     "uuid": "1",
     "historyId": "1",
@@ -39,11 +43,14 @@ def results(tmp_path: Path) -> Path:
     return results
 
 
-@pytest.mark.skipif(
-    not INSTALLED.exists() or shutil.which("node") is None, reason="Allure's generator is not installed"
-)
-def test_generator_writes_one_file_without_external_requests(results: Path, tmp_path: Path) -> None:
-    page = allure_page.generate(results, tmp_path / "out", tmp_path / "history.jsonl", generator=INSTALLED)
+@pytest.mark.parametrize("start", ["preloaded", pytest.param("preloaded, but killed", marks=pytest.mark.nightly)])
+def test_generator_writes_one_file_without_external_requests(results: Path, tmp_path: Path, start: str) -> None:
+    preloaded, generator = PreloadedGenerator(INSTALLED), Path("/bin/false")
+    if start != "preloaded":
+        preloaded._process.kill()
+        generator = INSTALLED
+    history = tmp_path / "history.jsonl"
+    page = allure_page.generate(results, tmp_path / "out", history, generator=generator, preloaded=preloaded)
     text = page.read_text(encoding="utf-8")
     assert [path.name for path in (tmp_path / "out").iterdir()] == ["index.html"]
     assert not re.findall(r"<(?:script|link|img)[^>]+(?:src|href)=\"https?:[^\"]*", text)
@@ -60,4 +67,4 @@ def test_generator_writes_one_file_without_external_requests(results: Path, tmp_
     assert "D1 A claim" not in data["widgets/tree.json"]
     (result,) = [json.loads(content) for name, content in data.items() if name.startswith("data/test-results/")]
     assert "host" not in result["groupedLabels"]
-    assert (tmp_path / "history.jsonl").stat().st_size > 0
+    assert history.stat().st_size > 0

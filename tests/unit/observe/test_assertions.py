@@ -4,6 +4,7 @@ D1, D5 and the like are the ids of claims.
 """
 
 from collections.abc import Iterator
+from functools import partial
 
 import pytest
 
@@ -19,6 +20,7 @@ from swarmdrill._internal.observe.assertions import (
     expecting,
     refute_on_failure,
     require,
+    sharing_health_check,
     use_judgement,
 )
 from swarmdrill._internal.observe.refusals import expect_refusal
@@ -200,3 +202,15 @@ class TestExpectRefusal:
         with pytest.raises(OSError, match="gone"), expect_refusal(LabBroken), trace.step("step 8"):
             raise OSError(2, "gone")
         assert [event.status for event in events if isinstance(event, StepFinished)] == [StepStatus.BROKEN]
+
+
+def test_verdicts_share_a_health_check_only_inside_the_block(events: list[Event]) -> None:
+    answers = iter([NO_MESSAGE, message("manager1 cannot be reached")])
+    give_verdict = partial(expect, ("D1",), message("it is back"), holds=True, observed=message("all of it"))
+    with use_judgement(Judgement(find_lab_problems=partial(next, answers))):
+        with sharing_health_check():
+            give_verdict()
+            give_verdict()
+        with pytest.raises(LabBroken, match="manager1 cannot be reached"):
+            give_verdict()
+    assert [outcome for *_, outcome in verdicts(events)] == [Outcome.HELD, Outcome.HELD, Outcome.UNKNOWN]

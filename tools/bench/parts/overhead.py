@@ -25,6 +25,8 @@ def measure(rounds: int) -> Mapping[str, list[float]]:
     if lab.plan_file.exists():
         raise UsageProblem(quoted("the script boots and removes the default lab: run `swarmdrill down` first"))
     Subject().prepare()
+    # An installed package has its bytecode. Without it, both sides would compile their modules in every run.
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     with TemporaryDirectory() as reports:
         runs: list[tuple[str, Callable[[], object]]] = [
             ("cold backup", partial(time_command, Path(reports), "certify", str(PROCEDURE / "drill.yaml"))),

@@ -6,7 +6,9 @@ A package adds a procedure with, in its `pyproject.toml`:
     nightly = "our_backups.drill:Nightly"
 """
 
+import sys
 from collections.abc import Mapping
+from functools import cache
 from typing import TYPE_CHECKING
 
 from swarmdrill._internal.base.errors import UsageProblem
@@ -26,6 +28,12 @@ HOST, COLLECTED = "swarmdrill_host", "swarmdrill_collected"
 
 def find_entry_points(group: str) -> Mapping[str, "EntryPoint"]:
     """Return a group's entry points by name, without importing them. Raises UsageProblem for a duplicate name."""
+    return _scan_entry_points(group, tuple(sys.path))
+
+
+@cache
+def _scan_entry_points(group: str, _search_path: tuple[str, ...]) -> Mapping[str, "EntryPoint"]:
+    """Read the metadata of every installed package, which is too slow to repeat for each use of a provider."""
     from importlib.metadata import entry_points  # noqa: PLC0415  (rarely needed, and it loads `email`)
 
     by_name: dict[str, EntryPoint] = {}

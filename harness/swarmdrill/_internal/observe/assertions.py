@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
+from functools import cache
 from typing import TypeVar
 
 from swarmdrill._internal.base import errors, messages, trace
@@ -185,6 +186,18 @@ def _record_unknown_if_inconclusive(
     except LabBroken as error:
         _record_verdict(claims, expected, message_from_error(error), Outcome.UNKNOWN)
         raise
+
+
+@contextmanager
+def sharing_health_check() -> Iterator[None]:
+    """Check the lab's health only once for the verdicts in the block. The block must observe nothing new."""
+    judgement = _judgement.get(Judgement())
+    find_lab_problems = judgement.find_lab_problems
+    judgement.find_lab_problems = cache(find_lab_problems)
+    try:
+        yield
+    finally:
+        judgement.find_lab_problems = find_lab_problems
 
 
 def check_lab_if_negative(result: tuple[bool, Message]) -> tuple[bool, Message]:

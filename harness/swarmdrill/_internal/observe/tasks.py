@@ -1,6 +1,5 @@
 """Read task containers from the engines that run them, and match them with the managers' task list."""
 
-import json
 import re
 import shlex
 import time
@@ -14,7 +13,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.engine_log import SHUTDOWN_LINE, STARTUP_LINE, log_timestamp
 from swarmdrill._internal.judge.observation import OWN_PREFIX, Service, TaskRun, UnmanagedContainer
 from swarmdrill._internal.judge.recording import hmac_digest
-from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Document
+from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, Document, ListEndpoint
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import CAT_ENGINE_LOGS, Machine
 
@@ -85,10 +84,11 @@ class TaskReader:
         containers = [each for each in of_tasks if each["State"] in ("running", "exited")]
         labels = (each["Labels"] for each in containers if each["State"] == "running")
         self._running[machine.name] = {each[f"{_LABEL}task.id"]: each[f"{_LABEL}service.name"] for each in labels}
-        new_ids = [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]
-        if new_ids:
-            # A container that was removed meanwhile fails the command, but the others are still printed.
-            for each in json.loads(machine.engine.docker("container", "inspect", *new_ids, why=why).stdout or "[]"):
+        for id_ in [each["Id"] for each in containers if (each["Id"], each["State"]) not in self._inspected_containers]:
+            reply = machine.engine.listed(
+                ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {}), why=why
+            )
+            for each in reply.documents() if reply.done else ():  # it may have been removed meanwhile
                 self._inspected_containers[each["Id"], each["State"]["Status"]] = _parse_container(
                     machine, each, clock_offset
                 )

@@ -1,11 +1,14 @@
 """Run the user's backup, and check its side effects on the swarm before the simulated disaster hides them."""
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 
 from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.attribution import find_culprit
 from swarmdrill._internal.judge.checks import WORKLOAD_CHECKS, check_engines, check_leader
@@ -118,20 +121,36 @@ def findings_after_backup(checkpoint: Checkpoint, backup_number: int) -> Iterato
             yield replace(failure, cause=Cause.CHANGED_THE_SWARM, text=text)
 
 
-def find_backup_flaws(context: DrillContext, activity: backup_checks.EngineActivity) -> Iterator[Reason]:
-    """Yield findings about how the backups treated the engines, and about the files of the last backup."""
-    managers, machines = [machine.name for machine in context.cluster.managers], context.roles.all_machines
-    # Several backups can have the same flaw. Report it once per cause and machine.
-    engine_findings: dict[tuple[Cause, str], Reason] = {}
-    for backup in context.journal.backups:
-        for reason in backup_checks.check_engine_stops(activity, managers, backup.started_at, backup.ended_at):
-            engine_findings.setdefault((reason.cause, reason.machine), reason)
-    last = context.journal.backups[-1]
-    if context.drill.keep:
-        yield from backup_checks.check_new_data_written(last.machine_backups, state_expected=context.requires_same_ids)
-        yield from backup_checks.check_keep_paths(context.drill.keep, last.machine_backups, machines)
-        contents = on_each(lambda each: transfer.inspect_copy(last.machine_backups[each.name]), machines)
-        yield from backup_checks.check_contents(contents)
-        for reason in backup_checks.check_hot_copies(contents, activity, last.started_at, last.ended_at):
-            engine_findings.setdefault((reason.cause, reason.machine), reason)
-    yield from engine_findings.values()
+@contextmanager
+def checking_backups(context: DrillContext, activity: backup_checks.EngineActivity) -> Iterator[None]:
+    """Add findings to the journal about the last backup's files, and about how the backups treated the engines.
+
+    The downloaded files are inspected while the block runs. The block may destroy the machines.
+    """
+    journal, keep, last = context.journal, context.drill.keep, context.journal.backups[-1]
+    managers = [machine.name for machine in context.cluster.managers]
+    copies, machines = last.machine_backups, context.roles.all_machines if keep else ()
+    if keep:
+        journal.findings += backup_checks.check_new_data_written(copies, state_expected=context.requires_same_ids)
+        journal.findings += backup_checks.check_keep_paths(keep, copies, machines)
+    with in_background(partial(on_each, lambda each: transfer.inspect_copy(copies[each.name]), machines)) as inspection:
+        try:
+            yield
+        finally:
+            journal.findings += backup_checks.check_contents(inspection.result())
+            journal.findings += _find_engine_flaws(journal.backups, inspection.result(), activity, managers)
+
+
+def _find_engine_flaws(
+    backups: Sequence[TakenBackup],
+    last_contents: Mapping[str, transfer.BackupContents],
+    activity: backup_checks.EngineActivity,
+    managers: Sequence[str],
+) -> Iterable[Reason]:
+    """Return the hot copies and losses of quorum, once per cause and machine even if several backups have them."""
+    stops = (backup_checks.check_engine_stops(activity, managers, each.started_at, each.ended_at) for each in backups)
+    hot_copies = backup_checks.check_hot_copies(last_contents, activity, backups[-1].started_at, backups[-1].ended_at)
+    flaws: dict[tuple[Cause, str], Reason] = {}
+    for reason in chain(*stops, hot_copies):
+        flaws.setdefault((reason.cause, reason.machine), reason)
+    return flaws.values()

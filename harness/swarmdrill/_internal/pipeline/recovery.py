@@ -17,14 +17,12 @@ from swarmdrill._internal.judge.recording import Checkpoint
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.services import is_crash_looping, is_deployed, seconds_until_stable
 from swarmdrill._internal.observe.observer import Observer
-from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, wait_for_recovery
+from swarmdrill._internal.observe.recovery.wait import RECOVERY_SECONDS, STABILITY_POLL_SECONDS, wait_for_recovery
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext
 from swarmdrill._internal.pipeline.execution import servers
 
 # A network path that still fails after this long is recorded as not working in the baseline.
 _PATH_SECONDS = 15
-# The seconds between observations while every task runs, and only has to stay up.
-_STABILITY_POLL_SECONDS = 2
 _NETWORK_CHECKS = judge_checks.check_discovery, judge_checks.check_traffic
 _BASELINE_CHECKS = *judge_checks.SWARM_CHECKS, *_NETWORK_CHECKS, judge_checks.check_objects, judge_checks.check_secrets
 
@@ -102,7 +100,7 @@ def wait_until_deployed(
     def pause_after(services: Collection[Service]) -> float:
         if any(len(each.running) < each.wanted for each in services):
             return 0
-        return min(seconds_until_stable(services, STABLE_SECONDS), _STABILITY_POLL_SECONDS)
+        return min(seconds_until_stable(services, STABLE_SECONDS), STABILITY_POLL_SECONDS)
 
     seconds = RECOVERY_SECONDS + stable_for
     wait_for_services(observer, has_started, seconds, cannot_start=cannot_start, pause_after=pause_after)

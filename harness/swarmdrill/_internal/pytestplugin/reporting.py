@@ -35,6 +35,7 @@ from swarmdrill._internal.reports import owned_files, summary
 from swarmdrill._internal.reports.allure import conclusions as allure_conclusions, page as allure_page, session
 from swarmdrill._internal.reports.allure.interrupted import write_placeholder_result
 from swarmdrill._internal.reports.allure.late_listener import enable_allure
+from swarmdrill._internal.reports.allure.preloaded_generator import PreloadedGenerator
 from swarmdrill._internal.reports.allure.session import results_dir
 from swarmdrill._internal.reports.allure.subscriber import AllureReport
 from swarmdrill._internal.reports.console import REPORTER_PLUGIN, Console
@@ -65,6 +66,7 @@ class Reporting:
         # The id of the scenario behind each conclusion, in the same order.
         self.concluding_scenarios: Sequence[str] = ()
         self._brief_output: BriefOutput | None = None
+        self._generator: PreloadedGenerator | None = None
         self._dead_workers: set[object] = set()
         self._buffered_events: list[Event] = []
         self._stop_buffering: Callable[[], None] = lambda: None
@@ -182,6 +184,10 @@ class Reporting:
                     reporter.write_line(summary.scenario_line(record, status_words(self._config)))
                     reporter.flush()
         if not self._worker:
+            # After the first setup, because a boot leaves no processor idle.
+            if not self._generator and (generator := allure_page.preload_generator()):
+                self._generator = generator
+                self._config.add_cleanup(generator.close)
             # Checkpoint a failure before its teardown ends, because the process could be killed meanwhile.
             failing = (phases for phases in self._phases.values() if any(each.failed for each in phases.values()))
             records_so_far = [
@@ -315,7 +321,9 @@ class Reporting:
         settings = self._settings
         redact_session_files(results, settings.reports_dir, self._config.option.xmlpath, self._foreign_results)
         try:
-            return allure_page.generate(results, settings.reports_dir / "html", settings.report_trends)
+            return allure_page.generate(
+                results, settings.reports_dir / "html", settings.report_trends, preloaded=self._generator
+            )
         except allure_page.ReportError as problem:
             return message_from_error(problem)
 

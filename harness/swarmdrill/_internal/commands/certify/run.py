@@ -30,7 +30,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline import measure, restore
 from swarmdrill._internal.pipeline.accept_rules import accepted_changes
-from swarmdrill._internal.pipeline.backup import find_backup_flaws, run_backup
+from swarmdrill._internal.pipeline.backup import checking_backups, run_backup
 from swarmdrill._internal.pipeline.backups import backup_checks
 from swarmdrill._internal.pipeline.backups.transfer import TakenBackup
 from swarmdrill._internal.pipeline.context import Deployment, DrillContext, DrillRequest
@@ -63,10 +63,10 @@ def run_drill(request: DrillRequest, disaster: DisasterName, cluster: Cluster, c
         with servers.attribute_errors_to_failed_servers(cluster):
             if _run_both_backups(deployment):
                 engine_activity = backup_checks.read_engine_activity(cluster)
-                context.journal.findings += find_backup_flaws(context, engine_activity)
-                _wait_for_canary_write(context)
-                point, disaster_began = restore.read_restore_point(deployment), time.time()
-                _cause_disaster(context, disaster, point)
+                with checking_backups(context, engine_activity):
+                    _wait_for_canary_write(context)
+                    point, disaster_began = restore.read_restore_point(deployment), time.time()
+                    _cause_disaster(context, disaster, point)
                 restored = _restore(deployment, disaster, point)
                 measured = _measure_and_check_targets(deployment, restored, disaster_began)
     except (ConditionNotMet, LabBroken) as problem:

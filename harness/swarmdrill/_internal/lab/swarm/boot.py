@@ -1,6 +1,9 @@
 """Boot a lab's machines and form its swarm."""
 
+from importlib import import_module
+
 from swarmdrill._internal.base import trace
+from swarmdrill._internal.base.background import in_background
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import Settings
@@ -20,6 +23,8 @@ _DISABLE_ENGINE = (
     "cd /etc/systemd/system; [ ! -L docker.service ] || exit 0; systemctl stop $units; "
     "for unit in $units; do ln -sf /dev/null $unit; done; systemctl daemon-reload"
 )
+# Libraries that the first commands on the machines need. They are imported while Vagrant runs.
+_SLOW_IMPORTS = ("asyncssh", "python_on_whales")
 _MANAGER_COUNTS = {
     1: message("one manager"),
     3: message("three managers"),
@@ -45,7 +50,8 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
         engine=settings.engine,
         provider=settings.provider,
     ):
-        vagrant.up(lab, clock)
+        with in_background(lambda: [import_module(name) for name in _SLOW_IMPORTS]):
+            vagrant.up(lab, clock)
         cluster = Cluster.of(lab, clock)
         if client := cluster.outside:
             # Check the client's address here: unlike a node, it never joins the swarm, which would reveal a wrong one.

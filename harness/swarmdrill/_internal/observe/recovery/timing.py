@@ -21,7 +21,7 @@ from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import START_REASON, STOP_REASON, InjectedFault, Machine
 from swarmdrill._internal.lab.workload import stuck_networks
 from swarmdrill._internal.lab.workload.probes import ProbeService, ProbeSuccess
-from swarmdrill._internal.observe.assertions import expect
+from swarmdrill._internal.observe.assertions import expect, sharing_health_check
 from swarmdrill._internal.observe.recovery.gossip import parse_gossip_joins
 from swarmdrill._internal.observe.recovery.rejections import (
     StaleInterfaceWatch,
@@ -398,6 +398,7 @@ def expect_served(claims: tuple[str, ...], recovery: Recovery) -> None:
     Without claims, the verdict is on an assumption of the scenario. Raises ClaimRefuted for an unexpected negative
     verdict, and LabBroken if the lab is unhealthy.
     """
-    record_stale_interface_verdict(recovery)
     what = message("eventually every node resolves and reaches each task of the service")
-    expect(claims, what, holds=recovery.is_served, observed=recovery.describe())
+    with sharing_health_check():
+        record_stale_interface_verdict(recovery)
+        expect(claims, what, holds=recovery.is_served, observed=recovery.describe())

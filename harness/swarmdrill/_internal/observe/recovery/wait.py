@@ -27,6 +27,8 @@ _LONGEST_GRACE_SECONDS = 900
 _NORMAL_INTERVAL, _STARTUP_INTERVAL = 3, 15
 # The pause between polls: at least 1 s, and up to 4 s on a busy host or late in a long wait.
 _SHORTEST_PAUSE, _LONGEST_PAUSE = 1, 4
+# The seconds between observations while every task runs, and only has to stay up.
+STABILITY_POLL_SECONDS = 2
 
 
 def wait_for_recovery(
@@ -113,7 +115,7 @@ class _RecoveryPoller:
         self.on_observation(observation)
         failures = assess(self.baseline, observation, self.checks).failures
         if failures and (remaining := self._remaining_stability_seconds(observation)):
-            self.pause_seconds = min(self.pause_seconds, duration + remaining)
+            self.pause_seconds = min(max(self.pause_seconds, STABILITY_POLL_SECONDS), duration + remaining)
         # The swarm counts as starting up while all its failures can still heal.
         is_starting = bool(failures) and not self.failing_since and not any(each.final_after for each in failures)
         # Postpone the first full observation of a swarm that is starting up.

@@ -13,6 +13,7 @@ from swarmdrill._internal.base.languages import current_language
 from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import suggest_command
 from swarmdrill._internal.reports.allure import conclusions
+from swarmdrill._internal.reports.allure.preloaded_generator import ARGUMENTS, PreloadedGenerator
 from swarmdrill._internal.reports.allure.session import build_categories
 
 # Relative to the state directory, where `swarmdrill setup` installs it.
@@ -30,6 +31,15 @@ class ReportError(SwarmdrillError):
     """The HTML report could not be generated. The message says where the raw results are."""
 
 
+def preload_generator() -> PreloadedGenerator | None:
+    """Start a generator for a later `generate`. Return None if it is not installed, which `generate` reports."""
+    generator = locations.tool_path(str(GENERATOR))
+    try:
+        return PreloadedGenerator(generator) if generator.exists() else None
+    except OSError:
+        return None
+
+
 def generate(
     results: Path,
     out: Path,
@@ -37,6 +47,7 @@ def generate(
     *,
     generator: Path | None = None,
     timeout_seconds: float = TIMEOUT_SECONDS,
+    preloaded: PreloadedGenerator | None = None,
 ) -> Path:
     """Generate `index.html` in `out` from allure-pytest's `results`, and return its path.
 
@@ -65,7 +76,7 @@ def generate(
     out.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="swarmdrill-report-") as work_dir:
         # Run outside any repository: the generator would write the URL of a git remote into the report.
-        page = _run(generator, results.resolve(), Path(work_dir), history, timeout_seconds)
+        page = _run(generator, results.resolve(), Path(work_dir), history, timeout_seconds, preloaded)
         target = out / "index.html"
         target.write_text(conclusions.add_to_page(_ANALYTICS.sub("", page), results.iterdir()), encoding="utf-8")
     return target
@@ -102,14 +113,24 @@ def build_generator_config(results: Path, history: Path | None) -> dict[str, Any
     return settings
 
 
-def _run(generator: Path, results: Path, work_dir: Path, history: Path | None, timeout: float) -> str:
+def _run(
+    generator: Path,
+    results: Path,
+    work_dir: Path,
+    history: Path | None,
+    timeout: float,
+    preloaded: PreloadedGenerator | None,
+) -> str:
     # Copy to a plain name: the generator treats its argument as a glob pattern, so it would not find "run [2]", and its
     # patterns do not follow links (allure 3.18, fileSystem.js).
     shutil.copytree(results, work_dir / "results")
     (work_dir / "allurerc.json").write_text(json.dumps(build_generator_config(results, history)), encoding="utf-8")
     if history is not None:
         history.parent.mkdir(parents=True, exist_ok=True)
-    command = [str(generator), "generate", "results", "--config", "allurerc.json", "--output", "report"]
+    command, page = [str(generator), *ARGUMENTS], work_dir / "report" / "index.html"
+    # If the preloaded generator fails, the ordinary run below reports why.
+    if preloaded and preloaded.run(work_dir, timeout) and page.is_file():
+        return page.read_text(encoding="utf-8")
 
     def build_error(cause: Message, details: str = "") -> ReportError:
         return ReportError(
@@ -131,7 +152,6 @@ def _run(generator: Path, results: Path, work_dir: Path, history: Path | None, t
     output = f"{result.stdout}\n{result.stderr}".strip()
     if not result.ok:
         raise build_error(message("exit {status}", status=result.exit_status), output)
-    page = work_dir / "report" / "index.html"
     # An error in a plugin is only printed, and the exit status is 0 (@allurereport/core 3.18, report.js).
     if not page.is_file():
         raise build_error(message("it produced no HTML page"), output)

@@ -21,7 +21,7 @@ class ListEndpoint:
     """A kind of object to list: the equivalent docker command, the API resource, and a reader for each column.
 
     Without columns, whole documents are listed. Only those that satisfy `predicate` are included. If the response is a
-    JSON object instead of a list, `list_key` is the key that holds the list.
+    JSON object instead of a list, `list_key` is the key that holds the list; without one, it is the only object.
     """
 
     command: str
@@ -48,6 +48,7 @@ class ListEndpoint:
     def of(self, answer: Any) -> list[Document]:
         """Return the objects in an API response that satisfy `predicate`."""
         documents = (answer[self.list_key] or ()) if self.list_key else answer
+        documents = [documents] if isinstance(documents, Mapping) else documents
         return [each for each in documents if self.predicate(each)]
 
     def format_output(self, response: Any) -> str:
