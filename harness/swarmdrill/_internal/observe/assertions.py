@@ -61,9 +61,8 @@ class Judgement:
     def require_verdict(self) -> None:
         """Raise HarnessError if the scenario should check claims but gave no verdict."""
         if self.claims_to_check and not self.judged_claims:
-            raise HarnessError(
-                message("the scenario finished without a verdict on {claims:,}", claims=self.claims_to_check)
-            )
+            text = message("the scenario finished without a verdict on {claims:,}", claims=self.claims_to_check)
+            raise HarnessError(text)
 
 
 _judgement: ContextVar[Judgement] = ContextVar("swarmdrill_judgement")
@@ -167,12 +166,10 @@ def _record_unexpected_verdict(surprise: VerdictError) -> VerdictError:
 def _record_verdict(claims: tuple[str, ...], expected: Message, observed: Message, outcome: Outcome) -> None:
     """Add a verdict to the trace. Raises HarnessError if the scenario does not declare one of the claims."""
     judgement = _judgement.get(Judgement())
-    if judgement.declared_claims is not None and (
-        undeclared := [id_ for id_ in claims if id_ not in judgement.declared_claims]
-    ):
-        raise HarnessError(
-            message("the scenario gave a verdict on {claims:,}, which it does not declare", claims=undeclared)
-        )
+    declared = claims if judgement.declared_claims is None else judgement.declared_claims
+    if undeclared := [id_ for id_ in claims if id_ not in declared]:
+        text = message("the scenario gave a verdict on {claims:,}, which it does not declare", claims=undeclared)
+        raise HarnessError(text)
     judgement.judged_claims.update(claims)
     trace.emit_verdict(claims, expected=expected, observed=observed, outcome=outcome, engine=judgement.engine_version)
 
@@ -222,13 +219,12 @@ def require_conclusive_result(observed: Message, problem: Exception | None = Non
         )
         raise LabBroken(reason)
     if lab_problems := judgement.find_lab_problems():
-        raise LabBroken(
-            message(
-                "the lab is unhealthy, so there is no verdict: {doubts}. Observed: {observed}",
-                doubts=lab_problems,
-                observed=observed,
-            )
+        reason = message(
+            "the lab is unhealthy, so there is no verdict: {doubts}. Observed: {observed}",
+            doubts=lab_problems,
+            observed=observed,
         )
+        raise LabBroken(reason)
 
 
 def require(what: Message, *, holds: bool, observed: Message) -> None:
@@ -288,12 +284,9 @@ def _record_refutation(claims: tuple[str, ...], expected: Message, problem: Exce
     observed = message_from_error(problem)
     _record_unknown_if_inconclusive(claims, expected, observed, problem)
     _record_verdict(claims, expected, observed, Outcome.REFUTED)
-    return _record_unexpected_verdict(ClaimRefuted(_describe_refutation(claims, expected, problem)))
-
-
-def _describe_refutation(claims: tuple[str, ...], expected: Message, problem: BaseException) -> Message:
-    if not claims:
-        return message("Expected: {expected}. {problem}", expected=expected, problem=problem)
-    return message(
-        "{claims:,} refuted. Expected: {expected}. {problem}", claims=claims, expected=expected, problem=problem
-    )
+    text = message("Expected: {expected}. {problem}", expected=expected, problem=problem)
+    if claims:
+        text = message(
+            "{claims:,} refuted. Expected: {expected}. {problem}", claims=claims, expected=expected, problem=problem
+        )
+    return _record_unexpected_verdict(ClaimRefuted(text))

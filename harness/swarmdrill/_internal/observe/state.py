@@ -53,9 +53,8 @@ def read_healthy_state(engine: Engine) -> ClusterState:
 def _is_healthy(state: ClusterState) -> bool:
     nodes = [each.fields for each in state.beginning("node/")]
     managers = [each["ManagerStatus"] for each in nodes if each.get("ManagerStatus")]
-    return all(each["Status"]["State"] == "ready" for each in nodes) and all(
-        each["Reachability"] == "reachable" for each in managers
-    )
+    are_ready = all(each["Status"]["State"] == "ready" for each in nodes)
+    return are_ready and all(each["Reachability"] == "reachable" for each in managers)
 
 
 def wait_for_same_state(
@@ -204,10 +203,8 @@ def summarize_changes(before: ClusterState, after: ClusterState) -> Message:
     changes = compare_states(before, after)
     if not changes:
         return message("{number} objects, identical in every field", number=len(after.objects))
-    trace.observe(
-        message("what changed in the cluster's state"),
-        message("{lines:lines}", lines=describe_differences(before, after)),
-    )
+    lines = message("{lines:lines}", lines=describe_differences(before, after))
+    trace.observe(message("what changed in the cluster's state"), lines)
     summary = join_messages(each.describe_briefly() for each in changes[:MAX_NAMED_FIELDS])
     if len(changes) <= MAX_NAMED_FIELDS:
         return summary

@@ -55,9 +55,8 @@ class Container:
     exit_reason: Literal["", "completed", "interrupted", "unhealthy", "other"] = ""
 
     def as_task_run(self) -> TaskRun:
-        return TaskRun(
-            self.task_id, self.slot, self.machine, round((self.finished_at or time.time()) - self.started_at, 1)
-        )
+        seconds = (self.finished_at or time.time()) - self.started_at
+        return TaskRun(self.task_id, self.slot, self.machine, round(seconds, 1))
 
 
 @dataclass
@@ -89,15 +88,12 @@ class TaskReader:
                 ListEndpoint(f"container inspect {id_}", f"/containers/{id_}/json", {}), why=why
             )
             for each in reply.documents() if reply.done else ():  # it may have been removed meanwhile
-                self._inspected_containers[each["Id"], each["State"]["Status"]] = _parse_container(
-                    machine, each, clock_offset
-                )
+                container = _parse_container(machine, each, clock_offset)
+                self._inspected_containers[each["Id"], each["State"]["Status"]] = container
         healthy = [each for each in containers if not re.search("unhealthy|health: starting", each["Status"])]
         self._unhealthy |= {each["Labels"][f"{_LABEL}task.id"] for each in containers if each not in healthy}
-        running = (
-            self._inspected_containers.get((each["Id"], "running")) for each in healthy if each["State"] == "running"
-        )
-        return [each for each in running if each]
+        running_ids = (each["Id"] for each in healthy if each["State"] == "running")
+        return list(filter(None, (self._inspected_containers.get((id_, "running")) for id_ in running_ids)))
 
     def unmanaged_containers(
         self, node_ids: Mapping[str, str], tasks: Sequence[Document]
@@ -133,13 +129,13 @@ class TaskReader:
         scheduled = [each for each in tasks if each["DesiredState"] in ("ready", "running")]
         running_ids = {each["ID"] for each in scheduled if each["Status"]["State"] == "running"}
         runs = tuple(each.as_task_run() for each in running if each.task_id in running_ids)
-        self._longest_run_seconds[name] = max(
-            [self._longest_run_seconds.get(name, 0.0), *(each.seconds for each in runs)]
-        )
+        longest_so_far = self._longest_run_seconds.get(name, 0.0)
+        self._longest_run_seconds[name] = max([longest_so_far, *(each.seconds for each in runs)])
         self._failed |= {each["ID"] for each in tasks if each["Status"]["State"] == "failed"}
         ended = [each for each in self._inspected_containers.values() if each.service == name and each.exit_reason]
-        crashed = [each for each in ended if each.exit_reason == "other" and each.task_id in self._failed]
-        unhealthy = [each for each in ended if each.exit_reason == "unhealthy" and each.started_at >= action_started_at]
+        recent = [each for each in ended if each.started_at >= action_started_at]
+        crashed = [each for each in recent if each.exit_reason == "other" and each.task_id in self._failed]
+        unhealthy = [each for each in recent if each.exit_reason == "unhealthy"]
         errors = [each["Status"].get("Err") for each in sorted(tasks, key=lambda each: each["CreatedAt"], reverse=True)]
         starting = {each["ID"] for each in scheduled if each["Status"]["State"] == "starting"}
         if unhealthy or starting & self._unhealthy:
@@ -157,9 +153,7 @@ class TaskReader:
             scheduled=len(scheduled),
             running=runs,
             completed=tuple(each.as_task_run() for each in completed),
-            crashed=tuple(
-                each.as_task_run() for each in (*crashed, *unhealthy) if each.started_at >= action_started_at
-            ),
+            crashed=tuple(each.as_task_run() for each in (*crashed, *unhealthy)),
             longest_run=self._longest_run_seconds[name],
             error=next(filter(None, errors), ""),
             rerun=tuple(each.as_task_run() for each in completed if each.started_at >= action_ended_at),

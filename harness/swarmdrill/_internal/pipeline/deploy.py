@@ -96,14 +96,12 @@ def _calibrate_probes(deployment: Deployment) -> Deployment:
     expected = probe_counts.expected_responses(
         cluster, monitor.probe_names, request.stacks, running, host_mode_ports=request.as_host
     )
-    deployment = replace(
-        deployment, required_responses=expected, image_ids=probe_counts.read_image_ids(cluster, running)
-    )
+    image_ids = probe_counts.read_image_ids(cluster, running)
+    deployment = replace(deployment, required_responses=expected, image_ids=image_ids)
     deployment.wait_for_probes()
     # From now on, require every response that passes, even if that is more than expected.
-    deployment = replace(
-        deployment, required_responses=probe_counts.raise_required_responses(monitor.samples(), expected)
-    )
+    required = probe_counts.raise_required_responses(monitor.samples(), expected)
+    deployment = replace(deployment, required_responses=required)
     if notes := probes.pin_statuses(monitor):
         context.step_runner.remarks += notes
         deployment.wait_for_probes()

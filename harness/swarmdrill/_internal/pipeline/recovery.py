@@ -1,7 +1,4 @@
-"""Record a drill's baseline, and wait for the swarm to return to it after each action.
-
-The baseline describes the healthy swarm.
-"""
+"""Record a drill's baseline, which describes the healthy swarm, and wait for a return to it after each action."""
 
 import time
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
@@ -119,11 +116,9 @@ def record_baseline(observer: Observer) -> Observation:
         has_waited_enough = time.monotonic() - passing_since > observer.cluster.clock.seconds(_PATH_SECONDS)
         # An exposed port often has no listener, so a failing VIP is not worth waiting for.
         paths_work = all(each.works for each in observation.paths or () if each.kind != "vip")
-        return (
-            Done(observation)
-            if paths_work or has_waited_enough
-            else NotYet(message("some network paths carry no traffic"))
-        )
+        if paths_work or has_waited_enough:
+            return Done(observation)
+        return NotYet(message("some network paths carry no traffic"))
 
     try:
         return observer.cluster.wait(message("the baseline is recorded"), poll, seconds=RECOVERY_SECONDS)

@@ -147,11 +147,8 @@ class Reporting:
     def pytest_runtest_makereport(self, item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, Any]:
         """Attach what the controller needs to the report: title, verdicts, and whether it failed or broke."""
         report = yield
-        if (
-            hasattr(report, "wasxfail")
-            and call.excinfo
-            and isinstance(call.excinfo.value, (ClaimRefuted, ClaimUnexpectedlyHeld))
-        ):
+        is_verdict = call.excinfo and isinstance(call.excinfo.value, (ClaimRefuted, ClaimUnexpectedlyHeld))
+        if is_verdict and hasattr(report, "wasxfail"):
             # Only the claims registry decides what is expected, so xfail cannot suppress a verdict.
             del report.wasxfail
             report.outcome = "failed"
@@ -176,11 +173,8 @@ class Reporting:
             record = self._record_scenario(self._phases.pop(key))
             if not self._worker:
                 reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
-                with (
-                    self._brief_output.reporting_result(report.nodeid, record.status)
-                    if self._brief_output
-                    else nullcontext()
-                ):
+                brief = self._brief_output
+                with brief.reporting_result(report.nodeid, record.status) if brief else nullcontext():
                     reporter.write_line(summary.scenario_line(record, status_words(self._config)))
                     reporter.flush()
         if not self._worker:
@@ -190,10 +184,8 @@ class Reporting:
                 self._config.add_cleanup(generator.close)
             # Checkpoint a failure before its teardown ends, because the process could be killed meanwhile.
             failing = (phases for phases in self._phases.values() if any(each.failed for each in phases.values()))
-            records_so_far = [
-                *self.records,
-                *(build_scenario_record(each, partial(collected_name, self._config)) for each in failing),
-            ]
+            name_of = partial(collected_name, self._config)
+            records_so_far = [*self.records, *(build_scenario_record(each, name_of) for each in failing)]
             if self._run_file.checkpoint_is_due(records_so_far):
                 # A write error does not stop the drill. The summary reports it if it persists.
                 self._run_file.save_checkpoint(records_so_far)
@@ -201,24 +193,22 @@ class Reporting:
     def _record_scenario(self, phases: Mapping[str, Any]) -> ScenarioRecord:
         record = build_scenario_record(phases, partial(collected_name, self._config))
         self.records.append(record)
-        if "teardown" not in phases and any(
-            getattr(each, "node", None) in self._dead_workers for each in phases.values()
-        ):
+        has_dead_worker = any(getattr(each, "node", None) in self._dead_workers for each in phases.values())
+        if has_dead_worker and "teardown" not in phases:
             results = Path(self._config.option.allure_report_dir)
-            write_placeholder_result(
-                results, trial_label(record.name, record.trial), record.title, record.status, record.reason
-            )
+            label = trial_label(record.name, record.trial)
+            write_placeholder_result(results, label, record.title, record.status, record.reason)
         return record
 
     @pytest.hookimpl(trylast=True)
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self._has_started = True
-        if is_quiet_job(self._config):
-            return
         reporter: Any = self._config.pluginmanager.getplugin("terminalreporter")
-        if reporter is not None and not self._worker and not self._controls_workers:
+        if reporter is None or self._worker or is_quiet_job(self._config):
+            return
+        if not self._controls_workers:
             reporter.write_line(f"\n{nodeid}")
-        elif reporter is not None and self._controls_workers:
+        else:
             # With -v pytest leaves the node id on an open line, into which a worker would write.
             reporter.ensure_newline()
             reporter.flush()
@@ -249,9 +239,8 @@ class Reporting:
             return [message("{count} selected scenarios did not run, starting with {name}", count=count, name=first)]
         if self._settings.shard is not None or not self.records:
             return []
-        return check_run_complete(
-            self.records, self._profile, message("nothing was drilled: every scenario was skipped")
-        )
+        all_skipped = message("nothing was drilled: every scenario was skipped")
+        return check_run_complete(self.records, self._profile, all_skipped)
 
     def pytest_terminal_summary(self, terminalreporter: Any) -> None:
         """Show what broke, build the report, and print the summary."""
@@ -260,9 +249,8 @@ class Reporting:
         quiet = is_quiet_job(self._config)
         without_tracebacks = (self._brief_output or quiet) and self._config.option.tbstyle == "no"
         for report in [] if without_tracebacks else terminalreporter.stats.get("broken", []):
-            terminalreporter.write_sep(
-                "_", localized(message("broken in {when}: {nodeid}", when=report.when, nodeid=report.nodeid)), red=True
-            )
+            title = message("broken in {when}: {nodeid}", when=report.when, nodeid=report.nodeid)
+            terminalreporter.write_sep("_", localized(title), red=True)
             terminalreporter.write_line(redaction.redact(report.longreprtext))
         if not self.records:
             return
@@ -287,9 +275,8 @@ class Reporting:
 
             reports = self._settings.reports_dir
             statuses = archives.EXECUTED_STATUSES if self._settings.export == "always" else archives.FAILED_STATUSES
-            for archive in archives.export(
-                stored, reports, archives.archive_directory(reports / "export", stored), statuses
-            ):
+            out = archives.archive_directory(reports / "export", stored)
+            for archive in archives.export(stored, reports, out, statuses):
                 terminalreporter.write_line(f"  {archive}")
         for line in (*summary.conclusion_lines(self.conclusions(self.records)), *summary.report_lines(report)):
             terminalreporter.write_line(line)

@@ -107,9 +107,8 @@ class RestartTimer:
         The swarm's spans begin with the first command, or at `started_at` if no machine was stopped. They end with the
         managers' spans, because a worker's start returns only after the election.
         """
-        machine_spans = [
-            span for machine in self._started_machines(self._cluster.machines) for span in self._spans_of(machine, now)
-        ]
+        started_machines = self._started_machines(self._cluster.machines)
+        machine_spans = [span for machine in started_machines for span in self._spans_of(machine, now)]
         if not machine_spans:
             return []
         if any(span.what == _STOP for span in machine_spans):
@@ -212,20 +211,16 @@ class Recovery:
         seconds = self._seconds_to_resolve
         if seconds is not None:
             return message("{seconds:.0f} s", seconds=seconds)
-        if self.unfinished_phase is None:
+        if (unfinished := self.unfinished_phase) is None:
             return message("not looked at")
-        if self.unfinished_phase.phase is RecoveryPhase.FOUND:
-            return self.unfinished_phase.duration_text
-        return message(
-            "not begun, {phase}: {time}", phase=self.unfinished_phase.phase, time=self.unfinished_phase.duration_text
-        )
+        if unfinished.phase is RecoveryPhase.FOUND:
+            return unfinished.duration_text
+        return message("not begun, {phase}: {time}", phase=unfinished.phase, time=unfinished.duration_text)
 
     @property
     def _seconds_to_resolve(self) -> float | None:
-        durations = (
-            span.seconds for span in self.spans if not span.machine and span.what == as_message(RecoveryPhase.FOUND)
-        )
-        return next(durations, None)
+        found = as_message(RecoveryPhase.FOUND)
+        return next((span.seconds for span in self.spans if not span.machine and span.what == found), None)
 
     @property
     def _restarted_by_workaround(self) -> tuple[Machine, ...]:
@@ -236,9 +231,8 @@ class Recovery:
 
     def describe(self) -> Message:
         """Describe the recovery time and any tasks that were unresolved at first, or why the recovery failed."""
-        return stuck_networks.append_restart_note(
-            stuck_networks.append_cleanup_note(self._describe(), self.cleaned_machines), self.restarted_after_unlock
-        )
+        text = stuck_networks.append_cleanup_note(self._describe(), self.cleaned_machines)
+        return stuck_networks.append_restart_note(text, self.restarted_after_unlock)
 
     def _describe(self) -> Message:
         if self.unfinished_phase:
@@ -271,7 +265,9 @@ class Recovery:
             RecoveryPhase.SERVED: partial(service.wait_served, cluster),
         }
         try:
-            self._record_restart_phases()
+            # The restart itself ends once Raft runs on every manager that was started.
+            self.spans += self._restart_timer.spans(self._started_at, time.time())
+            self._started_at = min((span.began for span in self.spans), default=self._started_at)
             for phase, wait in waits.items():
                 if not self._wait_for_phase(phase, wait):
                     break
@@ -352,11 +348,6 @@ class Recovery:
             self.spans.append(Span(what, began, max(since, began), name))
         ended = self._restart_timer.elected_at(time.time()) if phase is RecoveryPhase.ELECT else time.time()
         self.spans.append(Span(what, began, max(ended, began)))
-
-    def _record_restart_phases(self) -> None:
-        """Record the phases of the restart itself, which ends once Raft runs on every manager that was started."""
-        self.spans += self._restart_timer.spans(self._started_at, time.time())
-        self._started_at = min((span.began for span in self.spans), default=self._started_at)
 
 
 @contextmanager

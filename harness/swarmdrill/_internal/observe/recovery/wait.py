@@ -69,11 +69,9 @@ def _wait_out_grace_period(observer: Observer, observation: Observation) -> Obse
     tasks = {each.task for each in observation.unmanaged}
 
     def poll_stopped_or_expired() -> Answer[None]:
-        pending = [
-            each for each in observer.observe_basics().unmanaged if each.task in tasks and each.seconds < each.grace
-        ]
-        names = [each.service for each in pending]
-        return NotYet(message("still running: {names:,}", names=names)) if pending else Done(None)
+        unmanaged = observer.observe_basics().unmanaged
+        names = [each.service for each in unmanaged if each.task in tasks and each.seconds < each.grace]
+        return NotYet(message("still running: {names:,}", names=names)) if names else Done(None)
 
     with suppress(ConditionNotMet):  # they are then reported as not checked
         what = message("the containers without a task have stopped")

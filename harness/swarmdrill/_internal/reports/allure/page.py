@@ -133,15 +133,13 @@ def _run(
         return page.read_text(encoding="utf-8")
 
     def build_error(cause: Message, details: str = "") -> ReportError:
-        return ReportError(
-            message(
-                "the raw results are in {results}, but `{command}` could not build the report: {because}",
-                command=" ".join(command),
-                results=results,
-                because=cause,
-            ),
-            details,
+        problem = message(
+            "the raw results are in {results}, but `{command}` could not build the report: {because}",
+            command=" ".join(command),
+            results=results,
+            because=cause,
         )
+        return ReportError(problem, details)
 
     try:
         result = programs.run(command, cwd=work_dir, timeout=timeout)
