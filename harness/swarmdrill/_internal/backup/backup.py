@@ -37,11 +37,8 @@ class Backup:
 
     def with_snapshots(self) -> tuple[str, ...]:
         """Return the names of the machines whose copy contains a Raft snapshot."""
-        return tuple(
-            machine
-            for machine, manifest in self.manifests.items()
-            if any(path.startswith(f"{SNAPSHOTS}/") for path in manifest)
-        )
+        prefix = f"{SNAPSHOTS}/"
+        return tuple(name for name, paths in self.manifests.items() if any(path.startswith(prefix) for path in paths))
 
     def foreign_files(self) -> tuple[str, ...]:
         """Return the files that are not part of a swarm's state, as `machine:path`. There should be none."""

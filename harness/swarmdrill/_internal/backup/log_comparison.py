@@ -23,9 +23,8 @@ def first_divergence(one: RaftLog, other: RaftLog) -> LogEntry | None:
 
     Raft treats such entries as identical and never repairs them. Here they are told apart by kind and size.
     """
-    return next(
-        (ours for ours, theirs in common_entries(one, other) if ours != theirs and ours.term == theirs.term), None
-    )
+    conflicts = (ours for ours, theirs in common_entries(one, other) if ours != theirs and ours.term == theirs.term)
+    return next(conflicts, None)
 
 
 def compare_with_leader(log: RaftLog, leader_log_before: RaftLog, leader_log_after: RaftLog) -> ReplicaFate:
@@ -42,9 +41,6 @@ def compare_with_leader(log: RaftLog, leader_log_before: RaftLog, leader_log_aft
         return ReplicaFate.ALIKE
     extra_entry = log.entry(leader_log_after.last_index + 1)
     # Only a term's leader creates entries in it, so extra entries mean that the term had a second leader.
-    had_second_leader = (
-        extra_entry is not None
-        and extra_entry.term == leader_log_after.last_term
-        and extends_log(log, leader_log_after)
-    )
+    has_extra_entry_in_term = extra_entry is not None and extra_entry.term == leader_log_after.last_term
+    had_second_leader = has_extra_entry_in_term and extends_log(log, leader_log_after)
     return ReplicaFate.DIVERGED if had_second_leader else ReplicaFate.FROZEN

@@ -68,15 +68,11 @@ def classify_restored_copy(
     original = backups[machine]
     if restored == original:
         return CopyFinding(machine, CopyKind.FAITHFUL, message("{number} files match the backup", number=len(restored)))
+    certificate = _certificate_digest(restored)
     for other, manifest in backups.items():
-        if (
-            other != machine
-            and _certificate_digest(restored)
-            and _certificate_digest(restored) == _certificate_digest(manifest)
-        ):
-            return CopyFinding(
-                machine, CopyKind.SWAPPED, message("the node certificate comes from {machine}'s backup", machine=other)
-            )
+        if other != machine and certificate and certificate == _certificate_digest(manifest):
+            detail = message("the node certificate comes from {machine}'s backup", machine=other)
+            return CopyFinding(machine, CopyKind.SWAPPED, detail)
     nested_paths = {path for path in restored if path.startswith(f"{nested_as}/")}
     if nested_paths and {path.removeprefix(f"{nested_as}/") for path in nested_paths} >= set(original):
         detail = message("the backup is in {name}/ inside an older state directory", name=nested_as)
@@ -84,7 +80,10 @@ def classify_restored_copy(
     damaged = sorted(path for path in original if path in current_backup and current_backup[path] != original[path])
     lost = sorted(set(original) - set(current_backup))
     if damaged or lost:
-        return CopyFinding(machine, CopyKind.CORRUPT, _describe_changes(damaged, lost))
+        changes = [message("{path} changed", path=path) for path in damaged]
+        changes += [message("{path} is gone", path=path) for path in lost]
+        detail = message("since the backup was taken: {changes:,}", changes=changes)
+        return CopyFinding(machine, CopyKind.CORRUPT, detail)
     missing = sorted(set(original) - set(restored))
     if missing:
         detail = message(
@@ -96,18 +95,11 @@ def classify_restored_copy(
         detail = message("{number} files are not from the backup: {first} ...", number=len(extra), first=extra[0])
         return CopyFinding(machine, CopyKind.STALE, detail)
     differing = sorted(path for path in original if restored[path] != original[path])
-    truncated = [path for path in differing if restored[path].size < original[path].size]
-    if truncated:
-        return CopyFinding(
-            machine,
-            CopyKind.INCOMPLETE,
-            message(
-                "{path} has {size} of {all} bytes",
-                path=truncated[0],
-                size=restored[truncated[0]].size,
-                all=original[truncated[0]].size,
-            ),
-        )
+    for path in differing:
+        size, full_size = restored[path].size, original[path].size
+        if size < full_size:
+            detail = message("{path} has {size} of {all} bytes", path=path, size=size, all=full_size)
+            return CopyFinding(machine, CopyKind.INCOMPLETE, detail)
     detail = message("the backup is intact, but these files differ from it: {paths:,}", paths=differing)
     return CopyFinding(machine, CopyKind.STALE, detail)
 
@@ -115,9 +107,3 @@ def classify_restored_copy(
 def _certificate_digest(manifest: Manifest) -> str:
     certificate = manifest.get("certificates/swarm-node.crt")
     return certificate.digest if certificate else ""
-
-
-def _describe_changes(damaged: list[str], lost: list[str]) -> Message:
-    changes = [message("{path} changed", path=path) for path in damaged]
-    changes += [message("{path} is gone", path=path) for path in lost]
-    return message("since the backup was taken: {changes:,}", changes=changes)

@@ -20,6 +20,8 @@ _SCALARS = {
     "string": FieldDescriptorProto.TYPE_STRING,
     "bytes": FieldDescriptorProto.TYPE_BYTES,
 }
+# The fields that every SwarmKit object starts with.
+_OBJECT = {"id": (1, "string"), "meta": (2, "Meta")}
 # Message name -> field name -> (number, type). "[T]" is a repeated field, and "|T" is part of the message's only oneof.
 _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
     # etcd: the structure of the log.
@@ -66,8 +68,7 @@ _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
     # SwarmKit's objects. All have their id in field 1, so `Identified` reads the id of any of them.
     "Identified": {"id": (1, "string")},
     "Node": {
-        "id": (1, "string"),
-        "meta": (2, "Meta"),
+        **_OBJECT,
         "spec": (3, "NodeSpec"),
         "description": (4, "NodeDescription"),
         "status": (5, "NodeStatus"),
@@ -77,7 +78,7 @@ _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
     "NodeDescription": {"hostname": (1, "string"), "engine": (4, "EngineDescription")},
     "EngineDescription": {"engine_version": (1, "string")},
     "NodeStatus": {"state": (1, "uint64"), "addr": (3, "string")},
-    "Service": {"id": (1, "string"), "meta": (2, "Meta"), "spec": (3, "ServiceSpec")},
+    "Service": {**_OBJECT, "spec": (3, "ServiceSpec")},
     "ServiceSpec": {
         "annotations": (1, "Annotations"),
         "task": (2, "TaskSpec"),
@@ -92,8 +93,7 @@ _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
     "ContainerSpec": {"image": (1, "string"), "mounts": (8, "[Mount]")},
     "Mount": {"type": (1, "uint64"), "source": (2, "string"), "readonly": (4, "bool")},
     "Task": {
-        "id": (1, "string"),
-        "meta": (2, "Meta"),
+        **_OBJECT,
         "service_id": (4, "string"),
         "slot": (5, "uint64"),
         "node_id": (6, "string"),
@@ -102,13 +102,7 @@ _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
         "desired_state": (10, "uint64"),
     },
     "TaskStatus": {"state": (2, "uint64")},
-    "Network": {
-        "id": (1, "string"),
-        "meta": (2, "Meta"),
-        "spec": (3, "NetworkSpec"),
-        "driver_state": (4, "Driver"),
-        "ipam": (5, "IPAMOptions"),
-    },
+    "Network": {**_OBJECT, "spec": (3, "NetworkSpec"), "driver_state": (4, "Driver"), "ipam": (5, "IPAMOptions")},
     "NetworkSpec": {
         "annotations": (1, "Annotations"),
         "driver_config": (2, "Driver"),
@@ -118,13 +112,7 @@ _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
     "Driver": {"name": (1, "string")},
     "IPAMOptions": {"configs": (3, "[IPAMConfig]")},
     "IPAMConfig": {"subnet": (2, "string")},
-    "Cluster": {
-        "id": (1, "string"),
-        "meta": (2, "Meta"),
-        "spec": (3, "ClusterSpec"),
-        "root_ca": (4, "RootCA"),
-        "VXLANUDPPort": (13, "uint64"),
-    },
+    "Cluster": {**_OBJECT, "spec": (3, "ClusterSpec"), "root_ca": (4, "RootCA"), "VXLANUDPPort": (13, "uint64")},
     "ClusterSpec": {
         "annotations": (1, "Annotations"),
         "orchestration": (3, "OrchestrationConfig"),
@@ -137,13 +125,13 @@ _MESSAGES: Mapping[str, Mapping[str, tuple[int, str]]] = {
     "CAConfig": {"node_cert_expiry": (1, "Time")},
     "EncryptionConfig": {"auto_lock_managers": (1, "bool")},
     "RootCA": {"ca_key": (1, "bytes")},
-    "Secret": {"id": (1, "string"), "meta": (2, "Meta"), "spec": (3, "ContentSpec")},
-    "Config": {"id": (1, "string"), "meta": (2, "Meta"), "spec": (3, "ContentSpec")},
+    "Secret": {**_OBJECT, "spec": (3, "ContentSpec")},
+    "Config": {**_OBJECT, "spec": (3, "ContentSpec")},
     "ContentSpec": {"annotations": (1, "Annotations"), "data": (2, "bytes")},
-    "Volume": {"id": (1, "string"), "meta": (2, "Meta"), "spec": (3, "VolumeSpec")},
+    "Volume": {**_OBJECT, "spec": (3, "VolumeSpec")},
     "VolumeSpec": {"annotations": (1, "Annotations")},
-    "Resource": {"id": (1, "string"), "meta": (2, "Meta"), "annotations": (3, "Annotations")},
-    "Extension": {"id": (1, "string"), "meta": (2, "Meta"), "annotations": (3, "Annotations")},
+    "Resource": {**_OBJECT, "annotations": (3, "Annotations")},
+    "Extension": {**_OBJECT, "annotations": (3, "Annotations")},
     "Meta": {"version": (1, "Version"), "created_at": (2, "Time"), "updated_at": (3, "Time")},
     "Version": {"index": (1, "uint64")},
     "Annotations": {"name": (1, "string"), "labels": (2, "[Label]")},

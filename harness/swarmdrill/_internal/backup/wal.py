@@ -12,7 +12,7 @@ import struct
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
-from itertools import islice, pairwise
+from itertools import pairwise
 from typing import Any, NamedTuple
 
 import google_crc32c
@@ -107,9 +107,8 @@ def next_record_offset(content: bytes, offset: int) -> int | None:
         position = match.start() - LENGTH_BYTES
         if position % LENGTH_BYTES:
             continue
-        parsed_bytes += sum(
-            frame.size for frame in islice(frames(content, position), 1) if frame.end_offset <= len(content)
-        )
+        frame = next(frames(content, position), None)
+        parsed_bytes += frame.size if frame and frame.end_offset <= len(content) else 0
         if parsed_bytes > _MAX_PARSED_BYTES:
             return position
         if not (candidate := _record_at(content, position)):

@@ -87,12 +87,8 @@ class MachineErrors(LabBroken):
 
     def __init__(self, causes: dict[str, BaseException]) -> None:
         self.causes = causes
-        super().__init__(
-            message(
-                "{errors:;}",
-                errors=[message("{name}: {error}", name=name, error=error) for name, error in causes.items()],
-            )
-        )
+        errors = [message("{name}: {error}", name=name, error=error) for name, error in causes.items()]
+        super().__init__(message("{errors:;}", errors=errors))
 
 
 _LIBRARY_DIRECTORIES = tuple(Path(sysconfig.get_path(name)) for name in ("stdlib", "purelib", "platlib"))

@@ -39,9 +39,8 @@ def hold_lock(path: Path, resource: Message, purpose: LockPurpose = LockPurpose.
         with _open_lock_file(path, resource) as file:
             if not _try_lock(file, purpose):
                 if purpose is LockPurpose.USE and read_lock_purpose(path) is LockPurpose.REMOVAL:
-                    _wait(
-                        message("{what} is removed", what=resource), partial(_poll_gone, path), REMOVAL_TIMEOUT_SECONDS
-                    )
+                    what = message("{what} is removed", what=resource)
+                    wait_for_removal(what, lambda: read_lock_purpose(path) is LockPurpose.REMOVAL)
                     continue
                 file.seek(0)
                 raise UsageProblem(
@@ -60,10 +59,13 @@ def hold_lock(path: Path, resource: Message, purpose: LockPurpose = LockPurpose.
                 return
 
 
-def _poll_gone(path: Path) -> Answer[None]:
-    if read_lock_purpose(path) is LockPurpose.REMOVAL:
-        return NotYet(message("another process is removing it"))
-    return Done(None)
+def wait_for_removal(what: Message, is_being_removed: Callable[[], bool]) -> None:
+    """Wait while another process removes a locked resource. Raises LabBroken after 120 s."""
+
+    def poll() -> Answer[None]:
+        return NotYet(message("another process is removing it")) if is_being_removed() else Done(None)
+
+    _wait(what, poll, REMOVAL_TIMEOUT_SECONDS)
 
 
 def is_lock_held(path: Path) -> bool:
@@ -117,15 +119,14 @@ def wait_for_slot(directory: Path, slots: int, resource: Message, *, timeout: fl
 
     `resource` describes the wait in the progress output. Raises LabBroken after `timeout` seconds.
     """
+
+    def poll_position() -> Answer[None]:
+        ahead = sum(number < ticket for number in held_tickets(directory))
+        return Done(None) if ahead < slots else NotYet(message("{number} ahead in the queue", number=ahead))
+
     with take_ticket(directory) as ticket:
-        _wait(resource, partial(_check_queue_position, directory, slots, ticket), timeout)
+        _wait(resource, poll_position, timeout)
         yield
-
-
-def _check_queue_position(directory: Path, slots: int, ticket: int) -> Answer[None]:
-    """Return `Done` if fewer than `slots` held tickets are ahead of `ticket` in the queue, else `NotYet`."""
-    ahead = sum(number < ticket for number in held_tickets(directory))
-    return Done(None) if ahead < slots else NotYet(message("{number} ahead in the queue", number=ahead))
 
 
 @contextmanager

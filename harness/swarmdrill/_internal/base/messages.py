@@ -160,9 +160,8 @@ class _MessageFormatter(string.Formatter):
             if format_spec:
                 return self._list_style.separators[format_spec].join(items)
             *leading, last = items
-            if leading:
-                return f"{self._list_style.separators[''].join(leading)}{self._list_style.last_separator}{last}"
-            return last
+            style = self._list_style
+            return f"{style.separators[''].join(leading)}{style.last_separator}{last}" if leading else last
         if isinstance(value, str) and format_spec in self._list_style.separators:
             return str(value)
         return format(value, format_spec)

@@ -124,9 +124,6 @@ def run(
     too. `stdin` defaults to /dev/null.
     """
     started = time.monotonic()
-    status: int | None
-    stdout: bytes | None
-    stderr: bytes | None
     try:
         with Path(stdin or os.devnull).open("rb") as input_file:
             process = subprocess.run(
@@ -139,10 +136,10 @@ def run(
                 cwd=cwd,
                 check=False,
             )
-        status, stdout, stderr = process.returncode, process.stdout, process.stderr
     except subprocess.TimeoutExpired as expired:
-        status, stdout, stderr = None, expired.stdout, expired.stderr
-    return ProgramResult(status, _decode(stdout), _decode(stderr), time.monotonic() - started)
+        return ProgramResult(None, _decode(expired.stdout), _decode(expired.stderr), time.monotonic() - started)
+    elapsed = time.monotonic() - started
+    return ProgramResult(process.returncode, _decode(process.stdout), _decode(process.stderr), elapsed)
 
 
 class Runner(Protocol):

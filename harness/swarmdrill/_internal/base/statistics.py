@@ -155,12 +155,8 @@ class Distribution:
         return lines
 
     def _row_labels(self) -> list[str]:
-        values = [
-            f"  {_display_text(value)}"
-            for table in self.tables.values()
-            for value in [*table][:MAX_FACTOR_VALUES]
-            if len(table) > 1
-        ]
+        varying = (table for table in self.tables.values() if len(table) > 1)
+        values = [f"  {_display_text(value)}" for table in varying for value in [*table][:MAX_FACTOR_VALUES]]
         return [*map(_display_text, self.tables), *values]
 
 
@@ -173,11 +169,9 @@ def count_outcomes(scenario: str, trials: Iterable[Trial]) -> Distribution:
 
 
 def _cross_tabulate(factor: str, trials: list[Trial]) -> Mapping[str, Mapping[str, int]]:
-    values = _sort_by_frequency(Counter(trial.factors.get(factor, MISSING_FACTOR) for trial in trials))
-    return {
-        value: Counter(trial.outcome for trial in trials if trial.factors.get(factor, MISSING_FACTOR) == value)
-        for value in values
-    }
+    pairs = [(trial.factors.get(factor, MISSING_FACTOR), trial.outcome) for trial in trials]
+    values = _sort_by_frequency(Counter(value for value, _ in pairs))
+    return {value: Counter(outcome for each, outcome in pairs if each == value) for value in values}
 
 
 def _sort_by_frequency(counts: Counter[str]) -> dict[str, int]:

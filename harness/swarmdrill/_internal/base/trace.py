@@ -66,15 +66,18 @@ _error_rewriter: ContextVar[Callable[[BaseException], None] | None] = ContextVar
 _expected_refusals: ContextVar[tuple[type[Exception], ...]] = ContextVar("swarmdrill_refusal", default=())
 
 
+def _redacted(text: Message) -> Message:
+    return as_message(text).redacted()
+
+
 def emit_scenario_started(name: str, trial: int | None, title: Message) -> None:
     """Emit the start of a scenario. Later events of this process belong to it."""
-    title = as_message(title).redacted()
-    TRACE.emit(events.ScenarioStarted(at=time.time(), step=0, name=name, trial=trial, title=title))
+    TRACE.emit(events.ScenarioStarted(at=time.time(), step=0, name=name, trial=trial, title=_redacted(title)))
 
 
 def emit_scenario_finished(name: str, trial: int | None, title: Message, *, status: str) -> None:
     """Emit the end of a scenario; `status` is passed, failed, broken or skipped."""
-    title = as_message(title).redacted()
+    title = _redacted(title)
     TRACE.emit(events.ScenarioFinished(at=time.time(), step=0, name=name, trial=trial, title=title, status=status))
 
 
@@ -121,7 +124,7 @@ def using_phase_hook(hook: PhaseHook, callback: Callable[[], None]) -> AbstractC
 @contextmanager
 def titled_step(title: Message, *, is_phase: bool = False) -> Iterator[None]:
     """Run the block as a step or phase whose title is an existing Message."""
-    title = as_message(title).redacted()
+    title = _redacted(title)
     parent, id_ = _current_step.get(), TRACE.next_id()
     started = time.time()
     TRACE.emit(events.StepStarted(at=started, step=parent, id=id_, title=title, phase=is_phase))
@@ -202,7 +205,7 @@ def emit_command_finished(
             stdout="" if _is_output_hidden.get() else redact(stdout),
             stderr=redact(stderr),
             duration=duration,
-            why=as_message(why).redacted(),
+            why=_redacted(why),
             polling=_is_polling.get(),
         )
     )
@@ -210,26 +213,15 @@ def emit_command_finished(
 
 def observe(title: Message, text: Message | str, *, machine: str = "") -> None:
     """Record `text`, redacted, as evidence of the current step."""
-    event = events.Observation(
-        at=time.time(),
-        step=_current_step.get(),
-        machine=machine,
-        title=as_message(title).redacted(),
-        text=text.redacted() if isinstance(text, Message) else redact(text),
-    )
-    TRACE.emit(event)
+    title = _redacted(title)
+    text = text.redacted() if isinstance(text, Message) else redact(text)
+    TRACE.emit(events.Observation(at=time.time(), step=_current_step.get(), machine=machine, title=title, text=text))
 
 
 def emit_waiting(what: Message, why: Message, elapsed: float, pause: float = 0.0) -> None:
     """Emit the progress of a wait. `elapsed`, and the `pause` until the next poll, are in seconds."""
-    event = events.Waiting(
-        at=time.time(),
-        step=_current_step.get(),
-        what=as_message(what).redacted(),
-        why=as_message(why).redacted(),
-        elapsed=elapsed,
-        pause=pause,
-    )
+    what, why = _redacted(what), _redacted(why)
+    event = events.Waiting(at=time.time(), step=_current_step.get(), what=what, why=why, elapsed=elapsed, pause=pause)
     TRACE.emit(event)
 
 
@@ -241,8 +233,8 @@ def emit_verdict(
         at=time.time(),
         step=_current_step.get(),
         claims=claims,
-        expected=as_message(expected).redacted(),
-        observed=as_message(observed).redacted(),
+        expected=_redacted(expected),
+        observed=_redacted(observed),
         outcome=outcome,
         engine=engine,
     )
@@ -257,19 +249,16 @@ def trial(outcome: Message, factors: Mapping[Message, Argument] | None = None, d
     later analysis and never grouped by. Call this before the verdict, which may end the scenario.
     """
     redacted_factors = {
-        as_message(name).redacted(): message("{value}", value=value).redacted()
-        for name, value in (factors or {}).items()
+        _redacted(name): message("{value}", value=value).redacted() for name, value in (factors or {}).items()
     }
-    outcome, details = as_message(outcome).redacted(), redact(details)
+    outcome, details = _redacted(outcome), redact(details)
     now, current = time.time(), _current_step.get()
     TRACE.emit(events.TrialObserved(at=now, step=current, outcome=outcome, factors=redacted_factors, details=details))
 
 
 def emit_timing(title: Message, spans: Iterable[Span]) -> None:
-    redacted_spans = tuple(replace(span, what=as_message(span.what).redacted()) for span in spans)
-    TRACE.emit(
-        events.Timed(at=time.time(), step=_current_step.get(), title=as_message(title).redacted(), spans=redacted_spans)
-    )
+    redacted_spans = tuple(replace(span, what=_redacted(span.what)) for span in spans)
+    TRACE.emit(events.Timed(at=time.time(), step=_current_step.get(), title=_redacted(title), spans=redacted_spans))
 
 
 def emit_sample(sample: Looked) -> None:

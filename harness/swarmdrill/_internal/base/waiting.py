@@ -73,7 +73,18 @@ def wait_until(
     exponentially to every 0.5 s, so that a long wait does not load the machines.
     """
     with trace.step("wait until {what}", what=as_message(description)):
-        return _poll(description, condition, clock.seconds(timeout), get_details)
+        timeout = clock.seconds(timeout)
+        started = time.monotonic()
+        interval = FIRST_POLL_SECONDS
+        while not isinstance(answer := condition(), Done):
+            elapsed = time.monotonic() - started
+            if isinstance(answer, Never) or elapsed >= timeout:
+                raise ConditionNotMet(_describe_failure(description, answer, elapsed), get_details())
+            pause = min(interval, timeout - elapsed)
+            trace.emit_waiting(description, answer.why, elapsed, pause)
+            time.sleep(pause)
+            interval = min(interval * 1.5, MAX_POLL_SECONDS * HOST_TIMEOUT_SCALE)
+        return answer.value
 
 
 def require_stable(
@@ -121,22 +132,6 @@ def try_wait(wait: Callable[[], Message]) -> tuple[bool, Message]:
         if problem.momentary:
             raise
         return False, message("{problem}", problem=problem)
-
-
-def _poll(description: Message, condition: Condition[T], timeout: float, get_details: Callable[[], str]) -> T:
-    started = time.monotonic()
-    interval = FIRST_POLL_SECONDS
-    while True:
-        answer = condition()
-        elapsed = time.monotonic() - started
-        if isinstance(answer, Done):
-            return answer.value
-        if isinstance(answer, Never) or elapsed >= timeout:
-            raise ConditionNotMet(_describe_failure(description, answer, elapsed), get_details())
-        pause = min(interval, timeout - elapsed)
-        trace.emit_waiting(description, answer.why, elapsed, pause)
-        time.sleep(pause)
-        interval = min(interval * 1.5, MAX_POLL_SECONDS * HOST_TIMEOUT_SCALE)
 
 
 def _describe_failure(description: Message, answer: NotYet | Never, elapsed: float) -> Message:

@@ -6,12 +6,11 @@ A "scaled" time is longer on a slow host.
 from base64 import b64decode, b64encode
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import dataclass, field
 from functools import partial
 
 from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken
 from swarmdrill._internal.base.messages import Message, join_messages, message
-from swarmdrill._internal.base.waiting import Answer, Done, NotYet, done_if
+from swarmdrill._internal.base.waiting import Answer, done_if
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import LEADERLESS_ERRORS, Reply
@@ -35,9 +34,8 @@ MANAGEMENT_COMMANDS = (
 
 def set_autolock(machine: Machine, *, enabled: bool) -> None:
     """Turn autolock on or off for the whole swarm. Raises EngineRefused."""
-    machine.engine.typed(
-        f"swarm update --autolock={'true' if enabled else 'false'}", why=message("change the autolock setting")
-    ).or_raise()
+    line = f"swarm update --autolock={'true' if enabled else 'false'}"
+    machine.engine.typed(line, why=message("change the autolock setting")).or_raise()
 
 
 def read_unlock_key(machine: Machine) -> str:
@@ -51,25 +49,17 @@ def _run_unlock_key_command(machine: Machine) -> Reply:
 
 def request_unlock_key(machine: Machine) -> Reply:
     """Run `docker swarm unlock-key`, retrying for up to 120 s (scaled) without a leader. Return the last reply."""
-    condition = _KeyRequestAnswered(machine)
+    replies: list[Reply] = []
+
+    def poll_answered() -> Answer[Message]:
+        reply = _run_unlock_key_command(machine)
+        replies.append(reply)
+        return done_if(reply.describe(), holds=not reply.refused(*LEADERLESS_ERRORS))
+
     with suppress(ConditionNotMet):
         what = message("{machine} answers the request for the unlock key", machine=machine)
-        machine.engine.wait(what, condition, seconds=ELECTION_SECONDS)
-    return condition.last_reply
-
-
-@dataclass
-class _KeyRequestAnswered:
-    """A wait condition: the manager returns the key, or fails for a reason other than a missing leader."""
-
-    machine: Machine
-    last_reply: Reply = field(init=False)
-
-    def __call__(self) -> Answer[Reply]:
-        self.last_reply = _run_unlock_key_command(self.machine)
-        return (
-            NotYet(self.last_reply.describe()) if self.last_reply.refused(*LEADERLESS_ERRORS) else Done(self.last_reply)
-        )
+        machine.engine.wait(what, poll_answered, seconds=ELECTION_SECONDS)
+    return replies[-1]
 
 
 def wait_key_refused(cluster: Cluster, machine: Machine) -> Message:
@@ -89,10 +79,8 @@ def _poll_key_refused(machine: Machine) -> Answer[Message]:
 
 def try_management_commands(machine: Machine) -> tuple[Reply, ...]:
     """Run `MANAGEMENT_COMMANDS` and return the replies. The only write sets a default again, changing nothing."""
-    return tuple(
-        machine.engine.typed(line, why=message("check that the node is an active manager"))
-        for line in MANAGEMENT_COMMANDS
-    )
+    why = message("check that the node is an active manager")
+    return tuple(machine.engine.typed(line, why=why) for line in MANAGEMENT_COMMANDS)
 
 
 def rotate_key(machine: Machine) -> str:
@@ -158,14 +146,10 @@ def files_containing_key(machine: Machine, directory: str, unlock_key: str) -> t
         stdin="".join(f"{text}\n" for text in key_encodings(unlock_key)),
     )
     if result.exit_status > 1:  # grep(1): an error
-        raise LabBroken(
-            message(
-                "{machine} cannot search {directory}: {words}",
-                machine=machine,
-                directory=directory,
-                words=result.stderr,
-            )
+        problem = message(
+            "{machine} cannot search {directory}: {words}", machine=machine, directory=directory, words=result.stderr
         )
+        raise LabBroken(problem)
     return tuple(result.stdout.splitlines())
 
 

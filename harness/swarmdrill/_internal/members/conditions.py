@@ -64,14 +64,10 @@ def poll_down(via_manager: Machine, member: Machine) -> Answer[Message]:
 
 
 def _describe_status(node: NodeView) -> Message:
-    if node.reachability:
-        return message(
-            "{member} is {state} and {reachability}",
-            member=node.hostname,
-            state=node.state,
-            reachability=node.reachability,
-        )
-    return message("{member} is {state}", member=node.hostname, state=node.state)
+    name, state, reachability = node.hostname, node.state, node.reachability
+    if reachability:
+        return message("{member} is {state} and {reachability}", member=name, state=state, reachability=reachability)
+    return message("{member} is {state}", member=name, state=state)
 
 
 def _check_entry(via_manager: Machine, member: Machine, predicate: Callable[[NodeView], bool]) -> Answer[Message]:
@@ -97,9 +93,8 @@ def poll_worker_role(via_manager: Machine, member: Machine) -> Answer[None]:
     node = next((node for node in view.nodes if node.hostname == member.name), None)
     if node is None or node.reachability:
         return NotYet(view.describe())
-    reply = member.engine.typed(
-        "info --format '{{.Swarm.ControlAvailable}}'", why=message("check whether the node is still a manager")
-    )
+    why = message("check whether the node is still a manager")
+    reply = member.engine.typed("info --format '{{.Swarm.ControlAvailable}}'", why=why)
     if reply.text != "false":
         return NotYet(message("manager status reported by {member}: {text}", member=member, text=reply.text))
     role = pki.read_certificate(member).role
@@ -110,9 +105,8 @@ def poll_worker_role(via_manager: Machine, member: Machine) -> Answer[None]:
 
 def poll_known_manager(member: Machine, manager: str) -> Answer[Message]:
     """Check that the only manager known to the member is `manager`, given as `address:port`."""
-    reply = member.engine.typed(
-        "info --format '{{json .Swarm.RemoteManagers}}'", why=message("list the managers known to the node")
-    )
+    why = message("list the managers known to the node")
+    reply = member.engine.typed("info --format '{{json .Swarm.RemoteManagers}}'", why=why)
     addresses = [str(entry["Addr"]) for entry in json.loads(reply.text) or []] if reply.done else []
     known = addresses or message("no address")
     summary = message("manager addresses known to {member}: {addresses:,}", member=member, addresses=known)
@@ -163,10 +157,8 @@ def list_members(machine: Machine) -> Reply:
 def poll_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Answer[Message]:
     """Check that all `machines` refuse management commands because they have no leader."""
     results = cluster.on_each(list_members, machines).values()
-    return done_if(
-        join_messages(reply.describe() for reply in results),
-        holds=all(reply.refused(*LEADERLESS_ERRORS) for reply in results),
-    )
+    summary = join_messages(reply.describe() for reply in results)
+    return done_if(summary, holds=all(reply.refused(*LEADERLESS_ERRORS) for reply in results))
 
 
 def poll_new_leader(via_manager: Machine, former_leader: Machine) -> Answer[Message]:
@@ -185,8 +177,6 @@ def poll_only_manager(via_manager: Machine) -> Answer[Message]:
     """Check that the manager lists itself as the only manager, and all other members as down or unknown."""
     view = read_manager_view(via_manager.engine)
     managers = {node.hostname for node in view.nodes if node.reachability}
-    others = [node for node in view.nodes if node.hostname != via_manager.name]
+    others_are_down = all(node.state in ("down", "unknown") for node in view.nodes if node.hostname != via_manager.name)
     summary = view.describe() if view.error else describe_members(view.nodes)
-    return done_if(
-        summary, holds=managers == {via_manager.name} and all(node.state in ("down", "unknown") for node in others)
-    )
+    return done_if(summary, holds=managers == {via_manager.name} and others_are_down)

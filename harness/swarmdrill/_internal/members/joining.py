@@ -22,9 +22,8 @@ def swarm_works_with(cluster: Cluster, manager: Machine, new_manager: Machine) -
     if is_leaderless:
         return False, leader_report
     what = message("{newcomer} is a reachable manager", newcomer=new_manager)
-    reachable, member_report = try_wait(
-        lambda: cluster.wait(what, partial(_poll_listed_reachable, manager, new_manager), seconds=READY_SECONDS),
-    )
+    poll = partial(_poll_listed_reachable, manager, new_manager)
+    reachable, member_report = try_wait(lambda: cluster.wait(what, poll, seconds=READY_SECONDS))
     if not reachable:
         list_members(manager)  # raises DaemonSilent if the manager does not answer
     return reachable, join_messages([leader_report, member_report])

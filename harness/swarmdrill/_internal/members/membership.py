@@ -1,6 +1,7 @@
 """Change swarm membership (join, leave, promote, demote, remove), and wait for the changes to take effect.
 
-`via_manager` and `through` are the manager that is asked. A "scaled" timeout is longer on a slow host.
+`via_manager` and `through` are the manager that is asked. The `wait_` functions raise ConditionNotMet after 90 s
+(scaled), unless they state another timeout. A "scaled" timeout is longer on a slow host.
 """
 
 from dataclasses import dataclass, field
@@ -39,10 +40,8 @@ def rotate_tokens(machine: Machine) -> JoinTokens:
 
 def join_with_token(machine: Machine, token: str, via_manager: Machine, *, port: int = 2377) -> Reply:
     """Run `docker swarm join` on the machine, with the address of `via_manager`."""
-    return machine.engine.typed(
-        f"swarm join --advertise-addr {machine.address} --token {token} {via_manager.address}:{port}",
-        why=message("join through {through}", through=via_manager),
-    )
+    line = f"swarm join --advertise-addr {machine.address} --token {token} {via_manager.address}:{port}"
+    return machine.engine.typed(line, why=message("join through {through}", through=via_manager))
 
 
 def leave(machine: Machine, *, force: bool = True) -> Reply:
@@ -51,15 +50,12 @@ def leave(machine: Machine, *, force: bool = True) -> Reply:
     If Docker cannot stop its node within 15 s it reports a timeout, and a retry succeeds (moby daemon/cluster,
     swarmRequestTimeout). Raises ConditionNotMet if the timeouts continue for 90 s (scaled).
     """
-    line = "swarm leave --force" if force else "swarm leave"
-    what = message("{machine} leaves the swarm", machine=machine)
-    return machine.engine.wait(what, partial(_try_leave_in_time, machine, line), seconds=READY_SECONDS)
 
+    def try_leave() -> Answer[Reply]:
+        reply = machine.engine.typed("swarm leave --force" if force else "swarm leave", why=message("leave the swarm"))
+        return NotYet(reply.describe()) if reply.refused("context deadline exceeded") else Done(reply)
 
-def _try_leave_in_time(machine: Machine, line: str) -> Answer[Reply]:
-    """Run `line`, a `swarm leave` command, and check that it finishes before Docker's own deadline."""
-    reply = machine.engine.typed(line, why=message("leave the swarm"))
-    return NotYet(reply.describe()) if reply.refused("context deadline exceeded") else Done(reply)
+    return machine.engine.wait(message("{machine} leaves the swarm", machine=machine), try_leave, seconds=READY_SECONDS)
 
 
 def demote(member: Machine, *, through: Machine) -> Reply:
@@ -105,7 +101,7 @@ def join_command(via_manager: Machine) -> JoinCommand:
 def wait_knows_manager(cluster: Cluster, member: Machine, manager: str) -> Message:
     """Wait until the only manager known to a member is `manager` (`address:port`), and describe what it knows.
 
-    A node learns the managers when its session starts, soon after it joins. Raises ConditionNotMet after 90 s (scaled).
+    A node learns the managers when its session starts, soon after it joins.
     """
     what = message("{member} learns of the manager at {address}", member=member, address=manager)
     return cluster.wait(what, partial(conditions.poll_known_manager, member, manager), seconds=READY_SECONDS)
@@ -119,10 +115,7 @@ def remove(member: str, *, through: Machine, force: bool = False) -> Reply:
 def wait_members(
     cluster: Cluster, via_manager: Machine, description: Message, states: dict[str, str]
 ) -> tuple[NodeView, ...]:
-    """Wait until the members are exactly `states`, such as {"manager1": "ready reachable", "worker1": "down"}.
-
-    Raises ConditionNotMet after 90 s (scaled).
-    """
+    """Wait until the members are exactly `states`, such as {"manager1": "ready reachable", "worker1": "down"}."""
     expected = sorted(f"{name} {state}" for name, state in states.items())
     return cluster.wait(description, partial(conditions.poll_members, via_manager, expected), seconds=READY_SECONDS)
 
@@ -139,16 +132,15 @@ def wait_inspected_members(
 def becomes_reachable(cluster: Cluster, via_manager: Machine, member: Machine) -> tuple[bool, Message]:
     """Return whether `member` is listed as a reachable manager within 90 s (scaled), and its last status."""
     what = message("{member} is a reachable manager", member=member)
-    return try_wait(
-        lambda: cluster.wait(what, partial(conditions.poll_reachable, via_manager, member), seconds=READY_SECONDS)
-    )
+    poll = partial(conditions.poll_reachable, via_manager, member)
+    return try_wait(lambda: cluster.wait(what, poll, seconds=READY_SECONDS))
 
 
 def wait_until_worker(cluster: Cluster, via_manager: Machine, member: Machine) -> None:
     """Wait until a demoted member is a worker according to the manager, its own engine and its certificate.
 
     The certificate changes last. A member that is stopped before then restarts as a manager with an empty log
-    (docs/findings.md). Raises ConditionNotMet after 90 s (scaled).
+    (docs/findings.md).
     """
     what = message("{member} is a worker", member=member)
     cluster.wait(what, partial(conditions.poll_worker_role, via_manager, member), seconds=READY_SECONDS)
@@ -160,10 +152,7 @@ def read_members(via_manager: Machine) -> tuple[NodeView, ...]:
 
 
 def wait_only_manager(cluster: Cluster, via_manager: Machine) -> Message:
-    """Wait until `via_manager` is the only manager and no other node is up, and describe the node list.
-
-    Raises ConditionNotMet after 90 s (scaled).
-    """
+    """Wait until `via_manager` is the only manager and no other node is up, and describe the node list."""
     what = message("{machine} is the only manager", machine=via_manager)
     return cluster.wait(what, partial(conditions.poll_only_manager, via_manager), seconds=READY_SECONDS)
 
@@ -175,15 +164,12 @@ def wait_new_leader(cluster: Cluster, via_manager: Machine, former_leader: Machi
 
 
 def wait_down(cluster: Cluster, via_manager: Machine, member: Machine) -> Message:
-    """Wait until a member is listed as down, and return its status. Raises ConditionNotMet after 90 s (scaled)."""
+    """Wait until a member is listed as down, and return its status."""
     what = message("{member} is down", member=member)
     return cluster.wait(what, partial(conditions.poll_down, via_manager, member), seconds=READY_SECONDS)
 
 
 def wait_listed_twice(cluster: Cluster, via_manager: Machine, member: Machine) -> Message:
-    """Wait until the member's name is listed twice, once as down, and describe the node list.
-
-    Raises ConditionNotMet after 90 s (scaled).
-    """
+    """Wait until the member's name is listed twice, once as down, and describe the node list."""
     what = message("{member} is listed twice", member=member)
     return cluster.wait(what, partial(conditions.poll_listed_twice, via_manager, member), seconds=READY_SECONDS)

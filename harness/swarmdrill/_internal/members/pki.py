@@ -1,7 +1,6 @@
 """Read, renew and rotate a swarm's node certificates and its root CA."""
 
 from datetime import timedelta
-from functools import partial
 
 from swarmdrill._internal.backup.inspector.identity import CERTIFICATE_FILE, ROOT_CA_FILE, Identity, read_identity
 from swarmdrill._internal.base.messages import Message, message
@@ -31,15 +30,14 @@ def wait_renewed(cluster: Cluster, machine: Machine, previous: Identity) -> Mess
 
     Raises ConditionNotMet after 60 s, or longer on a slow host.
     """
+
+    def poll_renewed() -> Answer[Message]:
+        expiry = read_certificate(machine).valid_until
+        summary = message("its certificate is valid until {day}", day=f"{expiry:%Y-%m-%d}")
+        return done_if(summary, holds=expiry > previous.valid_until)
+
     what = message("{machine} has a new certificate", machine=machine)
-    return cluster.wait(what, partial(_poll_renewed, machine, previous), seconds=RENEWAL_SECONDS)
-
-
-def _poll_renewed(machine: Machine, previous: Identity) -> Answer[Message]:
-    expiry = read_certificate(machine).valid_until
-    return done_if(
-        message("its certificate is valid until {day}", day=f"{expiry:%Y-%m-%d}"), holds=expiry > previous.valid_until
-    )
+    return cluster.wait(what, poll_renewed, seconds=RENEWAL_SECONDS)
 
 
 def read_cert_lifetime(machine: Machine) -> timedelta:

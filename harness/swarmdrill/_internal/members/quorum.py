@@ -29,11 +29,9 @@ def wait_leaderless(cluster: Cluster, machine: Machine) -> Reply:
 
 def wait_for_no_leader_error(cluster: Cluster, machine: Machine, call: Callable[[Machine], Reply]) -> Reply:
     """Return the reply of `call` once it fails for lack of a leader. Raises ConditionNotMet after 60 s (scaled)."""
-    return cluster.wait(
-        message("{machine} notices that the quorum is lost", machine=machine),
-        partial(conditions.poll_reply, partial(call, machine), lambda reply: reply.refused(*LEADERLESS_ERRORS)),
-        seconds=QUORUM_LOSS_SECONDS,
-    )
+    what = message("{machine} notices that the quorum is lost", machine=machine)
+    poll = partial(conditions.poll_reply, partial(call, machine), lambda reply: reply.refused(*LEADERLESS_ERRORS))
+    return cluster.wait(what, poll, seconds=QUORUM_LOSS_SECONDS)
 
 
 def verify_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Message:
@@ -58,9 +56,8 @@ def verify_leaderless(cluster: Cluster, machines: Sequence[Machine]) -> Message:
 def verify_no_other_leader(cluster: Cluster, leader: Machine, machines: Sequence[Machine]) -> Message:
     """Verify for three elections (60 s, scaled) that `machines` report no other leader. Raises ConditionNotMet."""
     what = message("{machines:,} report no leader other than {leader}", machines=machines, leader=leader)
-    return cluster.stays(
-        what, partial(conditions.poll_no_other_leader, cluster, leader, machines), seconds=NO_OTHER_LEADER_SECONDS
-    )
+    poll = partial(conditions.poll_no_other_leader, cluster, leader, machines)
+    return cluster.stays(what, poll, seconds=NO_OTHER_LEADER_SECONDS)
 
 
 def try_management_calls(machine: Machine, name: str) -> tuple[Reply, ...]:
@@ -93,9 +90,9 @@ def can_manage(cluster: Cluster, machine: Machine) -> tuple[bool, Message]:
     return try_wait(lambda: _wait_until_accepted(cluster, machine, CATCH_UP_SECONDS).describe())
 
 
-def accepts_writes(cluster: Cluster, machine: Machine) -> tuple[bool, Message]:
-    """Return whether the manager accepts a write within 30 s (scaled), and its last reply."""
-    return try_wait(lambda: _wait_until_accepted(cluster, machine, CATCH_UP_SECONDS, attempt_write).describe())
+def accepts_writes(cluster: Cluster, machine: Machine, seconds: float = CATCH_UP_SECONDS) -> tuple[bool, Message]:
+    """Return whether the manager accepts a write within `seconds` (scaled), and its last reply."""
+    return try_wait(lambda: _wait_until_accepted(cluster, machine, seconds, attempt_write).describe())
 
 
 def wait_can_manage(cluster: Cluster, machine: Machine) -> Reply:
@@ -107,6 +104,5 @@ def _wait_until_accepted(
     cluster: Cluster, machine: Machine, seconds: float, call: Callable[[Machine], Reply] = conditions.list_members
 ) -> Reply:
     what = message("{machine} is an active manager", machine=machine)
-    return cluster.wait(
-        what, partial(conditions.poll_reply, partial(call, machine), lambda reply: reply.done), seconds=seconds
-    )
+    poll = partial(conditions.poll_reply, partial(call, machine), lambda reply: reply.done)
+    return cluster.wait(what, poll, seconds=seconds)

@@ -5,7 +5,7 @@ from functools import partial
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.base.waiting import Answer, Done, NotYet, done_if
+from swarmdrill._internal.base.waiting import Answer, done_if
 from swarmdrill._internal.lab.swarm.cluster import READY_SECONDS, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import JOIN_TIMEOUT_ERROR, Reply
@@ -49,16 +49,14 @@ def force_new_cluster(cluster: Cluster, machine: Machine) -> None:
 
     It keeps its state. Raises EngineRefused, or ConditionNotMet if it is not the leader after 60 s (scaled).
     """
+
+    def poll_leading() -> Answer[Message]:
+        view = read_manager_view(machine.engine)
+        return done_if(view.describe(), holds=view.leader == machine.name)
+
     with trace.step("force a new cluster on {machine}", machine=machine):
         request_new_cluster(machine).or_raise()
-        cluster.wait(
-            message("{machine} is the leader", machine=machine), partial(_poll_leading, machine), seconds=LEADER_SECONDS
-        )
-
-
-def _poll_leading(machine: Machine) -> Answer[None]:
-    view = read_manager_view(machine.engine)
-    return Done(None) if view.leader == machine.name else NotYet(view.describe())
+        cluster.wait(message("{machine} is the leader", machine=machine), poll_leading, seconds=LEADER_SECONDS)
 
 
 def restart_outside_swarm(machine: Machine) -> None:
@@ -107,10 +105,8 @@ def _join_and_check(leader: Machine, machine: Machine, token: str, stale_ids: li
     if state == "error":
         membership.leave(machine)
         # An entry has no name until its node has registered.
-        leftover_ids = [
-            node.id for node in read_manager_view(leader.engine).nodes if node.hostname in (machine.name, "")
-        ]
-        stale_ids += [entry for entry in leftover_ids if entry not in stale_ids]
+        leftovers = [node for node in read_manager_view(leader.engine).nodes if node.hostname in (machine.name, "")]
+        stale_ids += [node.id for node in leftovers if node.id not in stale_ids]
     if state in ("inactive", "error"):
         reply = membership.join_with_token(machine, token, leader)
         if not reply.refused(JOIN_TIMEOUT_ERROR, JOIN_UNANSWERED_ERROR):

@@ -1,13 +1,9 @@
 """Wait while a new manager receives a large Raft snapshot. The swarm accepts no writes until it has arrived."""
 
-from functools import partial
-
-from swarmdrill._internal.base.messages import Message, message
-from swarmdrill._internal.base.waiting import try_wait
+from swarmdrill._internal.base.messages import Message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
-from swarmdrill._internal.members.conditions import poll_reply
-from swarmdrill._internal.members.quorum import attempt_write
+from swarmdrill._internal.members.quorum import accepts_writes
 
 # On a busy host a transfer outlasts the election time-out. The leader steps down, is elected again, and may have to
 # send the snapshot a second time (docs/findings.md).
@@ -16,6 +12,4 @@ TRANSFER_SECONDS = 180
 
 def eventually_accepts_writes(cluster: Cluster, manager: Machine) -> tuple[bool, Message]:
     """Return whether the manager accepts a write within 180 s (scaled), and its last reply."""
-    what = message("{machine} is an active manager", machine=manager)
-    accepts_write = partial(poll_reply, partial(attempt_write, manager), lambda reply: reply.done)
-    return try_wait(lambda: cluster.wait(what, accepts_write, seconds=TRANSFER_SECONDS).describe())
+    return accepts_writes(cluster, manager, TRANSFER_SECONDS)

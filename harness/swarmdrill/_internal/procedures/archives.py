@@ -22,13 +22,11 @@ UNPACK_COMMANDS: Mapping[str, str] = {
 
 def pack(machine: Machine, variant: str) -> None:
     """Archive the machine's state directory. `variant` is a key of `PACK_COMMANDS`. Raises CommandFailed."""
-    machine.run(
-        machine.with_data_root(PACK_COMMANDS[variant]), why=message("archive the state directory ({way})", way=variant)
-    )
+    why = message("archive the state directory ({way})", way=variant)
+    machine.run(machine.with_data_root(PACK_COMMANDS[variant]), why=why)
 
 
 def unpack(machine: Machine, variant: str) -> None:
     """Delete the state and unpack the archive. `variant` is a key of `UNPACK_COMMANDS`. Raises CommandFailed."""
-    machine.run(
-        machine.with_data_root(UNPACK_COMMANDS[variant]), why=message("unpack the archive ({way})", way=variant)
-    )
+    why = message("unpack the archive ({way})", way=variant)
+    machine.run(machine.with_data_root(UNPACK_COMMANDS[variant]), why=why)

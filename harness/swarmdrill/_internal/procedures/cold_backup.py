@@ -4,8 +4,8 @@ This is the default procedure. It is named `document` after the runbook whose nu
 """
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
+from contextlib import AbstractContextManager
 
 from swarmdrill._internal.backup import manifest
 from swarmdrill._internal.backup.backup import BACKUP_DIR, Backup
@@ -48,14 +48,12 @@ STEPS: Mapping[str, tuple[Message, Message]] = {
 }
 
 
-@contextmanager
-def numbered_step(number: str, machines: Sequence[Machine] = ()) -> Iterator[None]:
+def numbered_step(number: str, machines: Sequence[Machine] = ()) -> AbstractContextManager[None]:
     """Trace a step of `STEPS` as a phase. Pass `machines` if the step runs on only some of its usual machines."""
     who, what = STEPS[number]
     if machines:
         who = message("{machines:,} only", machines=machines)
-    with trace.phase("{number:>2} {who}: {what}", number=number, who=who, what=what):
-        yield
+    return trace.phase("{number:>2} {who}: {what}", number=number, who=who, what=what)
 
 
 class DocumentProcedure:
@@ -107,12 +105,9 @@ class DocumentProcedure:
         started = time.monotonic()
         findings = self.put_back(cluster, backup, only=only, kind=kind)
         is_full_restore = only is None and kind is CopyKind.FAITHFUL
-        with (
-            numbered_step("16"),
-            refute_on_failure(
-                RESTORE_CLAIMS if is_full_restore else (), message("every manager is restored and a leader is elected")
-            ),
-        ):
+        claims = RESTORE_CLAIMS if is_full_restore else ()
+        expected = message("every manager is restored and a leader is elected")
+        with numbered_step("16"), refute_on_failure(claims, expected):
             self.steps.start(cluster)
             leader = cluster.leader()
         downtime = time.monotonic() - started
@@ -162,10 +157,8 @@ class DocumentProcedure:
 
         with trace.step("compare what was restored with the backup"):
             findings = tuple(cluster.on_each(compare, machines).values())
-            trace.observe(
-                message("what was restored"),
-                message("{findings:lines}", findings=[finding.describe() for finding in findings]),
-            )
+            descriptions = [finding.describe() for finding in findings]
+            trace.observe(message("what was restored"), message("{findings:lines}", findings=descriptions))
         return findings
 
     def _require_state(

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 
 from swarmdrill._internal.backup.backup import Backup
@@ -66,33 +66,23 @@ def _wait_for_objects(leader: Machine, backup_listings: Sequence[ObjectListing])
 
     Right after a restart there may briefly be no leader, and a manager's lists may still be incomplete.
     """
-    matches = _MatchesBackup(leader, backup_listings)
-    try:
-        leader.engine.wait(message("the restored state matches the backups"), matches, seconds=READY_SECONDS)
-    except ConditionNotMet:
-        if matches.last_result is None:
-            raise
-    assert matches.last_result is not None
-    return matches.last_result
+    results: list[tuple[int, Sequence[Message]]] = []
 
-
-@dataclass
-class _MatchesBackup:
-    """A wait condition: the swarm matches one backup. `last_result` is the object count and the differences."""
-
-    leader: Machine
-    backup_listings: Sequence[ObjectListing]
-    last_result: tuple[int, Sequence[Message]] | None = None
-
-    def __call__(self) -> Answer[None]:
+    def poll_match() -> Answer[None]:
         try:
-            live = object_listing.list_live_objects(self.leader)
+            live = object_listing.list_live_objects(leader)
         except EngineRefused as problem:
-            return NotYet(describe_if_leaderless(self.leader, problem))
-        differences = [tuple(object_listing.describe_differences(each, live)) for each in self.backup_listings]
-        fewest = min(differences, key=len)
-        self.last_result = (len(live), fewest)
+            return NotYet(describe_if_leaderless(leader, problem))
+        fewest = min((tuple(object_listing.describe_differences(each, live)) for each in backup_listings), key=len)
+        results.append((len(live), fewest))
         return NotYet(join_messages(fewest)) if fewest else Done(None)
+
+    try:
+        leader.engine.wait(message("the restored state matches the backups"), poll_match, seconds=READY_SECONDS)
+    except ConditionNotMet:
+        if not results:
+            raise
+    return results[-1]
 
 
 def _record_verdict(expected: Message, *, holds: bool, observed: Message) -> None:

@@ -37,11 +37,8 @@ class ForceNewClusterProcedure:
         """Stop all managers and delete their state, then restore `manager` and force a new cluster on it.
 
         `backup_source` is the manager whose backup is used. It defaults to `manager`, and only then are the restored
-        files compared with the backup. Afterwards the other managers run Docker outside any swarm.
-
-        Raises:
-            UnfaithfulRestore: the files on `manager` differ from its backup.
-            ConditionNotMet: Docker refuses to force a new cluster.
+        files compared with the backup. Afterwards the other managers run Docker outside any swarm. Raises
+        UnfaithfulRestore if the files differ, and ConditionNotMet if Docker refuses to force a new cluster.
         """
         from swarmdrill._internal.procedures.copy_checks import expect_restored_objects  # noqa: PLC0415  (it loads the inspector)
 

@@ -30,10 +30,8 @@ class InspectedSteps(StepsAround):
         if fingerprint := self._fingerprints.get(machine.name):
             with trace.step("compare {machine}'s backup with its fingerprint", machine=machine):
                 changes = tuple(describe_changes_since([fingerprint], [inspect_copy(machine, BACKUP_DIR)]))
-            trace.observe(
-                message("integrity of {machine}'s backup", machine=machine),
-                join_messages(changes, if_empty=message("unchanged")),
-            )
+            title = message("integrity of {machine}'s backup", machine=machine)
+            trace.observe(title, join_messages(changes, if_empty=message("unchanged")))
         self.inner.delete(machine)
 
 

@@ -67,14 +67,13 @@ ObjectListing = Mapping[tuple[str, str], ListedObject]
 
 def list_live_objects(manager: Machine) -> ObjectListing:
     """List the swarm's objects through a manager's API. Raises DaemonError if that fails."""
-    return {
-        (kind, each.get("ID") or each["Id"]): object_from_api(each, readers)
-        for kind, (endpoint, readers) in KINDS.items()
-        for each in manager.engine.listed(
-            endpoint.full_documents, why=message("list every {kind}", kind=kind)
-        ).documents()
-        if each.get("Scope", "swarm") == "swarm"
-    }
+    listing: dict[tuple[str, str], ListedObject] = {}
+    for kind, (endpoint, readers) in KINDS.items():
+        reply = manager.engine.listed(endpoint.full_documents, why=message("list every {kind}", kind=kind))
+        for each in reply.documents():
+            if each.get("Scope", "swarm") == "swarm":
+                listing[kind, each.get("ID") or each["Id"]] = object_from_api(each, readers)
+    return listing
 
 
 def object_from_api(document: Document, readers: AttributeReaders) -> ListedObject:
@@ -84,9 +83,8 @@ def object_from_api(document: Document, readers: AttributeReaders) -> ListedObje
     name = document["Description"].get("Hostname", "") if is_node else spec["Name"]
     name_attribute = {} if is_node else {"name": name}
     labels = sorted(spec.get("Labels") or ())
-    return ListedObject(
-        name, {**name_attribute, "labels": labels, **{attribute: read(document) for attribute, read in readers.items()}}
-    )
+    attributes = {attribute: read(document) for attribute, read in readers.items()}
+    return ListedObject(name, {**name_attribute, "labels": labels, **attributes})
 
 
 def list_backup_objects(objects: Collection[StoredObject]) -> ObjectListing:

@@ -12,7 +12,6 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.procedures.cold_backup import DocumentProcedure
 from swarmdrill._internal.procedures.copy_checks import read_backup_from
 from swarmdrill._internal.procedures.interface import Restoration
-from swarmdrill._internal.procedures.steps import DocumentSteps
 
 
 def restore_single_manager(procedure: DocumentProcedure, cluster: Cluster, machine: Machine, backup: Backup) -> None:
@@ -61,24 +60,16 @@ class RollingBackup:
 
     def backup(self, cluster: Cluster) -> Backup:
         """Stop, copy and start each manager in turn while the others run. Raises CommandFailed, ConditionNotMet."""
-        return Backup.together([self._back_up_one(cluster, machine) for machine in cluster.managers])
-
-    def _back_up_one(self, cluster: Cluster, machine: Machine) -> Backup:
-        self._before_each(cluster, machine)
-        backup = back_up_single_manager(
-            self._cold_backup, machine, while_stopped=partial(self._while_stopped, cluster, machine)
-        )
-        cluster.wait_ready()
-        return backup
+        backups = []
+        for machine in cluster.managers:
+            self._before_each(cluster, machine)
+            while_stopped = partial(self._while_stopped, cluster, machine)
+            backups.append(back_up_single_manager(self._cold_backup, machine, while_stopped=while_stopped))
+            cluster.wait_ready()
+        return Backup.together(backups)
 
     def restore(self, cluster: Cluster, backup: Backup, *, only: Sequence[Machine] | None = None) -> Restoration:
         return self._cold_backup.restore(cluster, backup, only=only)
-
-
-class _HotCopySteps(DocumentSteps):
-    def start(self, cluster: Cluster) -> None:
-        """Start Docker. If it cannot start from a hot copy, the wait for a leader reports that as a result."""
-        cluster.start_docker()
 
 
 class HotBackup:
@@ -89,7 +80,7 @@ class HotBackup:
 
     def __init__(self, directory: str = BACKUP_DIR) -> None:
         self._directory = directory
-        self._cold_backup = DocumentProcedure(_HotCopySteps())
+        self._cold_backup = DocumentProcedure()
 
     def backup(self, cluster: Cluster) -> Backup:
         """Copy each manager's state in turn, tolerating files that vanish or grow during the copy."""
@@ -101,5 +92,5 @@ class HotBackup:
         return read_backup_from(self._directory, [machine])
 
     def restore(self, cluster: Cluster, backup: Backup, *, only: Sequence[Machine] | None = None) -> Restoration:
-        """Restore with the cold backup procedure. Raises ConditionNotMet if no leader is elected."""
+        """Restore with the cold backup procedure. If Docker cannot start from a hot copy, raises ConditionNotMet."""
         return self._cold_backup.restore(cluster, backup, only=only)

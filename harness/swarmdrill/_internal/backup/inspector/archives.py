@@ -52,20 +52,8 @@ _MAX_BUFFERED_BYTES = 1 << 30
 # The last two signatures mark the output of `zip -s`, which may have needed only one part.
 _ZIP_MAGICS = (b"PK\x03\x04", b"PK\x05\x06", b"PK\x07\x08", b"PK00")
 # Zip files that hold a program or a document.
-_ZIP_BASED_SUFFIXES = {
-    ".jar",
-    ".war",
-    ".ear",
-    ".whl",
-    ".egg",
-    ".apk",
-    ".nupkg",
-    ".docx",
-    ".xlsx",
-    ".pptx",
-    ".odt",
-    ".ods",
-}
+_PROGRAM_SUFFIXES = {".jar", ".war", ".ear", ".whl", ".egg", ".apk", ".nupkg"}
+_DOCUMENT_SUFFIXES = {".docx", ".xlsx", ".pptx", ".odt", ".ods"}
 # The id of the "extended timestamp" extra field of a zip member.
 _ZIP_UNIX_TIME = 0x5455
 
@@ -155,9 +143,8 @@ def has_definite_archive_name(path: Path) -> bool:
 
 def looks_like_archive(path: Path, file: BufferedReader) -> bool:
     """Like `starts_like_archive`, but also true for a zip file, unless its name marks it as a program or document."""
-    return starts_like_archive(file) or (
-        file.peek(4).startswith(_ZIP_MAGICS) and path.suffix.lower() not in _ZIP_BASED_SUFFIXES
-    )
+    is_program_or_document = path.suffix.lower() in _PROGRAM_SUFFIXES | _DOCUMENT_SUFFIXES
+    return starts_like_archive(file) or (file.peek(4).startswith(_ZIP_MAGICS) and not is_program_or_document)
 
 
 def is_readable_archive(path: Path) -> bool:

@@ -78,7 +78,7 @@ def assess_backup_set(
     duplicates = [node for node, number in Counter(files.log.node_id for files, _ in readable).items() if number > 1]
     swarms = {each.identity.cluster_id for _, each in readable if each.identity}
     state = newest.state
-    members = {member.node_id for member in state.members} if state else set(nodes)
+    members = state.manager_ids if state else set(nodes)
     # Without a readable state, as in a locked backup, only the snapshot's unencrypted Raft ids show the members.
     voter_ids = set() if state else _voter_ids(newest_files)
     nodes_without_backup = {node for node in members if node not in nodes or not nodes[node].is_good}
@@ -118,11 +118,10 @@ def _voter_ids(files: StateFiles) -> frozenset[int]:
     The set is empty if there is no snapshot, or if the membership changed after it.
     """
     snapshots, _ = parse_snapshots(files.below(SNAPSHOTS))
-    if not snapshots or any(
-        each.kind is not EntryKind.STATE for each in files.log.entries if each.index > snapshots[0].index
-    ):
+    if not snapshots:
         return frozenset()
-    return snapshots[0].voter_ids
+    later_entries = (each for each in files.log.entries if each.index > snapshots[0].index)
+    return snapshots[0].voter_ids if all(each.kind is EntryKind.STATE for each in later_entries) else frozenset()
 
 
 def _logs_are_prefixes(newest: RaftLog, logs: Iterable[RaftLog]) -> bool:
@@ -136,33 +135,19 @@ def _states_match(states: Sequence[tuple[StateFiles, StoredState]], unlock_keys:
     Two managers that were forced into new clusters from one backup can have logs of the same shape with different
     contents. A log that begins after that entry is skipped.
     """
-    common_index = min((state.index for _, state in states), default=0)
-    common_states = []
+    index = min((state.index for _, state in states), default=0)
+    common = []
     for files, state in states:
         with suppress(LookupError):
-            common_state = (
-                state if state.index == common_index else state_at(files, common_index, unlock_keys=unlock_keys)
-            )
-            common_states += [common_state] if common_state else []
-    return all(
-        not diff_states(common_states[0], each) and _managers(common_states[0]) == _managers(each)
-        for each in common_states[1:]
-    )
-
-
-def _managers(state: StoredState) -> frozenset[str]:
-    return frozenset(member.node_id for member in state.members)
+            state_then = state if state.index == index else state_at(files, index, unlock_keys=unlock_keys)
+            common += [state_then] if state_then else []
+    return all(not diff_states(common[0], each) and each.manager_ids == common[0].manager_ids for each in common[1:])
 
 
 def _differing_objects(state: StoredState | None, newest: StoredState) -> tuple[str, ...]:
     """Return the kind and name of each object, other than tasks, that differs from the newest state."""
-    if state is None:
-        return ()
-    return tuple(
-        f"{each.object.kind} {each.object.name or each.object.id}"
-        for each in diff_states(state, newest)
-        if each.object.kind is not ObjectKind.TASK
-    )
+    objects = [each.object for each in diff_states(state, newest)] if state else []
+    return tuple(f"{each.kind} {each.name or each.id}" for each in objects if each.kind is not ObjectKind.TASK)
 
 
 def _node_name(node: str, state: StoredState | None) -> str:
@@ -178,9 +163,8 @@ def _log_positions(
     groups: list[list[tuple[StateFiles, Inspection]]] = []
     for files, each in readable_backups:
         for group in groups:
-            first_files, first_inspection = group[0]
-            pair = (first_files, first_inspection), (files, each)
-            states = [(copy, inspection.state) for copy, inspection in pair if inspection.state]
+            first_files, _ = group[0]
+            states = [(copy, inspection.state) for copy, inspection in (group[0], (files, each)) if inspection.state]
             if first_files.log.newness == files.log.newness and _states_match(states, unlock_keys):
                 group.append((files, each))
                 break
@@ -243,11 +227,8 @@ def diff_states(before: StoredState, after: StoredState) -> tuple[ChangedObject,
     Only the version and update time are compared, because a CA rotation changes the digests of unchanged objects.
     """
     old, new = ({(each.kind, each.id): each for each in state.objects} for state in (before, after))
-    changes = [
-        ChangedObject(old.get(key), new.get(key))
-        for key in old | new
-        if _version_and_update_time(old.get(key)) != _version_and_update_time(new.get(key))
-    ]
+    pairs = (ChangedObject(old.get(key), new.get(key)) for key in old | new)
+    changes = [each for each in pairs if _version_and_update_time(each.before) != _version_and_update_time(each.after)]
     return tuple(sorted(changes, key=lambda each: (each.object.kind, each.object.name, each.object.id)))
 
 

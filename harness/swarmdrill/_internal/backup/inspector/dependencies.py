@@ -39,10 +39,8 @@ def list_dependencies(objects: Sequence[StoredObject]) -> tuple[Dependency, ...]
             services, nodes = users.setdefault((kind, name), (set(), set()))
             services.add(service.name)
             if kind != "image":
-                nodes.update(
-                    node_names.get(each, each)
-                    for each in _nodes_of_last_started_tasks(tasks_by_service.get(service.id, ()))
-                )
+                node_ids = _nodes_of_last_started_tasks(tasks_by_service.get(service.id, ()))
+                nodes.update(node_names.get(each, each) for each in node_ids)
     return tuple(
         Dependency(kind, name, tuple(sorted(services)), tuple(sorted(nodes)))
         for listed_kind in ("volume", "bind", "image")

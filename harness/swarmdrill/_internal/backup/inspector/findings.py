@@ -86,15 +86,12 @@ def _check_damaged_files(files: StateFiles) -> Iterator[Finding]:
         if beginning:  # Docker initialises an empty file as it does a missing one
             bolt.require_complete_database(beginning, files.size(TASKS_DATABASE))
 
+    database_effect = message("Docker would exit at startup; delete the file and Docker recreates it")
     for path, effect, read in (
         (identity.CERTIFICATE_FILE, message("the node cannot authenticate"), identity.read_identity),
         (identity.SETTINGS_FILE, message("Docker would start outside any swarm"), identity.read_settings),
         (identity.MANAGERS_FILE, message("Docker would start outside any swarm"), identity.read_managers),
-        (
-            TASKS_DATABASE,
-            message("Docker would exit at startup; delete the file and Docker recreates it"),
-            check_database,
-        ),
+        (TASKS_DATABASE, database_effect, check_database),
     ):
         if path in files.contents and (problem := _parse_error(read, files.contents[path])):
             yield Finding(Weight.FATAL, message("{path} is damaged: {problem}", path=path, problem=problem), effect)

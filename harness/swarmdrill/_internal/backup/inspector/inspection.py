@@ -91,10 +91,9 @@ class Inspection:
 
 
 def inspect(files: StateFiles, now: datetime, *, unlock_keys: Sequence[bytes] = ()) -> Inspection:
-    """Inspect a state directory.
+    """Inspect a state directory, validating its certificates at `now`.
 
-    Certificates are validated at `now`. If the backup is locked, each of `unlock_keys` (`keys.decode_unlock_key`) is
-    tried.
+    If the backup is locked, each of `unlock_keys` (`keys.decode_unlock_key`) is tried.
     """
     inspector = _Inspector(files, now, unlock_keys)
     log = inspector.read_log()
@@ -165,6 +164,7 @@ class _Inspector:
         unlock_key = None if self.keyring.is_locked and not self.keyring.keys else self.keyring.unlock_key
         self.findings += findings.check_state_files(files, self.identity, now, unlock_key)
         self.snapshots, self._damaged_snapshots = parse_snapshots(files.below(SNAPSHOTS))
+        self._snapshot_index = self.snapshots[0].index if self.snapshots else 0
 
     def _add_fatal(self, problem: Message, effect: Message) -> None:
         self._add_finding(Weight.FATAL, problem, effect)
@@ -173,11 +173,8 @@ class _Inspector:
         self.findings.append(Finding(weight, problem, effect))
 
     def log_extent(self, log: RaftLog) -> LogExtent:
-        """Return the log's terms, indexes and number of entries."""
-        snapshot_index = self.snapshots[0].index if self.snapshots else 0
-        return LogExtent(
-            log.state.term, log.last_term, log.last_index, log.state.commit, snapshot_index, len(log.entries)
-        )
+        term, commit = log.state.term, log.state.commit
+        return LogExtent(term, log.last_term, log.last_index, commit, self._snapshot_index, len(log.entries))
 
     def read_log(self) -> RaftLog | None:
         """Return the manager's Raft log, or None if it is missing or unreadable."""
@@ -246,14 +243,13 @@ class _Inspector:
                 message("it was demoted or removed before the backup, so Docker discards its state"),
             )
         else:
-            self.findings += findings.check_advertised_address(
-                identity.advertised_address(self.settings), own_member.address
-            )
+            address = identity.advertised_address(self.settings)
+            self.findings += findings.check_advertised_address(address, own_member.address)
         return state
 
     def _log_matches_snapshot(self, log: RaftLog) -> bool:
         """Whether snapshot and log fit together as Docker requires (etcd wal.go ReadAll, raft.go loadState)."""
-        snapshot_index = self.snapshots[0].index if self.snapshots else 0
+        snapshot_index = self._snapshot_index
         first = log.entries[0].index if log.entries else log.last_index + 1
         if first > snapshot_index + 1:
             self._add_fatal(

@@ -103,10 +103,8 @@ def status_of(backup: Inspection) -> Status:
 
 
 def statuses_as_json(backups: Sequence[Inspection]) -> str:
-    return json.dumps(
-        {"schema": SCHEMA_VERSION, "statuses": json.loads(_STATUSES_ADAPTER.dump_json(tuple(map(status_of, backups))))},
-        indent=2,
-    )
+    statuses = json.loads(_STATUSES_ADAPTER.dump_json(tuple(map(status_of, backups))))
+    return json.dumps({"schema": SCHEMA_VERSION, "statuses": statuses}, indent=2)
 
 
 def read_statuses(file: Path) -> tuple[Status, ...]:

@@ -79,14 +79,12 @@ def extract_unlock_keys(text: str) -> tuple[str, ...]:
 def decode_unlock_key(text: str) -> bytes:
     """Decode an unlock key in the form `SWMKEY-1-...`. Raises InvalidUnlockKey."""
     encoded = text.strip()
-    try:
-        if encoded.startswith(_UNLOCK_KEY_PREFIX):
-            encoded = encoded.removeprefix(_UNLOCK_KEY_PREFIX)
+    if encoded.startswith(_UNLOCK_KEY_PREFIX):
+        encoded = encoded.removeprefix(_UNLOCK_KEY_PREFIX)
+        with suppress(ValueError):
             key = b64decode(encoded + "=" * (-len(encoded) % 4), validate=True)
             if len(key) == SecretBox.KEY_SIZE:
                 return key
-    except ValueError:
-        pass
     raise InvalidUnlockKey("invalid unlock key: expected SWMKEY-1- followed by 43 characters")
 
 

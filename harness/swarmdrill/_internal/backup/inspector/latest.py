@@ -35,9 +35,8 @@ def scan_latest(
         managers = [each for each in selected if isinstance(each, StateFiles) and not each.is_worker]
         inspected = [(files, inspect(files, now, unlock_keys=unlock_keys)) for files in managers]
         # The margin allows for a difference between the clocks of the nodes and of the storage.
-        if max(old_archives.unread.values()) + SAME_RUN_WINDOW.total_seconds() < _superseded_before(
-            inspected, unlock_keys
-        ):
+        newest_unread = max(old_archives.unread.values()) + SAME_RUN_WINDOW.total_seconds()
+        if newest_unread < _superseded_before(inspected, unlock_keys):
             note = message(
                 "Older archives not read, because every manager has a newer good backup: {count}",
                 count=len(old_archives.unread),
@@ -47,11 +46,10 @@ def scan_latest(
 
 
 def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Sequence[bytes]) -> Iterator[ScanResult]:
-    """Yield each node's newest backup and the failed backups.
+    """Yield each node's newest backup and the failed backups. Skip old backups of former managers.
 
-    A backup has failed if it is unreadable or cannot be restored. Skip old backups of former managers.
-
-    A failed backup is skipped with a note only if every manager has a good backup whose files are newer than it.
+    A backup has failed if it is unreadable or cannot be restored. It is skipped with a note only if every manager has a
+    good backup whose files are newer than it.
     """
     # Keep only the newest backup of each node.
     newest_by_node: dict[str, StateFiles] = {}
@@ -77,26 +75,16 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     # Skip the nodes that the newest backup of all no longer lists as managers.
     chosen = []
     if newest_by_node:
-        newest_inspection = inspect(
-            max(newest_by_node.values(), key=lambda files: files.written), now, unlock_keys=unlock_keys
-        )
-        members = (
-            {member.node_id for member in newest_inspection.state.members}
-            if newest_inspection.state and newest_inspection.is_good
-            else set(newest_by_node)
-        )
+        newest = inspect(max(newest_by_node.values(), key=lambda files: files.written), now, unlock_keys=unlock_keys)
+        members = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_node)
         for node, files in newest_by_node.items():
             inspection = inspect(files, now, unlock_keys=unlock_keys)
-            same_swarm = (
-                inspection.identity
-                and newest_inspection.identity
-                and inspection.identity.cluster_id == newest_inspection.identity.cluster_id
-            )
+            identity = inspection.identity
+            same_swarm = identity and newest.identity and identity.cluster_id == newest.identity.cluster_id
             # A non-member that was backed up in the same night suggests a split cluster, so it is not skipped.
-            if same_swarm and node not in members and newest_inspection.written - files.written > SAME_RUN_WINDOW:
-                yield SkippedFile(
-                    files.name, message("Skipped the backup of a former manager: {file}", file=files.name)
-                )
+            if same_swarm and node not in members and newest.written - files.written > SAME_RUN_WINDOW:
+                note = message("Skipped the backup of a former manager: {file}", file=files.name)
+                yield SkippedFile(files.name, note)
             else:
                 chosen.append((files, inspection))
                 yield files

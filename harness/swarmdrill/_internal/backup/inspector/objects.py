@@ -72,15 +72,14 @@ class StoredObject:
 def read_object(kind: ObjectKind, message: bytes, digest_key: bytes = b"") -> StoredObject:
     """Decode an object. Without a `digest_key`, contents are reported only by size. Raises InvalidProtobuf."""
     stored = parse(kind.capitalize(), message)
-    name = ""
+    name = stored.description.hostname if kind is ObjectKind.NODE else ""
     if kind is ObjectKind.TASK:
-        annotations, name = stored.service_annotations, _task_name(stored)
+        annotations = stored.service_annotations
+        name = f"{annotations.name}.{stored.slot or stored.node_id}"  # as `docker service ps` shows it
     elif kind in (ObjectKind.RESOURCE, ObjectKind.EXTENSION):
         annotations = stored.annotations
     else:
         annotations = stored.spec.annotations
-    if kind is ObjectKind.NODE:
-        name = stored.description.hostname
     if kind in (ObjectKind.SECRET, ObjectKind.CONFIG):
         details = _content_details(stored.spec.data, digest_key)
     else:
@@ -128,11 +127,6 @@ def _labels(annotations: Any, kind: ObjectKind, key: bytes) -> dict[str, str]:
         else f"digest {_digest(label.value, key)}"
         for label in annotations.labels
     }
-
-
-def _task_name(task: Any) -> str:
-    """Return the name that `docker service ps` shows: the service's name with the task's slot or node id."""
-    return f"{task.service_annotations.name}.{task.slot or task.node_id}"
 
 
 def _enum_name(names: Mapping[int, str], number: int) -> str:

@@ -10,7 +10,6 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from swarmdrill._internal.backup.inspector.backup_set import BackupSet
 from swarmdrill._internal.backup.inspector.inspection import Inspection
-from swarmdrill._internal.backup.inspector.objects import ObjectKind
 from swarmdrill._internal.base.documents.text_file import load_toml
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
@@ -100,10 +99,8 @@ def find_policy_violations(
 ) -> Iterator[Message]:
     """Yield the requirements that the backups violate. One that cannot be checked counts as violated."""
     for each in inspections:
-        yield from (
-            message("{backup}: {breach}", backup=each.name, breach=breach)
-            for breach in _check_backup(policy, each, now)
-        )
+        for breach in _check_backup(policy, each, now):
+            yield message("{backup}: {breach}", backup=each.name, breach=breach)
     if policy.complete:
         if not (backup_set and backup_set.managers):
             yield message("cannot check that every manager has a backup: none can be opened")
@@ -142,10 +139,8 @@ def _missing_objects(required: Contents, backup: Inspection) -> Iterator[Message
             yield message("cannot check for the required objects: its contents are unreadable")
         return
     objects = backup.state.objects
-    names_by_kind = {
-        "stack": {each.stack for each in objects},
-        **{str(kind): {each.name for each in objects if each.kind is kind} for kind in ObjectKind},
-    }
+    stacks = {each.stack for each in objects}
     for kind in ("stack", "service", "secret", "config", "network"):
-        if missing := sorted(set(getattr(required, f"{kind}s")) - names_by_kind[kind]):
+        present = stacks if kind == "stack" else {each.name for each in objects if each.kind == kind}
+        if missing := sorted(set(getattr(required, f"{kind}s")) - present):
             yield message("it has no {kind} {names:,}", kind=kind, names=missing)

@@ -76,11 +76,14 @@ class StoredState:
     objects: tuple[StoredObject, ...]
     members: tuple[Member, ...]
 
+    @property
+    def manager_ids(self) -> set[str]:
+        return {member.node_id for member in self.members}
+
     def of_kind(self, kind: ObjectKind) -> tuple[StoredObject, ...]:
         """Return the objects of one kind, sorted by name and id."""
-        return tuple(
-            sorted((each for each in self.objects if each.kind is kind), key=lambda each: (each.name, each.id))
-        )
+        objects = (each for each in self.objects if each.kind is kind)
+        return tuple(sorted(objects, key=lambda each: (each.name, each.id)))
 
 
 def parse_snapshots(files: Mapping[str, bytes]) -> tuple[tuple[StoredSnapshot, ...], tuple[str, ...]]:
@@ -115,9 +118,8 @@ class Replay:
         """
         end = self._log.state.commit if log_index is None else log_index
         encoded, members = self._replay_to(end)
-        digest_key = next(
-            (derive_digest_key(each) for (kind, _), each in encoded.items() if kind is ObjectKind.CLUSTER), b""
-        )
+        clusters = (each for (kind, _), each in encoded.items() if kind is ObjectKind.CLUSTER)
+        digest_key = next(map(derive_digest_key, clusters), b"")
         objects = tuple(read_object(kind, message, digest_key) for (kind, _), message in encoded.items())
         return StoredState(end, objects, tuple(members.values()))
 
@@ -188,14 +190,9 @@ class Replay:
         if snapshot is None:
             return {}, {}
         content = parse("Snapshot", self._keys.decrypt(snapshot.ciphertext))
-        return (
-            {
-                (kind, _object_id(message)): message
-                for kind in ObjectKind
-                for message in getattr(content.store, f"{kind}s")
-            },
-            {member.raft_id: _decode_member(member) for member in content.membership.members},
-        )
+        stored = ((kind, message) for kind in ObjectKind for message in getattr(content.store, f"{kind}s"))
+        objects = {(kind, _object_id(message)): message for kind, message in stored}
+        return objects, {member.raft_id: _decode_member(member) for member in content.membership.members}
 
 
 def _object_id(message: bytes) -> str:

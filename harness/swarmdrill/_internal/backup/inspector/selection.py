@@ -44,9 +44,8 @@ def _lacks_backup_name(files: StateFiles, location: Path) -> bool:
     """Whether the state came from a file inside `location` that has no archive extension."""
     source, _ = files.place
     path = Path(str(source))
-    return not (
-        path == location or archives.has_archive_name(path) or archives.has_definite_archive_name(path) or path.is_dir()
-    )
+    has_archive_name = archives.has_archive_name(path) or archives.has_definite_archive_name(path)
+    return not (path == location or has_archive_name or path.is_dir())
 
 
 def skip_worker_backups(
@@ -62,7 +61,7 @@ def skip_worker_backups(
         yield from results
         return
     state = inspect(max(managers, key=lambda files: files.written), now, unlock_keys=unlock_keys).state
-    members = {member.node_id for member in state.members} if state else set()
+    members = state.manager_ids if state else set()
     nodes = state.of_kind(ObjectKind.NODE) if state else ()
     worker_hosts = {each.name.partition(".")[0] for each in nodes if each.name and each.id not in members}
     worker_hosts -= {each.name.partition(".")[0] for each in nodes if each.id in members}

@@ -124,9 +124,8 @@ class BackupSeries:
                     self._variants[around][files.node_id][word] = path
         if files.other_files:
             newest = (files.written.timestamp(), str(source))
-            self._by_paths_checksum[files.other_files] = max(
-                self._by_paths_checksum.get(files.other_files, newest), newest
-            )
+            previous = self._by_paths_checksum.get(files.other_files, newest)
+            self._by_paths_checksum[files.other_files] = max(previous, newest)
 
     def find_similar_backup(self, file: UnidentifiedFile) -> str:
         """Return the path of a backup from another run of the job that wrote `file`, or "" if there is none."""

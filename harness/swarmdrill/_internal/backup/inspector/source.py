@@ -27,18 +27,8 @@ STDIN = Path("-")
 _MAX_FILES, _MAX_INNER_ARCHIVES = 200_000, 1000
 # Directories next to swarm/ in Docker's data root. They hold image and application files, which are not swarm state.
 _STORAGE_DRIVER_FOLDERS = {"overlay2", "fuse-overlayfs", "aufs", "vfs"}
-_DOCKER_STORAGE_FOLDERS = {
-    *_STORAGE_DRIVER_FOLDERS,
-    "btrfs",
-    "zfs",
-    "rootfs",
-    "volumes",
-    "containers",
-    "containerd",
-    "image",
-    "buildkit",
-    "plugins",
-}
+_OTHER_DATA_FOLDERS = {"btrfs", "zfs", "rootfs", "volumes", "containers", "containerd", "image", "buildkit", "plugins"}
+_DOCKER_STORAGE_FOLDERS = _STORAGE_DRIVER_FOLDERS | _OTHER_DATA_FOLDERS
 # Inside an archive, files below these are not tested for being archives. `docker save` keeps layers in blobs/.
 _SKIPPED_FOLDERS = {*_DOCKER_STORAGE_FOLDERS, "blobs"}
 # The name of the first part that split(1) or 7-Zip writes, such as m.tar.aa or m.tar.001.
@@ -70,14 +60,10 @@ class Exclusions:
 
 
 def read_backup(backup: Path, unread: list[UsageProblem] | None = None) -> tuple[StateFiles, ...]:
-    """Return every state directory in a backup, nested archives included.
+    """Return every state directory in a backup, nested archives included. Raises UsageProblem if none is readable.
 
-    Args:
-        backup: a directory, an archive, a path that continues inside an archive, a pipe, or `-` for standard input.
-        unread: a list to which the errors of unreadable archives are added. Without it, the first one is raised.
-
-    Raises:
-        UsageProblem: the backup cannot be read or has no state directory.
+    `backup` is a directory, an archive, a path that continues inside an archive, a pipe, or `-` for standard input.
+    The errors of unreadable archives are added to the list `unread`. Without it, the first one is raised.
     """
     results = list(skip_spare_copies(scan(backup, MemoryBudget()), backup))
     states = tuple(each for each in results if isinstance(each, StateFiles))
@@ -126,10 +112,8 @@ def scan(
             series.add_unread(archive)
         classified = (_classify_stateless_file(each, series.find_similar_backup(each)) for each in unidentified)
         yield from filter(None, classified)
-    elif failures := [
-        UnreadableBackup(each.path, each.problem, each.modified_at) for each in unidentified if each.problem
-    ]:
-        yield from failures
+    elif unreadable := [(each, each.problem) for each in unidentified if each.problem]:
+        yield from (UnreadableBackup(each.path, problem, each.modified_at) for each, problem in unreadable)
     elif not has_failure:
         yield UnreadableBackup(str(backup), _no_state_error(backup))
 
@@ -207,10 +191,9 @@ class _Reader:
                 source = _read_pipe(backup)
             else:
                 modified_at = backup.stat().st_mtime
+            budget = self.budget or MemoryBudget()
             with source.open("rb") as stream:
-                yield from _read_archive(
-                    source, stream, modified_at, self.budget or MemoryBudget(), expect_archive=expect_backup
-                )
+                yield from _read_archive(source, stream, modified_at, budget, expect_archive=expect_backup)
         except BackupTooLarge as problem:
             why = message(
                 "{backup} contains {problem}: inspect one manager's backup at a time",
@@ -219,12 +202,11 @@ class _Reader:
             )
             yield UnreadableBackup(str(backup), UsageProblem(why), modified_at)
         except OSError as problem:
+            error = unreadable_file_error(problem, backup)
             if expect_backup:
-                yield UnreadableBackup(str(backup), unreadable_file_error(problem, backup), modified_at)
+                yield UnreadableBackup(str(backup), error, modified_at)
             else:
-                yield UnidentifiedFile(
-                    str(backup), modified_at, unreadable_file_error(problem, backup), is_archive=False
-                )
+                yield UnidentifiedFile(str(backup), modified_at, error, is_archive=False)
         except UsageProblem as problem:
             yield UnreadableBackup(str(backup), problem, modified_at)
 
@@ -363,33 +345,26 @@ def _read_archive(
         problem = _unreadable_archive_error(source, stream, header, error)
         # An encrypted or unsupported file may hold anything, so its name alone does not make it a failed backup.
         is_opaque = isinstance(problem, formats.UnsupportedFormat) or formats.needs_external_program(name)
-        has_state = collector.has_state or _has_state(
-            each for inner_results in members.inner_results.values() for each in inner_results
-        )
-        is_backup = has_state or (expect_archive and not is_opaque)
-        return [
-            UnreadableBackup(name, problem, modified_at) if is_backup else UnidentifiedFile(name, modified_at, problem)
-        ]
+        has_state = collector.has_state or any(map(_has_state, members.inner_results.values()))
+        if has_state or (expect_archive and not is_opaque):
+            return [UnreadableBackup(name, problem, modified_at)]
+        return [UnidentifiedFile(name, modified_at, problem)]
     # In a copy of Docker's whole data root, ignore any state that lies inside a volume or image.
     data_roots = [root.parent for root in map(PurePosixPath, collector.roots) if root.name == "swarm"]
     storage = tuple(f"{root / folder}/" for root in data_roots for folder in _DOCKER_STORAGE_FOLDERS)
     collector.discard(storage)
     try:
-        results: list[_Result] = [
-            replace(each, other_files=members.other_paths_checksum) for each in collector.state_directories()
-        ]
+        states = collector.state_directories()
     except UsageProblem as problem:
         return [UnreadableBackup(name, problem, modified_at)]
+    results: list[_Result] = [replace(each, other_files=members.other_paths_checksum) for each in states]
     encrypted_copies = {path + suffix for path in members.inner_results for suffix in archives.ENCRYPTED_SUFFIXES}
     for path, inner_results in members.inner_results.items():
         if path.startswith(storage):
-            results += [
-                SkippedFile(
-                    each.path, message("Skipped an unreadable archive in a volume or image: {file}", file=each.path)
-                )
-                for each in inner_results
-                if isinstance(each, UnreadableBackup | UnidentifiedFile) and each.problem
-            ]
+            for each in inner_results:
+                if isinstance(each, UnreadableBackup | UnidentifiedFile) and each.problem:
+                    note = message("Skipped an unreadable archive in a volume or image: {file}", file=each.path)
+                    results.append(SkippedFile(each.path, note))
         elif path not in encrypted_copies:
             results += inner_results
     if not members.file_count:

@@ -191,18 +191,15 @@ class StateFileCollector:
         for root in outer:
             roots[root].name = f"{self._backup_name}/{root}" if len(outer) > 1 else self._backup_name
             roots[root].place = (self._source, root)
-            roots[root].inner = tuple(
-                other.removeprefix(f"{root}/") for other in sorted(roots) if _is_within(other, root)
-            )
+            nested = (other for other in sorted(roots) if _is_within(other, root))
+            roots[root].inner = tuple(other.removeprefix(f"{root}/") for other in nested)
         return tuple(roots[root] for root in sorted(outer))
 
 
 def _is_state_directory(paths: Sequence[str]) -> bool:
     """Whether these paths identify a state directory, as opposed to matching a name by chance."""
-    return (
-        any(map(_DISTINCTIVE_STATE_FILE.fullmatch, paths))
-        or len({path.partition("/")[0] for path in paths}) >= _MIN_NAMES
-    )
+    top_level_names = {path.partition("/")[0] for path in paths}
+    return any(map(_DISTINCTIVE_STATE_FILE.fullmatch, paths)) or len(top_level_names) >= _MIN_NAMES
 
 
 def _is_within(path: str, folder: str) -> bool:

@@ -29,9 +29,6 @@ class PartlyKeptFile:
 class StateFiles:
     """The files of one state directory, with their `contents` by relative path.
 
-    `long` has the files that were only partly kept. `inner` has the state directories nested in this one. `place` is
-    the directory's location in the backup.
-
     Args:
         name: the backup's path as given, plus the directory inside it if there are several.
         contents: the bytes that were read. WAL segments omit their unused ends.

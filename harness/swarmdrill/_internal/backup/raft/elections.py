@@ -1,7 +1,7 @@
 """Parse Raft events from dockerd logs: log positions at startup, elections, votes and panics."""
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
@@ -120,18 +120,15 @@ def parse_raft_events(text: str) -> tuple[ElectionEvent, ...]:
     `text` must be in logrus's text format at level info or finer, both of which are dockerd's defaults. Syslog and
     journal prefixes are ignored.
     """
-    return tuple(_parse_lines(text))
-
-
-def _parse_lines(text: str) -> Iterator[ElectionEvent]:
-    time = 0.0
+    events, time = [], 0.0
     for line in text.splitlines():
         if match := _LINE.search(line):
             time = datetime.fromisoformat(match["time"]).timestamp()
             if event := _parse_event(time, match["level"], re.sub(r"\\(.)", r"\1", match["message"]), match["rest"]):
-                yield event
+                events.append(event)
         elif bare := _BARE_PANIC.search(line):
-            yield ElectionEvent(time, "", ElectionKind.PANIC, 0, "", bare["message"])
+            events.append(ElectionEvent(time, "", ElectionKind.PANIC, 0, "", bare["message"]))
+    return tuple(events)
 
 
 def _parse_event(time: float, level: str, message: str, rest: str) -> ElectionEvent | None:
@@ -230,16 +227,12 @@ def election_moments(events_by_machine: Mapping[str, Sequence[ElectionEvent]]) -
     }
     first_start = min((events[0].time for events in since_start.values() if events), default=0.0)
     names = {events[0].raft_id: machine for machine, events in since_start.items() if events}
+
+    def moment(event: ElectionEvent) -> ElectionMoment:
+        offset_ms = round(1000 * (event.time - first_start))
+        return ElectionMoment(offset_ms, event.kind, event.term, names.get(event.peer_raft_id, event.peer_raft_id))
+
     return {
-        machine: tuple(
-            ElectionMoment(
-                round(1000 * (each.time - first_start)),
-                each.kind,
-                each.term,
-                names.get(each.peer_raft_id, each.peer_raft_id),
-            )
-            for each in events
-            if each.kind.name in _TIMELINE_KINDS
-        )
+        machine: tuple(moment(each) for each in events if each.kind.name in _TIMELINE_KINDS)
         for machine, events in since_start.items()
     }

@@ -77,8 +77,5 @@ def predict_live_restore(
         leader=leader,
         after=after_election.reasoning,
     )
-    return Prediction(
-        frozenset({panic}) | after_election.usual_outcomes,
-        frozenset({panic, converged}) | after_election.possible_outcomes,
-        why,
-    )
+    usual = after_election.usual_outcomes | {panic}
+    return Prediction(usual, after_election.possible_outcomes | {panic, converged}, why)

@@ -148,9 +148,8 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
     candidates = electable_managers(logs)
     if not candidates:
         outcome = frozenset({StartOutcome("", ReplicaFate.LEADERLESS)})
-        return Prediction(
-            outcome, outcome, _join_lines([*_describe_logs(logs), message("None of them can win a majority.")])
-        )
+        reasoning = _join_lines([*_describe_logs(logs), message("None of them can win a majority.")])
+        return Prediction(outcome, outcome, reasoning)
     usual: set[StartOutcome] = set()
     possible: set[StartOutcome] = set()
     reasons: dict[Message, None] = {}  # an ordered set
@@ -158,22 +157,15 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
     for name in candidates:
         state_name = logs[name].state_name
         usual_fate, reason = _outcome_if_first_candidate(name, logs)
-        same_log = _managers_with_same_log(name, candidates, logs)
+        same_log = [other for other in candidates if logs[other] == logs[name]]
         reasons[message("{managers} can be elected. {reason}", managers=same_log, reason=reason)] = None
+        # If an old log can be elected, unusual timing can lead to any of these fates (rules 2 to 6).
+        possible_fates = {ReplicaFate.FROZEN, ReplicaFate.DIVERGED, ReplicaFate.STUCK} if can_old_log_win else set()
+        committed_more = _managers_committed_beyond(name, logs)
+        if can_old_log_win and all(_could_be_only_empty_entries(logs[name], logs[other]) for other in committed_more):
+            possible_fates.add(ReplicaFate.ALIKE)
         if usual_fate:
             usual.add(StartOutcome(state_name, usual_fate))
-        # If an old log can be elected, unusual timing can lead to any of these fates (rules 2 to 6).
-        possible_fates = (
-            {ReplicaFate.ALIKE, ReplicaFate.FROZEN, ReplicaFate.DIVERGED, ReplicaFate.STUCK}
-            if can_old_log_win
-            else set()
-        )
-        if any(
-            not _could_be_only_empty_entries(logs[name], logs[other])
-            for other in _managers_committed_beyond(name, logs)
-        ):
-            possible_fates.discard(ReplicaFate.ALIKE)
-        if usual_fate:
             possible_fates.add(usual_fate)
         possible |= {StartOutcome(state_name, each) for each in possible_fates}
     unelectable = [name for name in logs if name not in candidates]
@@ -263,10 +255,6 @@ def _managers_committed_beyond(name: str, logs: Mapping[str, LogPosition]) -> li
 def _could_be_only_empty_entries(old: LogPosition, newer: LogPosition) -> bool:
     """Whether all entries that `newer` has committed beyond `old` could be the empty entries that start each term."""
     return newer.commit - old.last_index <= newer.last_term - old.last_term
-
-
-def _managers_with_same_log(name: str, candidates: Iterable[str], logs: Mapping[str, LogPosition]) -> list[str]:
-    return [other for other in candidates if logs[other] == logs[name]]
 
 
 def _describe_logs(logs: Mapping[str, LogPosition]) -> list[Message]:

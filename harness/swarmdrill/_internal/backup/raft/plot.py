@@ -32,16 +32,16 @@ STYLES = {3: ("#D55E00", "o"), 4: ("#777777", "s"), 5: ("#0072B2", "D"), 6: ("#B
 TITLE = "How likely the newest state is to win"
 _DARK_COLOR = "#1f2933"
 _LIGHT_COLOR = "#d5dbe1"
+_LABEL_STYLE: dict[str, Any] = {"textcoords": "offset points", "ha": "center", "va": "top", "fontweight": "bold"}
 # The marker style of measured points.
 _HOLLOW_MARKER: dict[str, Any] = {"markersize": 8, "markerfacecolor": "white", "markeredgewidth": 1.8}
 
 
 @dataclass(frozen=True)
 class MeasuredOdds:
-    """A measurement on a real swarm with `managers` managers, of which `restored` were restored. `newest` counts the
-    `trials` in which the newest state won.
+    """A measurement on a real swarm with `managers` managers, of which `restored` were restored.
 
-    `elections` counts the elections between backup and restore.
+    The newest state won in `newest` of the `trials`. `elections` counts the elections between backup and restore.
     """
 
     managers: int
@@ -85,9 +85,8 @@ def draw_figure(measured: Sequence[MeasuredOdds], trials: int) -> Figure:
         for axes, (elections, title) in zip(panels, PANEL_TITLES.items(), strict=True):
             _style_axes(axes, title)
             for managers in MANAGER_COUNTS:
-                _draw_line(
-                    axes, managers, [newest_win_chance(managers, k, elections, trials) for k in range(1, managers + 1)]
-                )
+                chances = [newest_win_chance(managers, k, elections, trials) for k in range(1, managers + 1)]
+                _draw_line(axes, managers, chances)
             for point in measured:
                 if point.elections == elections:
                     _draw_point(axes, point)
@@ -118,16 +117,7 @@ def _style_axes(axes: Axes, title: str) -> None:
 def _draw_line(axes: Axes, managers: int, chances: Sequence[float]) -> None:
     colour, marker = STYLES[managers]
     axes.plot(range(1, managers + 1), chances, color=colour, marker=marker, markersize=5, linewidth=1.8)
-    axes.annotate(
-        f"of {managers}",
-        (managers, 0),
-        (0, -8),
-        textcoords="offset points",
-        color=colour,
-        ha="center",
-        va="top",
-        fontweight="bold",
-    )
+    axes.annotate(f"of {managers}", (managers, 0), (0, -8), color=colour, **_LABEL_STYLE)
 
 
 def _draw_point(axes: Axes, point: MeasuredOdds) -> None:

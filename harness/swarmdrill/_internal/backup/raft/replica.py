@@ -204,10 +204,8 @@ class Replica:
 
     def _commit(self) -> bool:
         """Commit what a quorum has, if it ends in the current term. Return whether the index advanced (maybeCommit)."""
-        matches = sorted(
-            [self.log.last_index, *(progress.match_index for progress in self.progress.values())], reverse=True
-        )
-        index = matches[self.quorum - 1]
+        matches = [self.log.last_index, *(progress.match_index for progress in self.progress.values())]
+        index = sorted(matches, reverse=True)[self.quorum - 1]
         if index <= self.log.commit_index or self.log.term_at(index) != self.term:
             return False
         self.log.commit_to(index)
@@ -221,16 +219,8 @@ class Replica:
     def _send_append(self, peer: str) -> None:
         progress = self.progress[peer]
         before, entries = progress.next_index - 1, self.log.entries_from(progress.next_index)
-        message = RaftMessage(
-            RaftMessageKind.APPEND,
-            self.name,
-            peer,
-            self.term,
-            before,
-            self.log.term_at(before),
-            entries,
-            self.log.commit_index,
-        )
+        log_term, commit = self.log.term_at(before), self.log.commit_index
+        message = RaftMessage(RaftMessageKind.APPEND, self.name, peer, self.term, before, log_term, entries, commit)
         self.outbox.append(message)
         progress.record_sent(len(entries))
 
@@ -319,11 +309,9 @@ class Replica:
 
     def _handle_rejection(self, peer: str, message: RaftMessage) -> None:
         progress = self.progress[peer]
-        hint = (
-            self.log.find_conflict_by_term(message.reject_hint, message.log_term)
-            if message.log_term
-            else message.reject_hint
-        )
+        hint = message.reject_hint
+        if message.log_term:
+            hint = self.log.find_conflict_by_term(hint, message.log_term)
         if progress.try_decrease(message.index, hint):
             if progress.is_replicating:
                 progress.start_probing()

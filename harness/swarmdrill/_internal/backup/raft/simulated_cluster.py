@@ -4,6 +4,7 @@ import heapq
 import random
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import count
 
 from swarmdrill._internal.backup.raft.model import LogPosition
@@ -61,7 +62,7 @@ class SimulatedCluster:
         }
         self._busy_until = dict(self._start_times)
         for name, start_time in self._start_times.items():
-            self._schedule(start_time + TICK_SECONDS, self._make_tick_callback(name))
+            self._schedule(start_time + TICK_SECONDS, partial(self._tick, name))
 
     @classmethod
     def from_logs(
@@ -117,12 +118,9 @@ class SimulatedCluster:
     def _schedule(self, when: float, callback: Callable[[], None]) -> None:
         heapq.heappush(self._events, (when, next(self._event_counter), callback))
 
-    def _make_tick_callback(self, name: str) -> Callable[[], None]:
-        def tick() -> None:
-            self._run_on(name, self.replicas[name].tick)
-            self._schedule(self.now + TICK_SECONDS, tick)
-
-        return tick
+    def _tick(self, name: str) -> None:
+        self._run_on(name, self.replicas[name].tick)
+        self._schedule(self.now + TICK_SECONDS, partial(self._tick, name))
 
     def _run_on(self, name: str, action: Callable[[], None]) -> None:
         """Run `action` on a manager unless it is down, then send its messages after any disk write has finished."""
@@ -144,37 +142,31 @@ class SimulatedCluster:
             self._send(message, sent)
         replica.outbox.clear()
         if replica.is_leader and not was_leader:
-            self._schedule(self.now, self._make_write_callback(replica, replica.term))
+            self._schedule(self.now, partial(self._keep_writing, replica, replica.term))
 
     def _send(self, message: RaftMessage, sent_at: float) -> None:
-        link = message.sender, message.recipient
+        sender, recipient = message.sender, message.recipient
         arrives = sent_at + self._timing.network_seconds * self._rng.uniform(0.5, 1.5)
-        arrives = max(arrives, self._last_arrival.get(link, 0.0))
-        self._last_arrival[link] = arrives
+        arrives = max(arrives, self._last_arrival.get((sender, recipient), 0.0))
+        self._last_arrival[sender, recipient] = arrives
 
         def arrive() -> None:
-            if self.now < self._start_times[message.recipient] or not self._is_up(message.recipient):
-                self._run_on(
-                    message.sender, lambda: self.replicas[message.sender].report_unreachable(message.recipient)
-                )
+            if self.now < self._start_times[recipient] or not self._is_up(recipient):
+                self._run_on(sender, lambda: self.replicas[sender].report_unreachable(recipient))
             else:
-                self._run_on(message.recipient, lambda: self.replicas[message.recipient].step(message))
+                self._run_on(recipient, lambda: self.replicas[recipient].step(message))
 
         self._schedule(arrives, arrive)
 
-    def _make_write_callback(self, replica: Replica, term: int) -> Callable[[], None]:
-        """Return an event that makes a new leader add an entry, and repeats while it leads and writes remain."""
-
-        def write() -> None:
-            still_leads = self.replicas[replica.name] is replica and replica.is_leader and replica.term == term
-            if not still_leads or self._write_count >= self._timing.write_count:
-                return
-            if replica.log.term_at(replica.log.commit_index) == term:
-                self._write_count += 1
-                self._run_on(replica.name, lambda: replica.propose(f"{replica.name}, term {term}: {self._write_count}"))
-            self._schedule(self.now + _WRITE_INTERVAL, write)
-
-        return write
+    def _keep_writing(self, replica: Replica, term: int) -> None:
+        """Make a new leader add an entry, and repeat that while it leads and writes remain."""
+        still_leads = self.replicas[replica.name] is replica and replica.is_leader and replica.term == term
+        if not still_leads or self._write_count >= self._timing.write_count:
+            return
+        if replica.log.term_at(replica.log.commit_index) == term:
+            self._write_count += 1
+            self._run_on(replica.name, lambda: replica.propose(f"{replica.name}, term {term}: {self._write_count}"))
+        self._schedule(self.now + _WRITE_INTERVAL, partial(self._keep_writing, replica, term))
 
 
 def _persistent_state(replica: Replica) -> tuple[int, str, int, int]:

@@ -138,9 +138,8 @@ def _outcome(cluster: SimulatedCluster, entries: Sequence[Entry], logs: Mapping[
     if leader_log.commit_index < leader_log.last_index:
         fates.append(ReplicaFate.STUCK)
     # Each state contains the earlier ones, so the winner is the longest that is a prefix of the leader's log.
-    prefixes = [
-        log for log in logs.values() if leader_log.entries_from()[: log.last_index] == tuple(entries[: log.last_index])
-    ]
+    leader_entries = leader_log.entries_from()
+    prefixes = [log for log in logs.values() if leader_entries[: log.last_index] == tuple(entries[: log.last_index])]
     state_name = max(prefixes, key=lambda log: log.last_index).state_name
     return StartOutcome(state_name, max(fates, key=list(ReplicaFate).index))
 

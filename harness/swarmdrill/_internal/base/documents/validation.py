@@ -95,14 +95,12 @@ def _describe_unknown_field(key_path: FieldPath, models: Sequence[type[BaseModel
     for key in (each for each in key_path[:-1] if isinstance(each, str)):
         parent_models = [inner for model in parent_models for inner in _models_in(_fields(model).get(key))]
     field_names = [name for model in parent_models or models for name in _fields(model) if name != key_path[-1]]
-    closest = get_close_matches(str(key_path[-1]), field_names, 1)
-    if closest:
-        return message("unknown field {name}; did you mean {near}?", name=str(key_path[-1]), near=closest[0])
+    unknown = str(key_path[-1])
+    if closest := get_close_matches(unknown, field_names, 1):
+        return message("unknown field {name}; did you mean {near}?", name=unknown, near=closest[0])
     if parent_models:
-        return message(
-            "unknown field {name}; valid here: {names:,}", name=str(key_path[-1]), names=sorted({*field_names})
-        )
-    return message("unknown field {name}", name=str(key_path[-1]))
+        return message("unknown field {name}; valid here: {names:,}", name=unknown, names=sorted({*field_names}))
+    return message("unknown field {name}", name=unknown)
 
 
 def _fields(model: type[BaseModel]) -> dict[str, object]:

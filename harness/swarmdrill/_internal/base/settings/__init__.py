@@ -153,14 +153,13 @@ def _parse_shard(text: str) -> Shard | None:
 
 def _parse_pause(text: str) -> Pause | None:
     """Parse `failed` or `failed:MINUTES`; return None for `never`. Raises ValueError."""
-    when, colon, minutes = text.partition(":")
-    if when == "failed":
-        limit = float(minutes) if colon else DEFAULT_PAUSE_MINUTES
-        if 0 < limit < math.inf:
-            return Pause(limit)
-    elif text == "never":
+    if text == "never":
         return None
-    raise ValueError
+    when, colon, minutes = text.partition(":")
+    limit = float(minutes) if colon else DEFAULT_PAUSE_MINUTES
+    if when != "failed" or not 0 < limit < math.inf:
+        raise ValueError
+    return Pause(limit)
 
 
 def _source_and_value(
@@ -209,9 +208,8 @@ def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
             entry_points = plugins.find_entry_points(option.entry_point_group) if option.entry_point_group else {}
             from_plugins = sorted(entry_points.keys() - set(option.choices))
             if values[option.name] not in from_plugins:
-                raise refuse(
-                    option.name, message("choose one of {choices:,}", choices=(*option.choices, *from_plugins))
-                )
+                choices = (*option.choices, *from_plugins)
+                raise refuse(option.name, message("choose one of {choices:,}", choices=choices))
     if values["docker_host"] != "auto" and not _ADDRESS.fullmatch(values["docker_host"]):
         raise refuse(
             "docker_host", message("expected auto, or an address such as unix:///run/docker.sock or tcp://HOST:PORT")
@@ -219,14 +217,12 @@ def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
     managers = number("managers", int, 1, 7, message("a lab has 1, 3, 5 or 7 managers"))
     even = yes_no("even_managers")
     if managers % 2 == 0 and not even:
-        raise refuse(
-            "managers",
-            message(
-                "an even number of managers is no more fault-tolerant than {fewer}; use 1, 3, 5 or 7, or set {even}",
-                fewer=managers - 1,
-                even=origin["even_managers"],
-            ),
+        problem = message(
+            "an even number of managers is no more fault-tolerant than {fewer}; use 1, 3, 5 or 7, or set {even}",
+            fewer=managers - 1,
+            even=origin["even_managers"],
         )
+        raise refuse("managers", problem)
     workers = number("workers", int, 0, 8, message("a lab has 0 to 8 workers"))
     client = _parse_client_packages(values["client"])
     if client and not all(map(_PACKAGE_NAME.fullmatch, client)):

@@ -16,9 +16,8 @@ KEEP_CHOICES = ("never", "failed", "always")
 class Option:
     """One setting. The ini key is `swarmdrill_<name>`, the variable `SWARMDRILL_<NAME>`, the flag `--<name>`.
 
-    Pytest also accepts `--swarmdrill-<name>`, which cannot clash with another plugin.
-
-    Valid values are `choices` and, if `entry_point_group` is set, the names in that entry-point group.
+    Pytest also accepts `--swarmdrill-<name>`, which cannot clash with another plugin. Valid values are `choices` and,
+    if `entry_point_group` is set, the names in that entry-point group.
     """
 
     name: str

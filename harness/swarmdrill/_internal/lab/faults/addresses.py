@@ -42,10 +42,9 @@ def extra_addresses(cluster: Cluster, addresses: Mapping[str, str]) -> Iterator[
             why=message("remove the IP address if present"),
         )
 
+    labels = [f"{name} {address}" for name, address in addresses.items()]
     try:
-        with trace.step(
-            "addresses: {addresses:,}", addresses=[f"{name} {address}" for name, address in addresses.items()]
-        ):
+        with trace.step("addresses: {addresses:,}", addresses=labels):
             cluster.on_each(add, machines)
         yield cluster.at(addresses)
     finally:

@@ -40,9 +40,8 @@ def _swap_in_donor_log(case: DamagedCopy) -> None:
     donor_log = f"{case.backup.directory}/{RAFT_DIRECTORY}"
     case.donor.send(donor_log, case.victim)
     victim_log = f"{case.victim.swarm_dir()}/{RAFT_DIRECTORY}"
-    case.victim.run(
-        f"rm -r {victim_log} && cp -r {donor_log} {victim_log}", why=message("swap in another manager's log")
-    )
+    why = message("swap in another manager's log")
+    case.victim.run(f"rm -r {victim_log} && cp -r {donor_log} {victim_log}", why=why)
 
 
 DAMAGES: Mapping[str, Damage] = {
@@ -126,10 +125,8 @@ def delete_task_db(machine: Machine) -> None:
 def delete_all_but_state(machine: Machine) -> None:
     """Delete everything in Docker's data root except the state directory, images and volumes."""
     exclusions = " ".join(f"! -name {name}" for name in (NAME, "image", "overlay2", "volumes"))
-    machine.run(
-        f"find {machine.data_root()} -mindepth 1 -maxdepth 1 {exclusions} -exec rm -r {{}} +",
-        why=message("delete everything except the swarm state, images and volumes"),
-    )
+    why = message("delete everything except the swarm state, images and volumes")
+    machine.run(f"find {machine.data_root()} -mindepth 1 -maxdepth 1 {exclusions} -exec rm -r {{}} +", why=why)
 
 
 def delete_raft_log(machine: Machine) -> None:

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from functools import partial
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import message
@@ -34,17 +35,14 @@ def destroy_managers(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """Kill Docker on `machines` and delete their state directories, so that they lose their identity for good."""
     kill_engines(cluster, machines)
     with trace.phase("their state directories are lost"):
-        cluster.on_each(
-            lambda machine: machine.run(f"rm -r {machine.swarm_dir()}", why=message("simulate a permanent loss")),
-            machines,
-        )
+        why = message("simulate a permanent loss")
+        cluster.on_each(lambda machine: machine.run(f"rm -r {machine.swarm_dir()}", why=why), machines)
 
 
 def mask_docker(machine: Machine) -> None:
     """Mask Docker's systemd units and sync the disk, so that not even a reboot starts Docker."""
-    machine.run(
-        "systemctl mask docker.service docker.socket && sync", why=message("prevent Docker from starting at boot")
-    )
+    why = message("prevent Docker from starting at boot")
+    machine.run("systemctl mask docker.service docker.socket && sync", why=why)
 
 
 def unmask_docker(machine: Machine) -> None:
@@ -56,16 +54,13 @@ def unmask_docker(machine: Machine) -> None:
 def with_daemon_settings(machine: Machine, settings: Mapping[str, object]) -> Iterator[None]:
     """Temporarily add `settings` to `daemon.json`. Docker reads them at its next start."""
     original = machine.shell.quietly(f"[ ! -e {DAEMON_FILE} ] || cat {DAEMON_FILE}")
-    machine.run(
-        f"cat > {DAEMON_FILE}",
-        why=message("write the daemon configuration"),
-        stdin=json.dumps({**json.loads(original or "{}"), **settings}),
-    )
+    write = partial(machine.run, f"cat > {DAEMON_FILE}", why=message("write the daemon configuration"))
+    write(stdin=json.dumps({**json.loads(original or "{}"), **settings}))
     try:
         yield
     finally:
         if original:
-            machine.run(f"cat > {DAEMON_FILE}", why=message("write the daemon configuration"), stdin=original)
+            write(stdin=original)
         else:
             machine.run(f"rm {DAEMON_FILE}", why=message("remove the daemon configuration"))
 

@@ -43,10 +43,9 @@ def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """
 
     def boot(machine: Machine) -> None:
+        what = message("{machine} has booted", machine=machine)
         try:
-            cluster.wait(
-                message("{machine} has booted", machine=machine), partial(_poll_booted, machine), seconds=BOOT_SECONDS
-            )
+            cluster.wait(what, partial(_poll_booted, machine), seconds=BOOT_SECONDS)
         except ConditionNotMet:
             machine.run("true", why=message("check that the node is reachable"), check=False)
             raise
@@ -60,10 +59,9 @@ def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
 
 
 def _poll_booted(machine: Machine) -> Answer[None]:
+    why = message("check that the node has booted")
     try:
-        state = machine.run(
-            "systemctl is-system-running", why=message("check that the node has booted"), check=False
-        ).stdout.strip()
+        state = machine.run("systemctl is-system-running", why=why, check=False).stdout.strip()
     except LabBroken as problem:
         return NotYet(summarize_error(problem))
     if state in ("", "initializing", "starting"):

@@ -1,9 +1,6 @@
-"""Select the host for a lab.
+"""Select the host for a lab. Hosts differ only by the Docker Engine that the lab runs on.
 
-A host is the Docker Engine that the lab runs on. Used hosts are recorded, so that their labs can be found.
-
-Hosts differ only by their Docker Engine. Each engine is recorded before anything is created on it, so that the
-leftovers of a dead run can be found.
+Each engine is recorded before anything is created on it, so that its labs and the leftovers of a dead run can be found.
 """
 
 from collections.abc import Sequence

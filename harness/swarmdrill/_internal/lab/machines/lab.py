@@ -60,7 +60,6 @@ class Lab:
 
     @property
     def private_key(self) -> Path:
-        """The path of the lab's private SSH key."""
         return self.directory / "id_ed25519"
 
     @property

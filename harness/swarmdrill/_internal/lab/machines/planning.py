@@ -97,9 +97,7 @@ def prepare_engine(provider: Provider, release: EngineRelease) -> str:
 
 
 def _client_images(settings: Settings, provider: Provider, release: EngineRelease) -> tuple[str | None, ...]:
-    """Return the client's image as a tuple, which is empty if the lab has no client.
-
-    The client is an optional machine outside the swarm.
+    """Return the image of the client (the optional machine outside the swarm) as a tuple; empty without a client.
 
     `(None,)` means that the client boots from the nodes' image.
     """
@@ -127,7 +125,7 @@ def _definition_path(file: Path) -> str:
 
 def require_matching_plan(lab: Lab, settings: Settings) -> None:
     """Raise UsageProblem when a planned lab differs from the request: results would be reported for the wrong lab."""
-    plan = lab.plan()
+    plan, name = lab.plan(), lab.directory.name
     requested = (settings.provider, settings.engine, settings.managers, settings.workers, settings.client is not None)
     roles = [node.role for node in plan.nodes]
     planned = (plan.provider, plan.engine, roles.count("manager"), roles.count("worker"), "client" in roles)
@@ -135,7 +133,7 @@ def require_matching_plan(lab: Lab, settings: Settings) -> None:
         problem = message(
             "lab '{lab}' is running with different settings ({there}) from those requested ({asked}): run "
             "`swarmdrill down` first",
-            lab=lab.directory.name,
+            lab=name,
             there=_describe(planned),
             asked=_describe(requested),
         )
@@ -146,21 +144,20 @@ def require_matching_plan(lab: Lab, settings: Settings) -> None:
     ):
         problem = message(
             "lab '{lab}' is on {here}, but you requested {asked}: run `swarmdrill down` first",
-            lab=lab.directory.name,
+            lab=name,
             here=service,
             asked=settings.docker_host,
         )
         raise UsageProblem(problem)
     if plan.daemon_json != daemon_json.load_daemon_config(settings).text:
         problem = message(
-            "lab '{lab}' was started with a different --daemon-json: run `swarmdrill down` first",
-            lab=lab.directory.name,
+            "lab '{lab}' was started with a different --daemon-json: run `swarmdrill down` first", lab=name
         )
         raise UsageProblem(problem)
     if lab.other_engines:
         problem = message(
             "the Docker version was changed in lab '{lab}' ({machines:,}): run `swarmdrill down` first",
-            lab=lab.directory.name,
+            lab=name,
             machines=lab.other_engines,
         )
         raise UsageProblem(problem)

@@ -8,15 +8,14 @@ import shlex
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 
 from swarmdrill._internal.base import locations, locks, trace
 from swarmdrill._internal.base.directories import remove_if_owned
-from swarmdrill._internal.base.errors import ConditionNotMet, LabBroken, UsageProblem
+from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.locks import LockPurpose
-from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, message_from_error
-from swarmdrill._internal.base.waiting import Answer, Clock, Done, NotYet, wait_until
+from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
+from swarmdrill._internal.base.waiting import Clock
 from swarmdrill._internal.host import orphan_processes
 from swarmdrill._internal.host.host import Host
 from swarmdrill._internal.host.orphan_processes import terminate_marked_processes
@@ -82,10 +81,8 @@ def destroy_and_remove(lab: Lab, clock: Clock) -> None:
             try:
                 vagrant.destroy(lab, clock)
             except LabBroken as problem:
-                trace.observe(
-                    message("vagrant destroy"),
-                    message("{problem}\nremoving the machines without Vagrant", problem=problem),
-                )
+                note = message("{problem}\nremoving the machines without Vagrant", problem=problem)
+                trace.observe(message("vagrant destroy"), note)
         remove_without_vagrant(lab)
 
 
@@ -169,7 +166,7 @@ def remove_dead_labs(host: Host) -> tuple[SkippedLab, ...]:
         _remove_stale_locks()
     for lab in inventory.labs:
         if lab.being_removed():
-            _wait_removed(lab)
+            locks.wait_for_removal(message("lab '{lab}' is removed", lab=lab.directory.name), lab.being_removed)
         _remove_call_records(lab)
     sandbox.remove_interrupted_builds()
     return tuple(skipped)
@@ -184,19 +181,6 @@ def _remove_stale_locks() -> None:
             if is_own and not lab.directory.exists() and file.read_bytes().isdigit():
                 with lab.lock(LockPurpose.REMOVAL):
                     pass  # releasing the lock deletes its file, as the lab has no directory
-
-
-def _wait_removed(lab: Lab) -> None:
-    """Wait while another checkout removes the lab. Raises LabBroken if that takes longer than 120 s."""
-    try:
-        condition = message("lab '{lab}' is removed", lab=lab.directory.name)
-        wait_until(condition, partial(_poll_removal_finished, lab), timeout=LOCK_SECONDS)
-    except ConditionNotMet as problem:  # report a host problem, so that no scenario fails for it
-        raise LabBroken(message_from_error(problem)) from None
-
-
-def _poll_removal_finished(lab: Lab) -> Answer[None]:
-    return NotYet(message("another process is removing it")) if lab.being_removed() else Done(None)
 
 
 def _remove_call_records(lab: Lab) -> None:

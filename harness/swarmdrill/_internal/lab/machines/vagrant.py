@@ -126,9 +126,8 @@ def recreate_machines(lab: Lab, machines: Sequence[str], clock: Clock) -> None:
     names, plan = " ".join(machines), lab.plan()
     with _boot_slot():
         started = time.monotonic()
-        _run_vagrant(
-            lab, clock, _boot_timeout_seconds(plan, machines), "up", lambda v: v.recreate(machines, plan.provider)
-        )
+        timeout = _boot_timeout_seconds(plan, machines)
+        _run_vagrant(lab, clock, timeout, "up", lambda v: v.recreate(machines, plan.provider))
     trace.emit_command_finished(
         "host",
         f"vagrant destroy --force {names} && vagrant up {names}",
@@ -174,11 +173,8 @@ def _run_vagrant(
                 log=lab.log,
             )
             raise LabBroken(summary, tail) from None
-        exited_logs = _exited_machine_logs(lab)
-        raise LabBroken(
-            message("vagrant {verb} failed; last lines of {log}:", verb=verb, log=lab.log),
-            "\n".join([tail, *exited_logs]),
-        ) from None
+        summary = message("vagrant {verb} failed; last lines of {log}:", verb=verb, log=lab.log)
+        raise LabBroken(summary, "\n".join([tail, *_exited_machine_logs(lab)])) from None
 
 
 def _log_tail(log: str) -> str:

@@ -34,12 +34,9 @@ class NodeImageDistributor:
         self._required_tag = image.node_image_tag(releases.find_release(settings.engine))
         # Keyed by tag and architecture, since a tag does not include the architecture.
         self._files: dict[tuple[str, str], Path] = {}
-        # This host does not need Docker to run drills on others.
-        tags = (
-            {self._required_tag, *map(image.node_image_tag, releases.builtin_releases().values())}
-            if shutil.which(self._local_host.client)
-            else ()
-        )
+        tags = set()
+        if shutil.which(self._local_host.client):  # this host does not need Docker to run drills on others
+            tags = {self._required_tag, *map(image.node_image_tag, releases.builtin_releases().values())}
         self._local_images = {
             (tag, self._local_host.docker("image", "inspect", "--format={{.Architecture}}", tag))
             for tag in tags

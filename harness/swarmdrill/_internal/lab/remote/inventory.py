@@ -55,7 +55,7 @@ _FILE_ADAPTER = TypeAdapter(_HostsFile)
 
 def load_remote_hosts(file: Path | None, addresses: Iterable[str]) -> tuple[RemoteHost, ...]:
     """Return the hosts in `file` and `addresses` (`user@host`). Raises UsageProblem for a bad or duplicate name."""
-    hosts = [] if file is None else [_parse_host(name, entry) for name, entry in _read(file).hosts.items()]
+    hosts = [] if file is None else _read_hosts(file)
     hosts += [RemoteHost(_host_name(address), (address,)) for address in addresses]
     if workers := [host.name for host in hosts if re.fullmatch(WORKER_NAME_PATTERN, host.name)]:
         raise UsageProblem(
@@ -68,10 +68,10 @@ def load_remote_hosts(file: Path | None, addresses: Iterable[str]) -> tuple[Remo
     return tuple(hosts)
 
 
-def _read(file: Path) -> _HostsFile:
+def _read_hosts(file: Path) -> list[RemoteHost]:
     if not file.is_file():
         raise UsageProblem(message("{path}: there is no such file", path=file))
-    return read_toml(file, _FILE_ADAPTER)
+    return [_parse_host(name, entry) for name, entry in read_toml(file, _FILE_ADAPTER).hosts.items()]
 
 
 def _parse_host(name: str, entry: _HostEntry) -> RemoteHost:

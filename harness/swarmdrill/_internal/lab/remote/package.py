@@ -62,9 +62,8 @@ def build_wheel(directory: Path) -> Path:
 
 def _repack_installed(directory: Path) -> Path:
     """Rebuild the wheel of the installed package from the files in its RECORD."""
-    files = [
-        each for each in metadata.distribution(DISTRIBUTION_NAME).files or () if _belongs_in_wheel(PurePosixPath(each))
-    ]
+    installed = metadata.distribution(DISTRIBUTION_NAME).files or ()
+    files = [each for each in installed if _belongs_in_wheel(PurePosixPath(each))]
     (dist_info,) = {each.parts[0] for each in files if each.parts[0].endswith(".dist-info")}
     path = directory / f"{dist_info.removesuffix('.dist-info')}-py3-none-any.whl"
     record = []

@@ -121,13 +121,10 @@ def _set_up_host(
 
 def run_readiness_check(host: RemoteHost, settings: Mapping[str, str], *options: str) -> str:
     """Run `pytestplugin.xdist.ready` on the host and return its output. Raises HostFailed."""
-    arguments = shlex.join(
-        ["-m", "swarmdrill._internal.pytestplugin.xdist.ready", json.dumps(dict(settings)), *options]
-    )
+    arguments = ["-m", "swarmdrill._internal.pytestplugin.xdist.ready", json.dumps(dict(settings)), *options]
     # Use the absolute path, by which `REQUIRE_UNUSED` detects a running drill.
-    return shell.check_output(
-        host, f'{shell.cd_command(host)} && "$(pwd -P)"/{PYTHON} {arguments}', timeout=SETUP_SECONDS
-    )
+    command = f'{shell.cd_command(host)} && "$(pwd -P)"/{PYTHON} {shlex.join(arguments)}'
+    return shell.check_output(host, command, timeout=SETUP_SECONDS)
 
 
 def _prepare_one_lab(settings: Settings, host: RemoteHost) -> None:

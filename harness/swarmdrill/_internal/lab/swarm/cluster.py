@@ -79,12 +79,11 @@ class Cluster:
             raise LabBroken(message("lab {directory!r} is not up: run `swarmdrill up`", directory=lab.directory.name))
         plan = lab.plan()
         clock = Clock(clock.scale * plan.pace)
-        shells = [Shell(node.name, SshConnection(node.name, lab.ssh_config), clock) for node in plan.nodes]
         client = hosts.host_of_lab(lab).client
-        engines = [Engine(shell, lab.sockets, client) for shell in shells]
-        machines = [
-            Machine(node, shell, engine) for node, shell, engine in zip(plan.nodes, shells, engines, strict=True)
-        ]
+        machines = []
+        for node in plan.nodes:
+            shell = Shell(node.name, SshConnection(node.name, lab.ssh_config), clock)
+            machines.append(Machine(node, shell, Engine(shell, lab.sockets, client)))
         members = [machine for machine in machines if machine.node.role != "client"]
         outside = next((machine for machine in machines if machine not in members), None)
         hypervisor = LabHypervisor(lab)
@@ -154,14 +153,13 @@ class Cluster:
         The `machines` (default: the managers) are polled in parallel. Raises ConditionNotMet with the last problems
         after `seconds` (scaled).
         """
-        self.wait(what, partial(self._poll_no_problems, objection, machines), seconds=seconds, last_words=last_words)
 
-    def _poll_no_problems(
-        self, find_problem: Callable[[Machine], Message], machines: Sequence[Machine] | None
-    ) -> Answer[None]:
-        results = self.on_each(find_problem, self.managers if machines is None else machines)
-        problems = [each for each in results.values() if each]
-        return NotYet(join_messages(problems)) if problems else Done(None)
+        def poll_no_problems() -> Answer[None]:
+            results = self.on_each(objection, self.managers if machines is None else machines)
+            problems = [each for each in results.values() if each]
+            return NotYet(join_messages(problems)) if problems else Done(None)
+
+        self.wait(what, poll_no_problems, seconds=seconds, last_words=last_words)
 
     def stays(self, what: Message, condition: Condition[Message], *, seconds: float) -> Message:
         """Require `condition` to return `Done` at every poll for `seconds` (scaled). Raises ConditionNotMet."""
@@ -217,17 +215,14 @@ class Cluster:
         former = self.leader()
         others = [machine for machine in self.managers if machine != former]
         former.stop_docker()
-        self.wait(
-            message("a new leader is elected"), partial(_poll_new_leader, others, former), seconds=ELECTION_SECONDS
-        )
+        what = message("a new leader is elected")
+        self.wait(what, partial(_poll_new_leader, others, former), seconds=ELECTION_SECONDS)
         former.start_docker()
         self.wait_ready()
 
     def _poll_agreed_leader(self) -> Answer[str]:
-        views = self.ask_managers(
-            partial(read_manager_view, why=message("list the nodes to find the leader")),
-            lambda view: view.leader is not None,
-        )
+        read_view = partial(read_manager_view, why=message("list the nodes to find the leader"))
+        views = self.ask_managers(read_view, lambda view: view.leader is not None)
         leaders = {view.leader for view in views}
         if len(leaders) == 1 and (leader := leaders.pop()) is not None:
             return Done(leader)
@@ -245,9 +240,8 @@ class Cluster:
         def is_ready(view: ManagerView) -> bool:
             return view.healthy() and len(view.nodes) == len(self.machines)
 
-        views = self.ask_managers(
-            partial(read_manager_view, why=message("list the nodes to check that all are ready")), is_ready
-        )
+        read_view = partial(read_manager_view, why=message("list the nodes to check that all are ready"))
+        views = self.ask_managers(read_view, is_ready)
         return Done(None) if all(map(is_ready, views)) else NotYet(join_messages(view.describe() for view in views))
 
     def wait_engines(self, machines: Sequence[Machine]) -> None:
@@ -271,11 +265,9 @@ class Cluster:
 
     def _poll_engine_ready(self, machine: Machine) -> Answer[None]:
         """Return `Done` once the engine answers and, if the lab preloads it, has the workload image."""
-        engine = machine.engine
+        engine, why = machine.engine, message("check that Docker answers")
         try:
-            images = engine.listed(
-                IMAGES, {"reference": WORKLOAD_IMAGE}, why=message("check that Docker answers"), timeout=10
-            ).rows()
+            images = engine.listed(IMAGES, {"reference": WORKLOAD_IMAGE}, why=why, timeout=10).rows()
         except DaemonError as problem:
             if self.daemon_json and (error := read_start_error(machine)):
                 return Never(message("Docker does not start on {machine}: {words}", machine=machine, words=error))

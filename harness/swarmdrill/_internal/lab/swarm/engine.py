@@ -208,11 +208,11 @@ class Engine:
 
     def _run_on_machine(self, script: str, line: str, why: Message, timeout: float, stdin: str) -> Reply:
         """Run `script`, which calls `docker LINE`, in the machine's shell. The reply and errors name only `line`."""
+        limit = self._scaled_timeout(timeout)
         try:
             result = self._shell.run(script, why=why, check=False, timeout=timeout, stdin=stdin)
         except CommandTimeout:
-            raise DaemonSilent(self.name, line, timeout_text(self._scaled_timeout(timeout))) from None
-        limit = self._scaled_timeout(timeout)
+            raise DaemonSilent(self.name, line, timeout_text(limit)) from None
         return classify_reply(
             self.name, line, result.exit_status, result.stdout, result.stderr, result.duration, timeout_seconds=limit
         )
@@ -274,21 +274,18 @@ class Engine:
     def close(self) -> None:
         """Remove this process's files for the tunnel. The next call recreates them."""
         with self._tunnel_lock:
-            self._remove_tunnel_files()
+            if self._directory_fd is not None:
+                os.close(self._directory_fd)
+                self._directory_fd = None
+            shutil.rmtree(self._client_directory, ignore_errors=True)
+            with suppress(OSError):  # it holds another machine's directory, or never existed
+                self._client_directory.parent.rmdir()
 
     def end(self) -> None:
         """Remove the tunnel's files permanently, so that a thread still polling after Ctrl-C cannot recreate them."""
         with self._tunnel_lock:
             self._ended = True
-            self._remove_tunnel_files()
-
-    def _remove_tunnel_files(self) -> None:
-        if self._directory_fd is not None:
-            os.close(self._directory_fd)
-            self._directory_fd = None
-        shutil.rmtree(self._client_directory, ignore_errors=True)
-        with suppress(OSError):  # it holds another machine's directory, or never existed
-            self._client_directory.parent.rmdir()
+        self.close()
 
     @property
     def _socket(self) -> Path:

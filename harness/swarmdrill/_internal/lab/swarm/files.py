@@ -28,10 +28,7 @@ def read_manifest(machine: Machine, directory: str) -> Manifest:
             why=message("record the manifest of the copy"),
         ).stdout.splitlines()
     separator = lines.index("")
-    digests = {}
-    for line in lines[separator + 1 :]:
-        digest, _, path = line.partition("  ./")
-        digests[path] = digest
+    digests = {path: digest for digest, _, path in (line.partition("  ./") for line in lines[separator + 1 :])}
     files = {}
     for line in lines[:separator]:
         path, size, mode = line.rsplit("\t", 2)

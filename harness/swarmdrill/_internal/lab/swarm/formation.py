@@ -1,6 +1,6 @@
 """Form a swarm on the machines of a lab."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from functools import partial
 
 from swarmdrill._internal.base import trace
@@ -23,10 +23,8 @@ def ensure_swarm_formed(cluster: Cluster) -> None:
     view = read_manager_view(first.engine, why=message("check for an existing swarm"))
     if view.error or {node.hostname for node in view.nodes} != {m.name for m in cluster.machines}:
         with trace.step("form the swarm"):
-            engine = first.engine
-            engine.ask(
-                lambda client: client.swarm.init(advertise_address=first.address), why=message("initialise the swarm")
-            )
+            why = message("initialise the swarm")
+            first.engine.ask(lambda client: client.swarm.init(advertise_address=first.address), why=why)
             join(cluster, "manager", cluster.managers[1:], via_manager=first)
             join(cluster, "worker", cluster.workers, via_manager=first)
     cluster.wait_ready()
@@ -58,12 +56,13 @@ def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manage
     if not machines:
         return
     token = join_token(via_manager, role)
+
+    def join_as(machine: Machine, client: WhalesClient) -> None:
+        client.swarm.join(f"{via_manager.address}:2377", advertise_address=machine.address, token=token)
+
     for machine in machines:
-        arguments = {"advertise_address": machine.address, "token": token}
         try:
-            machine.engine.ask(
-                partial(_join_swarm, f"{via_manager.address}:2377", arguments), why=message("join as {role}", role=role)
-            )
+            machine.engine.ask(partial(join_as, machine), why=message("join as {role}", role=role))
         except EngineRefused as refused:
             if JOIN_TIMEOUT_ERROR not in refused.stderr:
                 raise
@@ -77,13 +76,8 @@ def _poll_membership(manager: Machine, machine: Machine) -> Answer[Message]:
     return done_if(view.describe(), holds=view.healthy() and machine.name in {node.hostname for node in view.nodes})
 
 
-def _join_swarm(manager: str, arguments: Mapping[str, str], client: WhalesClient) -> None:
-    client.swarm.join(manager, **arguments)
-
-
 def configure_raft_snapshots(via_manager: Machine, *, interval_entries: int, keep_old_snapshots: int) -> None:
     """Snapshot the Raft logs every `interval_entries`, and keep `keep_old_snapshots` old ones. Raises EngineRefused."""
     line = f"swarm update --snapshot-interval {interval_entries} --max-snapshots {keep_old_snapshots}"
-    via_manager.engine.typed(
-        line, why=message("snapshot the log every {number} entries", number=interval_entries)
-    ).or_raise()
+    why = message("snapshot the log every {number} entries", number=interval_entries)
+    via_manager.engine.typed(line, why=why).or_raise()

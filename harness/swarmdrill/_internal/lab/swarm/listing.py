@@ -28,7 +28,8 @@ def inspect_objects(engine: Engine, kind: str, *list_options: str, why: Message 
 
 def filter_running_tasks(tasks: Sequence[Row]) -> tuple[Row, ...]:
     """Return the rows of `docker service ps` or `docker stack ps` whose current and desired state is running."""
-    return tuple(task for task in tasks if task["DesiredState"] == "Running" and _current_state(task) == "Running")
+    # The current state may be followed by a time, as in "Running 5 minutes ago".
+    return tuple(task for task in tasks if task["DesiredState"] == task["CurrentState"].partition(" ")[0] == "Running")
 
 
 def running_tasks(engine: Engine, kind: str, name: str, *, why: Message) -> tuple[Row, ...]:
@@ -52,7 +53,3 @@ def cluster_info(engine: Engine, *, why: Message = NO_MESSAGE) -> Mapping[str, A
     if error := info.get("Error"):
         raise EngineRefused(engine.name, "info", error)
     return info.get("Cluster") or {}
-
-
-def _current_state(task: Row) -> str:
-    return task["CurrentState"].partition(" ")[0]  # drop the time, as in "Running 5 minutes ago"

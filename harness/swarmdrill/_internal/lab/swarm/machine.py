@@ -174,10 +174,9 @@ class Machine:
 
     def engine_log(self, since: int) -> str:
         """Return the engine's log from byte offset `since`."""
+        command = f"{CAT_ENGINE_LOGS} | tail -c +{since + 1}"
         with trace.polling():
-            return self.run(
-                f"{CAT_ENGINE_LOGS} | tail -c +{since + 1}", why=message("read the engine log"), check=False
-            ).stdout
+            return self.run(command, why=message("read the engine log"), check=False).stdout
 
     def saved_log(self) -> str:
         """Return the engine's whole log. If the machine is then replaced, `keep_log` puts the log on the new one."""

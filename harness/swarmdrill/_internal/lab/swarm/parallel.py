@@ -28,14 +28,12 @@ def on_each(action: Callable[[Machine], T], machines: Sequence[Machine]) -> dict
     """
     futures = run_in_parallel(action, machines)
     errors = {name: error for name, future in futures.items() if (error := future.exception())}
-    if len(errors) == 1:
-        raise next(iter(errors.values()))
-    if errors and all(isinstance(error, ConditionNotMet) and error.momentary for error in errors.values()):
-        raise next(iter(errors.values()))  # they are alike, and combining them would lose `momentary`
-    if errors and all(isinstance(error, ConditionNotMet) for error in errors.values()):
-        raise ConditionNotMet(join_messages(map(str, errors.values())))
-    if errors and all(isinstance(error, UsageProblem) for error in errors.values()):
-        raise next(iter(errors.values()))  # the same usage error on every machine
-    if errors:
-        raise MachineErrors(errors)
-    return {name: future.result() for name, future in futures.items()}
+    if not errors:
+        return {name: future.result() for name, future in futures.items()}
+    failures = list(errors.values())
+    all_momentary = all(isinstance(error, ConditionNotMet) and error.momentary for error in failures)
+    if len(failures) == 1 or all_momentary or all(isinstance(error, UsageProblem) for error in failures):
+        raise failures[0]  # they are alike, and combining them would lose `momentary` or the type
+    if all(isinstance(error, ConditionNotMet) for error in failures):
+        raise ConditionNotMet(join_messages(map(str, failures)))
+    raise MachineErrors(errors)

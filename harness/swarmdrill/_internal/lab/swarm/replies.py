@@ -102,10 +102,8 @@ class DockerCallFailed(SwarmdrillError):
         lines = redact(stderr.strip()).splitlines() or [""]
         main = _main_error_line(lines)
         lines.remove(main)
-        super().__init__(
-            message("{machine}: docker {command}: {words}", machine=machine, command=self._command, words=main),
-            "\n".join(lines),
-        )
+        summary = message("{machine}: docker {command}: {words}", machine=machine, command=self._command, words=main)
+        super().__init__(summary, "\n".join(lines))
 
     def __reduce__(self) -> tuple[object, ...]:
         # By default, copy and pickle would call the class with only the message.

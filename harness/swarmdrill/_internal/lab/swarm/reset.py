@@ -14,22 +14,18 @@ def reset(cluster: Cluster) -> None:
 
     Raises LabBroken if that fails.
     """
+    names = [machine.name for machine in cluster.machines]
     try:
         with trace.phase("reset to an empty swarm"):
-            _reset(cluster)
+            for machine in cluster.machines:
+                machine.taken.clear()
+            if cluster.hypervisor.has(GOLDEN_SNAPSHOT, names):
+                roll_back(cluster, GOLDEN_SNAPSHOT)
+                cluster.hypervisor.forget_all_but(GOLDEN_SNAPSHOT, names)
+                cluster.wait_ready()
+            else:
+                cluster.on_each(Machine.wipe_engine, cluster.machines)
+                cluster.wait_engines(cluster.machines)
+                ensure_swarm_formed(cluster)
     except ConditionNotMet as problem:  # the scenario is over, so this is a problem of the lab
         raise LabBroken(message("the lab cannot be reset: {problem}", problem=problem)) from problem
-
-
-def _reset(cluster: Cluster) -> None:
-    names = [machine.name for machine in cluster.machines]
-    for machine in cluster.machines:
-        machine.taken.clear()
-    if cluster.hypervisor.has(GOLDEN_SNAPSHOT, names):
-        roll_back(cluster, GOLDEN_SNAPSHOT)
-        cluster.hypervisor.forget_all_but(GOLDEN_SNAPSHOT, names)
-        cluster.wait_ready()
-        return
-    cluster.on_each(Machine.wipe_engine, cluster.machines)
-    cluster.wait_engines(cluster.machines)
-    ensure_swarm_formed(cluster)

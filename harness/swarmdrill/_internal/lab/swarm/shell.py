@@ -71,9 +71,8 @@ class Shell:
 
         `timeout` is in seconds before scaling. Raises CommandFailed, or LabBroken if the machine is unreachable.
         """
-        return self._stdout_or_raise(
-            command, self.remote.run(command, timeout=self.clock.seconds(timeout), stdin=stdin)
-        )
+        result = self.remote.run(command, timeout=self.clock.seconds(timeout), stdin=stdin)
+        return self._stdout_or_raise(command, result)
 
     def stream(self, command: str, *, timeout: float, stdin: str | Path = "", stdout: Path | None = None) -> None:
         """Run a command line without recording it, streaming its input from or its output to a file on this host."""

@@ -25,18 +25,16 @@ def save_golden_snapshot(cluster: Cluster) -> None:
 def snapshot(cluster: Cluster, name: str, machines: Sequence[Machine] | None = None) -> None:
     """Snapshot `machines` (default: all) at one point in time, including their memory."""
     targets = cluster.machines if machines is None else machines
-    with trace.step("snapshot {name!r} of {names}", name=name, names=_names(targets)):
-        cluster.hypervisor.save(name, [machine.name for machine in targets])
+    names = [machine.name for machine in targets]
+    with trace.step("snapshot {name!r} of {names}", name=name, names=", ".join(names)):
+        cluster.hypervisor.save(name, names)
 
 
 def roll_back(cluster: Cluster, name: str, machines: Sequence[Machine] | None = None) -> None:
     """Restore the snapshot `name` on `machines` (default: all), reconnect to them and correct their clocks."""
     targets = cluster.machines if machines is None else machines
-    with trace.step("roll {names} back to {name!r}", names=_names(targets), name=name):
+    names = [machine.name for machine in targets]
+    with trace.step("roll {names} back to {name!r}", names=", ".join(names), name=name):
         cluster.disconnect(targets)
-        cluster.hypervisor.restore(name, [machine.name for machine in targets])
+        cluster.hypervisor.restore(name, names)
         cluster.on_each(clock.sync_with_host, targets)
-
-
-def _names(machines: Sequence[Machine]) -> str:
-    return ", ".join(machine.name for machine in machines)

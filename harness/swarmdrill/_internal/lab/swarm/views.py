@@ -47,11 +47,7 @@ class ManagerView:
         """Describe in one line the leader and every node that is not ready and reachable."""
         if self.error:
             return message("{manager} reports: {error}", manager=self.manager, error=self.error)
-        unhealthy = [
-            message("{node} {condition}", node=node.hostname, condition=_format_status(node))
-            for node in self.nodes
-            if not _is_healthy(node)
-        ]
+        unhealthy = [_describe_condition(node) for node in self.nodes if not _is_healthy(node)]
         summary = message(
             "{manager} reports leader {leader}, {number} nodes",
             manager=self.manager,
@@ -73,8 +69,9 @@ def _is_healthy(node: NodeView) -> bool:
     return node.state == "ready" and node.reachability in ("reachable", "")
 
 
-def _format_status(node: NodeView) -> str:
-    return f"{node.state}/{node.reachability}" if node.reachability else node.state
+def _describe_condition(node: NodeView) -> Message:
+    condition = f"{node.state}/{node.reachability}" if node.reachability else node.state
+    return message("{node} {condition}", node=node.hostname, condition=condition)
 
 
 def most_reported_leader(views: Iterable[ManagerView]) -> str | None:

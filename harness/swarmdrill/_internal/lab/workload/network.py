@@ -3,6 +3,7 @@
 import json
 import shlex
 from collections.abc import Mapping
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 
@@ -53,9 +54,8 @@ class PublishedService:
         return cluster.wait(what, partial(self._poll_all_probes, cluster), seconds=REACHABLE_SECONDS)
 
     def _poll_all_probes(self, cluster: Cluster) -> Answer[Message]:
-        results: dict[str, str] = {}
-        for machine, errors in cluster.on_each(lambda m: self._probe(m, cluster), cluster.machines).items():
-            results |= {f"{machine} {probe}": error for probe, error in errors.items()}
+        by_machine = cluster.on_each(lambda machine: self._probe(machine, cluster), cluster.machines)
+        results = {f"{name} {probe}": error for name, errors in by_machine.items() for probe, error in errors.items()}
         failing = [message("{probe}: {error}", probe=probe, error=error) for probe, error in results.items() if error]
         # Each of the N machines probes N ingress ports, N task addresses and one VIP.
         expected = len(cluster.machines) * (2 * len(cluster.machines) + 1)
@@ -71,25 +71,19 @@ class PublishedService:
         script = f'for url in {endpoints}; do echo "ingress $url=$({CURL} http://$url 2>&1)"; done'
         lines = machine.run(script, why=message("probe the ingress mesh"), check=False).stdout.splitlines()
         label_filter = {"label": f"com.docker.swarm.service.name={self.name}"}
-        try:
-            tasks = machine.engine.listed(
-                CONTAINERS, label_filter, why=message("find a local task of {name}", name=self)
-            ).rows()
-            if tasks:
+        why = message("find a local task of {name}", name=self)
+        with suppress(DaemonError):  # the missing probes are noticed by their count
+            if tasks := machine.engine.listed(CONTAINERS, label_filter, why=why).rows():
                 exec_line = f"exec {tasks[0]['ID']} sh -c {shlex.quote(self._task_probe_script())}"
                 lines += machine.engine.typed(exec_line, why=message("probe the overlay network")).stdout.splitlines()
-        except DaemonError:  # the missing probes are noticed by their count
-            pass
         return {probe: error for probe, _, error in (line.partition("=") for line in lines if "=" in line)}
 
     def _task_probe_script(self) -> str:
         """Return a script that requests the VIP and every task's address, and prints `PROBE=ERROR` for each."""
-        return "\n".join(
-            (
-                f'echo "VIP {self.name}=$({CURL} http://{self.name} 2>&1)"',
-                f"for address in $(getent ahostsv4 tasks.{self.name} | sed -n 's/ *STREAM.*//p'); do",
-                f'    echo "overlay $address=$({CURL} http://$address 2>&1)"; done',
-            )
+        return (
+            f'echo "VIP {self.name}=$({CURL} http://{self.name} 2>&1)"\n'
+            f"for address in $(getent ahostsv4 tasks.{self.name} | sed -n 's/ *STREAM.*//p'); do\n"
+            f'    echo "overlay $address=$({CURL} http://$address 2>&1)"; done'
         )
 
 
@@ -126,9 +120,8 @@ INGRESS_SANDBOX = "ingress-sbox"
 
 def read_ingress_network_id(machine: Machine) -> str:
     """Return the id of the machine's ingress network, or the engine's error if it has none."""
-    return machine.engine.typed(
-        "network inspect ingress --format '{{.Id}}'", why=message("read the id of the ingress network")
-    ).text
+    why = message("read the id of the ingress network")
+    return machine.engine.typed("network inspect ingress --format '{{.Id}}'", why=why).text
 
 
 def poll_ingress_joined(machine: Machine, network_id: str) -> Answer[Message]:
@@ -156,6 +149,5 @@ def poll_ingress_joined(machine: Machine, network_id: str) -> Answer[Message]:
 def wait_for_ingress_join(cluster: Cluster, machine: Machine, network_id: str) -> tuple[bool, Message]:
     """Return whether the machine joins this ingress network within 30 s (scaled), and its engine's last answer."""
     what = message("{machine} has joined the ingress network", machine=machine)
-    return try_wait(
-        lambda: cluster.wait(what, partial(poll_ingress_joined, machine, network_id), seconds=INGRESS_JOIN_SECONDS)
-    )
+    poll = partial(poll_ingress_joined, machine, network_id)
+    return try_wait(lambda: cluster.wait(what, poll, seconds=INGRESS_JOIN_SECONDS))

@@ -76,7 +76,6 @@ def remove_config_with_retry(cluster: Cluster, machine: Machine, name: str) -> N
 
 
 def configs(engine: Engine) -> tuple[str, ...]:
-    """Return the names of all configs."""
     return list_object_names(engine, "config")
 
 
@@ -130,14 +129,11 @@ def _poll_same_configs(cluster: Cluster) -> Answer[frozenset[str]]:
     first, *others = by_manager.values()
     if isinstance(first, frozenset) and all(other == first for other in others):
         return Done(first)
-    return NotYet(
-        join_messages(
-            listing
-            if isinstance(listing, Message)
-            else message("{machine} has {configs:,}", machine=name, configs=sorted(listing))
-            for name, listing in by_manager.items()
-        )
+    listings = (
+        each if isinstance(each, Message) else message("{machine} has {configs:,}", machine=name, configs=sorted(each))
+        for name, each in by_manager.items()
     )
+    return NotYet(join_messages(listings))
 
 
 def _configs_or_refusal(machine: Machine) -> frozenset[str] | Message:

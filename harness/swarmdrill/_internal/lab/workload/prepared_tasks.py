@@ -1,7 +1,5 @@
 """Put a task in the prepared state: its container is created but has not started."""
 
-from functools import partial
-
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet
 from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS
@@ -23,11 +21,11 @@ def prepare_replacement_task(cluster: Cluster, machine: Machine, service: str) -
     """
     line = f"kill {' '.join(list_running_containers(machine, service))}"
     machine.engine.typed(line, why=message("kill the container of {service}", service=service)).or_raise()
+
+    def poll_created() -> Answer[str]:
+        reply = machine.engine.listed(CONTAINERS, {"status": "created"}, why=message("list the node's containers"))
+        ids = [each["ID"] for each in reply.rows() if each["Service"] == service]
+        return Done(ids[0]) if ids else NotYet(message("no container has been created"))
+
     what = message("the next container of {service} is created", service=service)
-    return cluster.wait(what, partial(_find_created_container, machine, service), seconds=services.PLACEMENT_SECONDS)
-
-
-def _find_created_container(machine: Machine, service: str) -> Answer[str]:
-    rows = machine.engine.listed(CONTAINERS, {"status": "created"}, why=message("list the node's containers")).rows()
-    ids = [each["ID"] for each in rows if each["Service"] == service]
-    return Done(ids[0]) if ids else NotYet(message("no container has been created"))
+    return cluster.wait(what, poll_created, seconds=services.PLACEMENT_SECONDS)

@@ -85,7 +85,11 @@ Probe = Callable[[Machine, ServingTask, Sequence[ServingTask]], Collection[str]]
 
 @dataclass(frozen=True)
 class ProbeService:
-    """A global service on an overlay network, used as a probe. `port` is its published ingress port, if any."""
+    """A global service on an overlay network, used as a probe. `port` is its published ingress port, if any.
+
+    The `wait_` methods raise ConditionNotMet on a timeout, which for the tasks is 180 s (scaled) by default. They raise
+    LabBroken if a machine is unreachable or the task's image lacks a program for the probe.
+    """
 
     name: str
     network: str
@@ -111,21 +115,14 @@ class ProbeService:
         objects.remove(first.engine, "network", self.network)
 
     def wait_whole(self, cluster: Cluster) -> None:
-        """Wait until every machine runs a task, resolves every task by name and gets an answer from each.
-
-        Raises ConditionNotMet if one of the three waits times out, and LabBroken if a machine is unreachable or the
-        task's image lacks a program for the probe.
-        """
+        """Wait until every machine runs a task, resolves every task by name and gets an answer from each."""
         for wait in (self.wait_running, self.wait_found, self.wait_served):
             wait(cluster)
 
     def wait_running(
         self, cluster: Cluster, seconds: float = PROBE_WAIT_SECONDS, give_up: Callable[[], bool] | None = None
     ) -> ProbeSuccess:
-        """Wait for a running task on every engine, for `seconds` (scaled) or until `give_up()` is true.
-
-        Raises ConditionNotMet or LabBroken.
-        """
+        """Wait for a running task on every engine, for `seconds` (scaled) or until `give_up()` is true."""
         # `_probe_all` already checks that each machine runs a task, so the probe below always passes.
         what = message("{name} runs on every machine", name=self)
         return self._wait(
@@ -133,11 +130,7 @@ class ProbeService:
         )
 
     def wait_found(self, cluster: Cluster) -> ProbeSuccess:
-        """Wait until DNS inside every machine's task resolves `tasks.NAME` to exactly the tasks' addresses.
-
-        Raises ConditionNotMet with the missing tasks after 180 s (scaled), and LabBroken if a machine is unreachable or
-        the task's image lacks a program for the probe.
-        """
+        """Wait until DNS inside every machine's task resolves `tasks.NAME` to exactly the tasks' addresses."""
         what = message("every node resolves all tasks of {name} by name", name=self)
         return self._wait(cluster, what, self._resolve_tasks)
 
@@ -151,11 +144,7 @@ class ProbeService:
         return self._wait(cluster, what, resolve_live_tasks, seconds)
 
     def wait_served(self, cluster: Cluster) -> ProbeSuccess:
-        """Wait until every machine reaches every task, and also the VIP and ingress port if there is IPVS.
-
-        Raises ConditionNotMet on a timeout, which is 180 s (scaled) for the tasks. Raises LabBroken if a machine is
-        unreachable or the task's image lacks a program for the probe.
-        """
+        """Wait until every machine reaches every task, and also the VIP and ingress port if there is IPVS."""
         what = message("every node can reach each task of {name}", name=self)
         success = self._wait(cluster, what, _reachable_addresses)
         if self.port is not None:
@@ -167,11 +156,8 @@ class ProbeService:
 
         `limit` is an optional timeout per probe in seconds. Raises LabBroken.
         """
-        for probe in (
-            partial(self._resolve_tasks, timeout_seconds=limit),
-            partial(_reachable_addresses, timeout_seconds=limit),
-        ):
-            if problems := _describe(self._probe_all(cluster, probe)):
+        for probe in (self._resolve_tasks, _reachable_addresses):
+            if problems := _describe(self._probe_all(cluster, partial(probe, timeout_seconds=limit))):
                 return problems
         return NO_MESSAGE
 
@@ -187,10 +173,8 @@ class ProbeService:
     def _inspect_task(self, machine: Machine, container: str) -> ServingTask | None:
         """Inspect a container and cache the result. Return None if it has no address yet or is gone."""
         if container not in self._tasks:
-            address_template = (
-                f'{{{{with index .NetworkSettings.Networks "{self.network}"}}}}{{{{.IPAddress}}}}{{{{end}}}}'
-            )
-            template = f"{{{{.State.Pid}}}} {address_template}"
+            network = f'index .NetworkSettings.Networks "{self.network}"'
+            template = "{{.State.Pid}} {{with " + network + "}}{{.IPAddress}}{{end}}"
             why = message("read the process ID and address of {name}'s task", name=self)
             reply = machine.engine.docker("inspect", "--format", template, container, why=why)
             pid, _, ip_address = reply.text.partition(" ")
@@ -220,14 +204,9 @@ class ProbeService:
 
         A timeout raises LabBroken if the last poll could not run, and ConditionNotMet otherwise.
         """
-        condition = _ProbesPass(partial(self._probe_all, cluster, probe))
-
-        def poll() -> Answer[ProbeSuccess]:
-            answer = condition()
-            return Never(answer.why) if isinstance(answer, NotYet) and give_up and give_up() else answer
-
+        condition = _ProbesPass(partial(self._probe_all, cluster, probe), give_up)
         try:
-            return cluster.wait(what, poll, seconds=seconds)
+            return cluster.wait(what, condition, seconds=seconds)
         except ConditionNotMet as problem:
             if (cause := condition.last_error) is not None:
                 raise LabBroken(message("some nodes could not be probed: {problem}", problem=problem)) from cause
@@ -237,19 +216,15 @@ class ProbeService:
         """Run `probe` on every machine, and return each one's problems by name."""
         running = cluster.on_each(self.tasks_on, cluster.machines)
         if not all(running.values()):
-            return {
-                name: ProbeProblems(service_without_task="" if local_tasks else self.name)
-                for name, local_tasks in running.items()
-            }
+            no_task = ProbeProblems(service_without_task=self.name)
+            return {name: ProbeProblems() if local_tasks else no_task for name, local_tasks in running.items()}
         tasks = [task for local_tasks in running.values() for task in local_tasks]
 
         def find_problems(machine: Machine) -> ProbeProblems:
             addresses = set(probe(machine, running[machine.name][0], tasks))
             unseen = dict.fromkeys(task.machine for task in tasks if task.address not in addresses)
-            return ProbeProblems(
-                unreachable_peers=tuple(unseen),
-                stale_addresses=tuple(sorted(addresses - {task.address for task in tasks})),
-            )
+            stale = sorted(addresses - {task.address for task in tasks})
+            return ProbeProblems(unreachable_peers=tuple(unseen), stale_addresses=tuple(stale))
 
         return cluster.on_each(find_problems, cluster.machines)
 
@@ -259,6 +234,7 @@ class _ProbesPass:
     """A wait condition: no machine has a problem. `last_error` is set if the last poll could not run."""
 
     probe_all: Callable[[], Mapping[str, ProbeProblems]]
+    give_up: Callable[[], bool] | None
     passing_since: dict[str, float] = field(default_factory=dict)
     descriptions: list[Message] = field(default_factory=list)
     last_error: LabBroken | None = None
@@ -271,7 +247,7 @@ class _ProbesPass:
             if not _is_transient(problem):
                 raise
             self.last_error = problem
-            return NotYet(summarize_error(problem))
+            return self._unmet(summarize_error(problem))
         now = time.time()
         for name, problems in by_machine.items():
             if problems:
@@ -280,7 +256,10 @@ class _ProbesPass:
                 self.passing_since.setdefault(name, now)
         self.descriptions.append(_describe(by_machine))
         latest = self.descriptions[-1]
-        return NotYet(latest) if latest else Done(ProbeSuccess(self.passing_since, self.descriptions[0]))
+        return self._unmet(latest) if latest else Done(ProbeSuccess(self.passing_since, self.descriptions[0]))
+
+    def _unmet(self, why: Message) -> NotYet | Never:
+        return Never(why) if self.give_up and self.give_up() else NotYet(why)
 
 
 def supports_vips(cluster: Cluster) -> bool:
@@ -292,10 +271,8 @@ def supports_vips(cluster: Cluster) -> bool:
 def _describe(by_machine: Mapping[str, ProbeProblems]) -> Message:
     """Describe which machines miss which tasks, grouping equal results. Return NO_MESSAGE if there is no problem."""
     distinct = dict.fromkeys(problems for problems in by_machine.values() if problems)
-    return join_messages(
-        [failure.describe([name for name, other in by_machine.items() if other == failure]) for failure in distinct],
-        if_empty=NO_MESSAGE,
-    )
+    sentences = [each.describe([name for name in by_machine if by_machine[name] == each]) for each in distinct]
+    return join_messages(sentences, if_empty=NO_MESSAGE)
 
 
 def _reachable_addresses(
@@ -323,10 +300,10 @@ def _run_in_task(
     HarnessError if the image lacks the program. Neither is evidence about the network.
     """
     line = f"nsenter --target {task.process} --mount --net {command}"
+    if timeout_seconds:
+        line = machine.shell.limited(line, timeout_seconds)
     with trace.polling():
-        result = machine.run(
-            machine.shell.limited(line, timeout_seconds) if timeout_seconds else line, why=why, check=False
-        )
+        result = machine.run(line, why=why, check=False)
     timed_out = bool(timeout_seconds) and result.exit_status in TIMEOUT_STATUSES
     if timed_out and not result.stdout:
         raise ProbeTimeout(machine.name)

@@ -95,9 +95,8 @@ def rotate_secret_and_config(
     machine: Machine, name: str, *, secret: MountReplacement, config: MountReplacement
 ) -> Reply:
     """Replace one secret and one config of a service in a single update, and return the engine's reply."""
-    return _update(
-        machine, name, *options.replacement_options("secret", secret), *options.replacement_options("config", config)
-    )
+    arguments = (*options.replacement_options("secret", secret), *options.replacement_options("config", config))
+    return _update(machine, name, *arguments)
 
 
 def rebalance(machine: Machine, name: str) -> Reply:
@@ -239,10 +238,8 @@ def wait_everywhere(cluster: Cluster, via_manager: Machine, name: str) -> Messag
 
 
 def _describe(placement: Placement) -> Message:
-    if not placement:
-        return message("nothing runs")
     tasks = [message("{number} on {machine}", number=count, machine=node) for node, count in sorted(placement.items())]
-    return message("{tasks:,}", tasks=tasks)
+    return message("{tasks:,}", tasks=tasks) if tasks else message("nothing runs")
 
 
 def orphaned_containers(cluster: Cluster, via_manager: Machine) -> tuple[TaskContainer, ...]:

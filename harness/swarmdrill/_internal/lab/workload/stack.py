@@ -10,6 +10,7 @@ from pathlib import Path
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet, done_if
+from swarmdrill._internal.lab.swarm.api import lists
 from swarmdrill._internal.lab.swarm.api.lists import CONFIGS, CONTAINERS, NETWORKS, SERVICES, TASKS, Filters, Row
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.engine import Engine
@@ -62,9 +63,9 @@ class StackView:
         )
         if self.configs:
             summary = message("{seen}, configs {configs:,}", seen=summary, configs=self.configs)
-        return (
-            message("{seen}, networks {networks:,}", seen=summary, networks=self.networks) if self.networks else summary
-        )
+        if self.networks:
+            summary = message("{seen}, networks {networks:,}", seen=summary, networks=self.networks)
+        return summary
 
 
 def quote_compose_path(path: Path) -> str:
@@ -91,10 +92,9 @@ class Stack:
 
     def deploy(self, cluster: Cluster) -> None:
         """Run `docker stack deploy` on the first manager, without resolving images: every node has them."""
+        files: list[str | Path] = [quote_compose_path(self.compose_file)]
         cluster.client.ask(
-            lambda client: client.stack.deploy(
-                self.name, [quote_compose_path(self.compose_file)], resolve_image="never"
-            ),
+            lambda client: client.stack.deploy(self.name, files, resolve_image="never"),
             why=message("deploy the stack"),
             timeout=60,
         )
@@ -128,25 +128,21 @@ class Stack:
             return StackView(engine.name, error=short_error(problem.stderr))
 
     def _read_view(self, engine: Engine, why: Message) -> StackView:
-        services = engine.listed(SERVICES, self._label_filter, why=why).rows()
-        if services:
-            running_ids = {
-                task["ServiceID"]
-                for task in filter_running_tasks(engine.listed(TASKS, self._label_filter, why=why).rows())
-            }
-            view = StackView(
-                engine.name, _names(services), running=_names(each for each in services if each["ID"] in running_ids)
-            )
+        def rows(endpoint: lists.ListEndpoint) -> tuple[Row, ...]:
+            return engine.listed(endpoint, self._label_filter, why=why).rows()
+
+        if services := rows(SERVICES):
+            running_ids = {task["ServiceID"] for task in filter_running_tasks(rows(TASKS))}
+            running = _names(each for each in services if each["ID"] in running_ids)
+            view = StackView(engine.name, _names(services), running=running)
         else:
-            view = StackView(engine.name, networks=_names(engine.listed(NETWORKS, self._label_filter, why=why).rows()))
+            view = StackView(engine.name, networks=_names(rows(NETWORKS)))
         # The stack is neither running nor gone, so skip the remaining queries.
         if view.services != view.running or view.networks:
             return view
-        return replace(
-            view,
-            configs=_names(engine.listed(CONFIGS, self._label_filter, why=why).rows()),
-            listed=self.name in {row["Name"] for row in list_rows(engine, "stack", "ls", why=why)},
-        )
+        configs = _names(rows(CONFIGS))
+        stacks = _names(list_rows(engine, "stack", "ls", why=why))
+        return replace(view, configs=configs, listed=self.name in stacks)
 
     @property
     def _label_filter(self) -> Filters:
@@ -162,9 +158,8 @@ class Stack:
         Containers are read from the machines' own engines, because managers list outdated tasks for a while after a
         restore. Returns a description of the views and the containers. Raises ConditionNotMet after 90 s (scaled).
         """
-        answer = self._wait(
-            cluster, message("stack {name} runs", name=self), RUNNING_SECONDS, lambda view: view.present
-        )
+        what = message("stack {name} runs", name=self)
+        answer = self._wait(cluster, what, RUNNING_SECONDS, lambda view: view.present)
         what = message("containers of stack {name} run", name=self)
         placement = cluster.wait(what, partial(self._poll_containers_run, cluster), seconds=RUNNING_SECONDS)
         return join_messages([answer, placement])
@@ -192,17 +187,11 @@ class Stack:
         return NotYet(message("{machines:,}", machines=descriptions)) if descriptions else Done(None)
 
     def _wait(self, cluster: Cluster, what: Message, seconds: float, holds: Callable[[StackView], bool]) -> Message:
-        return cluster.wait(
-            what,
-            partial(self._poll_all_views, cluster, holds),
-            seconds=seconds,
-            last_words=lambda: describe(self.views(cluster)),
-        )
+        def poll_views() -> Answer[Message]:
+            views = cluster.ask_managers(self.view, holds)
+            return done_if(join_messages(view.describe() for view in views), holds=all(map(holds, views)))
 
-    def _poll_all_views(self, cluster: Cluster, holds: Callable[[StackView], bool]) -> Answer[Message]:
-        views = cluster.ask_managers(self.view, holds)
-        answer = join_messages(view.describe() for view in views)
-        return Done(answer) if all(map(holds, views)) else NotYet(answer)
+        return cluster.wait(what, poll_views, seconds=seconds, last_words=lambda: describe(self.views(cluster)))
 
     def _poll_containers_run(self, cluster: Cluster) -> Answer[Message]:
         """Return `Done` once each service has a running container for a task that should run."""

@@ -51,9 +51,8 @@ def find_machines_with_stale_interfaces(
         for service in published_services:
             service.wait_reachable(cluster)
     except ConditionNotMet:
-        if stuck := machines_rejecting_tasks(
-            cluster, cluster.managers[0], [service.name for service in published_services]
-        ):
+        names = [service.name for service in published_services]
+        if stuck := machines_rejecting_tasks(cluster, cluster.managers[0], names):
             return stuck
         raise
     return ()
@@ -127,9 +126,8 @@ def machines_rejecting_tasks(
     read = partial(list_rows, via_manager.engine, "service", "ps", "--no-trunc", *names, why=why)
     list_tasks = partial(try_with_leader, via_manager, read)
     tasks = cluster.wait(message("{machine} answers", machine=via_manager), list_tasks, seconds=ELECTION_SECONDS)
-    hostnames = {
-        task["Node"] for task in tasks if task["CurrentState"].startswith("Rejected") and error in task["Error"]
-    }
+    rejected = (task for task in tasks if task["CurrentState"].startswith("Rejected"))
+    hostnames = {task["Node"] for task in rejected if error in task["Error"]}
     return tuple(machine for machine in cluster.machines if machine.name in hostnames)
 
 

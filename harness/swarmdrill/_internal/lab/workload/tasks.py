@@ -13,7 +13,6 @@ from functools import partial
 from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.waiting import Answer, Done, Never, NotYet, done_if, try_wait
 from swarmdrill._internal.lab.swarm.cluster import ELECTION_SECONDS, Cluster
-from swarmdrill._internal.lab.swarm.engine import Engine
 from swarmdrill._internal.lab.swarm.listing import list_rows, running_tasks
 from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent, EngineRefused, short_error
@@ -49,9 +48,8 @@ def list_service_tasks(machine: Machine, name: str) -> tuple[TaskView, ...]:
     ids = engine.docker("service", "ps", "--no-trunc", "--quiet", name, why=why).or_raise().split()
     if not ids:
         return ()
-    reply = engine.docker(
-        "inspect", "--type", "task", "--format", _TASK_FORMAT, *ids, why=message("read the state of each task")
-    )
+    why = message("read the state of each task")
+    reply = engine.docker("inspect", "--type", "task", "--format", _TASK_FORMAT, *ids, why=why)
     errors = reply.stderr.splitlines()
     if not errors or not all(map(_TASK_GONE.search, errors)):
         reply.or_raise()
@@ -66,12 +64,8 @@ def list_tasks_with_retry(machine: Machine, name: str) -> tuple[TaskView, ...]:
 
 
 def describe(tasks: Sequence[TaskView]) -> Message:
-    if not tasks:
-        return message("no task")
-    return message(
-        "{tasks:,}",
-        tasks=[message("{state} (desired: {desired})", state=t.state, desired=t.desired_state) for t in tasks],
-    )
+    states = [message("{state} (desired: {desired})", state=task.state, desired=task.desired_state) for task in tasks]
+    return message("{tasks:,}", tasks=states) if tasks else message("no task")
 
 
 def has_running_task(tasks: Sequence[TaskView]) -> bool:
@@ -121,10 +115,9 @@ def wait_not_running(cluster: Cluster, via_manager: Machine, name: str, task_ids
 def poll_unschedulable(via_manager: Machine, name: str) -> Answer[Message]:
     """Return `Done` once the service has no task meant to run, or one that is pending because no node suits it."""
     why = message("check whether {name} can be scheduled", name=name)
+    arguments = ("service", "ps", "--no-trunc", "--filter", "desired-state=running", name)
     try:
-        tasks = list_rows(
-            via_manager.engine, "service", "ps", "--no-trunc", "--filter", "desired-state=running", name, why=why
-        )
+        tasks = list_rows(via_manager.engine, *arguments, why=why)
     except EngineRefused as problem:
         return NotYet(describe_if_leaderless(via_manager, problem))
     if not tasks:
@@ -143,26 +136,17 @@ def wait_until_unschedulable(cluster: Cluster, via_manager: Machine, name: str) 
 
 def _locate_running_task(cluster: Cluster, service: str) -> Answer[tuple[Machine, str]]:
     """Return `Done` with the machine and container id of the service's running task, according to the first manager."""
+    engine, why = cluster.client, message("find the task of {service}", service=service)
     try:
-        location = _running_task(cluster.client, service, message("find the task of {service}", service=service))
+        for task in running_tasks(engine, "service", service, why=why):
+            (inspected,) = json.loads(engine.docker("inspect", "--type", "task", task["ID"], why=why).or_raise())
+            container = inspected["Status"].get("ContainerStatus", {}).get("ContainerID")
+            if container:  # the state can be known before the container is
+                return Done((cluster.machine(task["Node"]), container))
     except DaemonError as problem:
-        if "no such service" in problem.stderr.lower():
-            return Never(quoted(short_error(problem.stderr)))
-        return NotYet(quoted(short_error(problem.stderr)))
-    if location is None:
-        return NotYet(message("no task of {service} runs", service=service))
-    host, container = location
-    return Done((cluster.machine(host), container))
-
-
-def _running_task(engine: Engine, service: str, why: Message) -> tuple[str, str] | None:
-    """Return the host name and container id of the service's running task, or None if there is none."""
-    for task in running_tasks(engine, "service", service, why=why):
-        (inspected,) = json.loads(engine.docker("inspect", "--type", "task", task["ID"], why=why).or_raise())
-        container = inspected["Status"].get("ContainerStatus", {}).get("ContainerID")
-        if container:  # the state can be known before the container is
-            return task["Node"], container
-    return None
+        error = quoted(short_error(problem.stderr))
+        return Never(error) if "no such service" in problem.stderr.lower() else NotYet(error)
+    return NotYet(message("no task of {service} runs", service=service))
 
 
 def exec_in_service(
@@ -183,10 +167,9 @@ def _try_command(cluster: Cluster, service: str, command: str, retry_statuses: f
     if not isinstance(located, Done):
         return located
     machine, container = located.value
+    why = message("run the command in {service}'s container", service=service)
     try:
-        reply = machine.engine.typed(
-            f"exec {container} {command}", why=message("run the command in {service}'s container", service=service)
-        )
+        reply = machine.engine.typed(f"exec {container} {command}", why=why)
     except DaemonSilent as problem:
         return NotYet(problem.message)
     if reply.exit_status == 0:

@@ -10,12 +10,10 @@ from swarmdrill._internal.lab.workload.tasks import exec_in_service
 
 
 def create_volume(engine: Engine, name: str) -> None:
-    """Create a local volume."""
     engine.ask(lambda client: str(client.volume.create(name)), why=message("create a volume"))
 
 
 def remove_volume(engine: Engine, name: str) -> None:
-    """Remove a local volume."""
     engine.ask(lambda client: client.volume.remove(name), why=message("remove the volume"))
 
 

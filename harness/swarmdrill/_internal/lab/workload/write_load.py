@@ -35,10 +35,8 @@ def write_configs(machine: Machine, count: int) -> None:
 
 def write_large_configs(machine: Machine, count: int, size_bytes: int) -> None:
     """Create `count` configs of `size_bytes` bytes each. Raises EngineRefused if the manager refuses one."""
-    machine.run(
-        f"head --bytes={size_bytes} /dev/zero | tr '\\0' x > {_LARGE_FILE}",
-        why=message("create a file of {size} bytes", size=size_bytes),
-    )
+    why = message("create a file of {size} bytes", size=size_bytes)
+    machine.run(f"head --bytes={size_bytes} /dev/zero | tr '\\0' x > {_LARGE_FILE}", why=why)
     for start in range(0, count, LARGE_BATCH):
         batch = min(LARGE_BATCH, count - start)
         line = f"config create large{start}-$n {_LARGE_FILE}"
@@ -56,9 +54,8 @@ def continuous_writes(cluster: Cluster, machine: Machine) -> Iterator[None]:
             cluster.wait(message("the load has begun"), partial(_poll_load_begun, machine), seconds=STARTED_SECONDS)
             yield
         finally:
-            machine.run(
-                f"touch {_STOP_FILE}; while [ -e {_STOP_FILE} ]; do sleep 0.05; done", why=message("stop the load")
-            )
+            stop = f"touch {_STOP_FILE}; while [ -e {_STOP_FILE} ]; do sleep 0.05; done"
+            machine.run(stop, why=message("stop the load"))
 
 
 def _poll_load_begun(machine: Machine) -> Answer[None]:

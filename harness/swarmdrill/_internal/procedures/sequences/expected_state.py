@@ -97,12 +97,10 @@ class ExpectedStates:
     def check_after_election(self, observation: LeaderState, stopped_manager: str = "") -> None:
         """Check the leader's state after a possible election. `stopped_manager` cannot win."""
         is_same_leader = observation.leader == self.last_observation.leader
-        eligible = (
-            [observation.leader] if is_same_leader else [name for name in self.directories if name != stopped_manager]
-        )
-        self._accept_leader_state(
-            observation, [self.directories[name].mark_bounds for name in eligible], followers_in_sync=self.is_consistent
-        )
+        candidates = [name for name in self.directories if name != stopped_manager]
+        eligible = [observation.leader] if is_same_leader else candidates
+        bounds = [self.directories[name].mark_bounds for name in eligible]
+        self._accept_leader_state(observation, bounds, followers_in_sync=self.is_consistent)
 
     def predict(self, logs: Mapping[str, LogPosition], model: Model) -> Prediction:
         """Predict the outcome of a start with these Raft logs, using the Raft `model`. Each log's state is named after
@@ -115,19 +113,11 @@ class ExpectedStates:
     def check_after_start(self, prediction: Prediction, observation: LeaderState) -> None:
         """Check the observation after a start of all managers against the prediction."""
         # The model names each state by the text of its bounds (see `predict`), so map the names back to bounds.
-        bounds_by_state = {
-            str(directory.mark_bounds.describe()): directory.mark_bounds for directory in self.directories.values()
-        }
-        eligible = [bounds_by_state[state_name] for state_name in sorted(prediction.possible_states)]
-        matching_states = {
-            state_name
-            for state_name in prediction.possible_states
-            if bounds_by_state[state_name].allows(observation.marks)
-        }
-        fates = {outcome.fate for outcome in prediction.possible_outcomes if outcome.state_name in matching_states}
-        self._accept_leader_state(
-            observation, eligible, followers_in_sync=self.is_consistent and fates == {ReplicaFate.ALIKE}
-        )
+        bounds = {str(each.mark_bounds.describe()): each.mark_bounds for each in self.directories.values()}
+        eligible = [bounds[state_name] for state_name in sorted(prediction.possible_states)]
+        matching = (each for each in prediction.possible_outcomes if bounds[each.state_name].allows(observation.marks))
+        are_logs_alike = {outcome.fate for outcome in matching} == {ReplicaFate.ALIKE}
+        self._accept_leader_state(observation, eligible, followers_in_sync=self.is_consistent and are_logs_alike)
 
     def _accept_leader_state(
         self, observed: LeaderState, eligible: Sequence[MarkBounds], *, followers_in_sync: bool
@@ -136,17 +126,16 @@ class ExpectedStates:
 
         With `followers_in_sync`, each follower now has exactly the leader's marks. Otherwise its bounds are widened.
         """
+        leader_state = MarkBounds.exactly(observed.marks)
         if not any(bounds.allows(observed.marks) for bounds in eligible):
-            allowed = dict.fromkeys(bounds.describe() for bounds in eligible)
             raise ClaimRefuted(
                 message(
                     "the leader, {leader}, shows {shown}; the model allows {allowed:or}",
                     leader=observed.leader,
-                    shown=MarkBounds.exactly(observed.marks).describe(),
-                    allowed=allowed,
+                    shown=leader_state.describe(),
+                    allowed=dict.fromkeys(bounds.describe() for bounds in eligible),
                 )
             )
-        leader_state = MarkBounds.exactly(observed.marks)
         for name, directory in self.directories.items():
             has_leader_state = followers_in_sync or name == observed.leader
             bounds = leader_state if has_leader_state else directory.mark_bounds.widened_by(observed.marks)

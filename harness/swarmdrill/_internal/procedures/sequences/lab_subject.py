@@ -81,10 +81,7 @@ class ClusterSubject:
             create_config_with_retry(self._cluster, self._cluster.leader(), step.mark, "made by a random sequence")
 
     def back_up(self, names: Sequence[str], running: bool) -> None:
-        """Back up with the procedure's steps, replacing any older backup.
-
-        `running` says whether the swarm is running. If it is, stop these managers for the copy and restart them.
-        """
+        """Back up with the procedure's steps. If the swarm is `running`, stop these managers for the copy."""
         machines = self._machines(names)
 
         def copy(machine: Machine) -> None:
@@ -120,10 +117,9 @@ class ClusterSubject:
 
     def panicked(self) -> str:
         """Return the panics in the dockerd logs since all managers were last started."""
-        texts = self._logs_at_start.since()
         panics = {
             name: [e.message for e in parse_raft_events(text) if e.kind is ElectionKind.PANIC]
-            for name, text in texts.items()
+            for name, text in self._logs_at_start.since().items()
         }
         return "\n".join(f"{name} panicked: {lines[0]}" for name, lines in panics.items() if lines)
 

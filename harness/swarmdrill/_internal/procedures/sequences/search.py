@@ -4,8 +4,7 @@ way that the model allows. Hypothesis generates the sequences, and shrinks one b
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -75,14 +74,12 @@ class SearchResult:
             return self.contradiction
         if not self.early_end_counts:
             return message("{number} sequences ended as the model allows", number=self.sequence_count)
+        counts = self.early_end_counts
         return message(
             "{number} sequences ended as the model allows, {early} of them early: {steps:,}",
             number=self.sequence_count,
-            early=sum(self.early_end_counts.values()),
-            steps=[
-                message("{number} after {step}", number=times, step=kind)
-                for kind, times in self.early_end_counts.items()
-            ],
+            early=sum(counts.values()),
+            steps=[message("{number} after {step}", number=times, step=kind) for kind, times in counts.items()],
         )
 
 
@@ -139,8 +136,9 @@ def search(
         return find_shortest(Phase.reuse, Phase.shrink, max_examples=_REPLAYED)
 
     # First replay a contradiction from an earlier search. Without one, generate new sequences.
-    with runner.thorough_mode():
-        failing = resume_shrinking()
+    runner.is_replaying = True
+    failing = resume_shrinking()
+    runner.is_replaying = False
     failing = failing or find_shortest(
         Phase.generate, Phase.shrink, max_examples=_BASE_GENERATED + _GENERATED_PER_EXAMPLE * examples
     )
@@ -153,9 +151,6 @@ def search(
         failing = resume_shrinking() or failing
     if runner.lab_failure is not None and not failing:
         raise runner.lab_failure
-    if not failing:
-        details = tuple(runner.early_end_details)
-        return SearchResult(runner.example_count, early_end_counts=runner.early_end_counts, early_end_details=details)
     contradiction = runner.contradiction_of(failing)
     if runner.lab_failure:
         contradiction = message(
@@ -170,34 +165,30 @@ class _StopSearch(BaseException):
     """Ends the search. It is not an Exception, because Hypothesis would treat that as a failure and shrink it."""
 
 
+@dataclass(eq=False, repr=False)
 class _SequenceRunner:
     """The predicate for Hypothesis: it runs generated sequences, and caches the results to avoid needless reruns."""
 
-    def __init__(
-        self,
-        cluster_factory: Callable[[], SequenceSubject],
-        manager_names: Sequence[str],
-        model: Model,
-        max_examples: int,
-        required_passes: int,
-        max_shrink_runs: int,
-    ) -> None:
-        self._cluster_factory, self._manager_names, self._model = cluster_factory, manager_names, model
-        self._max_examples = max_examples
-        self._required_passes = required_passes
-        self._max_shrink_runs = max_shrink_runs
-        self._pass_counts: Counter[tuple[Action, ...]] = Counter()
-        self._contradictions: dict[tuple[Action, ...], Message] = {}
-        self.shortest_failing: list[Action] = []
-        self._is_thorough = False
-        self.run_count = self.example_count = 0
-        self.early_end_counts: Counter[ActionKind] = Counter()
-        self.early_end_details: list[str] = []
-        self.lab_failure: Exception | None = None
+    _cluster_factory: Callable[[], SequenceSubject]
+    _manager_names: Sequence[str]
+    _model: Model
+    _max_examples: int
+    _required_passes: int
+    _max_shrink_runs: int
+    _pass_counts: Counter[tuple[Action, ...]] = field(default_factory=Counter)
+    _contradictions: dict[tuple[Action, ...], Message] = field(default_factory=dict)
+    shortest_failing: list[Action] = field(default_factory=list)
+    # A replay skips no sequence and repeats passing ones, because a contradiction may not recur.
+    is_replaying: bool = False
+    run_count: int = 0
+    example_count: int = 0
+    early_end_counts: Counter[ActionKind] = field(default_factory=Counter)
+    early_end_details: list[str] = field(default_factory=list)
+    lab_failure: Exception | None = None
 
     def __call__(self, actions: Sequence[Action]) -> bool:
         """Whether the sequence contradicts the model. Raises `_StopSearch` when the search is over."""
-        is_done = not self._contradictions and not self._is_thorough and self.example_count == self._max_examples
+        is_done = not self._contradictions and not self.is_replaying and self.example_count == self._max_examples
         if is_done or self.lab_failure is not None:
             raise _StopSearch
         steps = plan_steps(actions, self._manager_names)
@@ -220,15 +211,6 @@ class _SequenceRunner:
         prefixes = (steps[:number] for number in range(1, len(steps) + 1))
         return next((self._contradictions[each] for each in prefixes if each in self._contradictions), NO_MESSAGE)
 
-    @contextmanager
-    def thorough_mode(self) -> Iterator[None]:
-        """Within the block, skip no sequence and repeat passing ones, because a contradiction may not recur."""
-        self._is_thorough = True
-        try:
-            yield
-        finally:
-            self._is_thorough = False
-
     def _runs_needed(self, steps: tuple[Action, ...], cost: int) -> int:
         """Return how many more times to run a sequence, or 0 to skip it. A new example is counted here.
 
@@ -239,7 +221,7 @@ class _SequenceRunner:
             return 0
         rolls_back = rolls_back_changes(steps)
         if not self._contradictions:
-            if self._is_thorough:
+            if self.is_replaying:
                 return self._required_passes
             if not rolls_back or self.example_count >= self._max_examples or self._pass_counts[steps]:
                 return 0
@@ -248,12 +230,8 @@ class _SequenceRunner:
         # If all known contradictions need a rollback, a shorter sequence without one cannot contradict either.
         promising = rolls_back or not all(map(rolls_back_changes, self._contradictions))
         longer = len(steps) > len(plan_steps(self.shortest_failing, self._manager_names))
-        if (
-            not promising
-            or longer
-            or cost > _cost(self.shortest_failing)
-            or self.run_count >= self.example_count + self._max_shrink_runs
-        ):
+        exhausted = self.run_count >= self.example_count + self._max_shrink_runs
+        if not promising or longer or cost > _cost(self.shortest_failing) or exhausted:
             return 0
         return (self._required_passes if rolls_back else 1) - self._pass_counts[steps]
 

@@ -46,8 +46,8 @@ def register_engine(source: str | Path, base: str = "", base_id: str = "") -> st
     releases.engines_directory().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="new-", dir=releases.engines_directory()) as scratch:
         staging = Path(scratch) / "engine"
-        (staging / _FILES).mkdir(parents=True)
         files = staging / _FILES
+        files.mkdir(parents=True)
         version, entry = _import_files(source, files) if isinstance(source, Path) else _copy_release(source, files)
         entry = {**entry, **({"base": base} if base else {})}
         # The name depends on the content and the base image's id, but not on where the files came from.
@@ -155,13 +155,10 @@ def _require_files(path: Path, files: Path) -> None:
     _require_architecture(path / "dockerd", _ELF_ARCHITECTURES.get(elf_machine, "?") if is_elf else "?")
 
 
-def _require_architecture(file: Path, architecture: str) -> None:
-    host = host_architecture()
-    if architecture not in (host, "all"):
+def _require_architecture(file: Path, found: str) -> None:
+    here = host_architecture()
+    if found not in (here, "all"):
         problem = message(
-            "{file} is built for {found}, but this host's architecture is {here}",
-            file=file,
-            found=architecture,
-            here=host,
+            "{file} is built for {found}, but this host's architecture is {here}", file=file, found=found, here=here
         )
         raise UsageProblem(problem)

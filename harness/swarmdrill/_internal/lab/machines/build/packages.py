@@ -41,9 +41,8 @@ def _download(release: EngineRelease, scratch: Path) -> Path:
     directory = Path(tempfile.mkdtemp(dir=scratch))
     open_apt = sources.open_repository_apt if release.repository else sources.open_debian_apt
     apt = open_apt(release, scratch)
-    dependencies = (
-        () if release.repository else _RUNTIME_DEPENDENCIES.findall(apt.run("apt-cache", "depends", *release.packages))
-    )
+    depends = "" if release.repository else apt.run("apt-cache", "depends", *release.packages)
+    dependencies = _RUNTIME_DEPENDENCIES.findall(depends)
     apt.run("apt-get", "download", *release.packages, *dependencies, cwd=directory)
     return directory
 

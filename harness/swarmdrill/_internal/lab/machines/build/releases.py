@@ -104,9 +104,8 @@ def known_releases() -> dict[str, EngineRelease]:
     catalogues = sorted(engines_directory().glob(f"*+*/{USER_CATALOGUE}"))
     custom = {name: each for file in catalogues for name, each in _read_catalogue(file).items()}
     releases = {**builtin_releases(), **user_releases(), **custom}
-    used_versions = filter(
-        _is_docker_repository_name, sorted(file.name for file in engines_directory().glob(f"{_USED_VERSIONS}/*"))
-    )
+    used_names = sorted(file.name for file in engines_directory().glob(f"{_USED_VERSIONS}/*"))
+    used_versions = filter(_is_docker_repository_name, used_names)
     return releases | {name: _release_from_docker_repository(name) for name in used_versions if name not in releases}
 
 
@@ -135,9 +134,8 @@ def resolve_version(name: str) -> str:
         return name
     # The catalogues come first, so that using another engine does not make a prefix ambiguous.
     prefix = f"{version}."
-    matches = [each for each in names if f"{each}.".startswith(prefix)] or [
-        each for each in known_releases() if each.startswith(prefix)
-    ]
+    matches = [each for each in names if f"{each}.".startswith(prefix)]
+    matches = matches or [each for each in known_releases() if each.startswith(prefix)]
     return matches[0] if len(matches) == 1 else name
 
 

@@ -58,9 +58,8 @@ def build_lock(timeout: float = LOCK_SECONDS) -> Iterator[Path]:
 
     Raises LabBroken if the lock is still taken after `timeout` seconds.
     """
-    with locks.wait_for_lock(
-        build_directory(), message("other image and box builds finish"), timeout=timeout
-    ) as descriptor:
+    condition = message("other image and box builds finish")
+    with locks.wait_for_lock(build_directory(), condition, timeout=timeout) as descriptor:
         _remove_leftovers()
         scratch = build_directory() / "scratch"
         scratch.mkdir()

@@ -52,9 +52,8 @@ class Apt:
         try:
             self.run("apt-get", "update", "--error-on=any", *_LISTS_ONLY, *(_FAIL_FAST if fail_fast else ()))
         except LabBroken as problem:
-            signature_errors = [
-                line for line in problem.details.splitlines() if any(phrase in line for phrase in _SIGNATURE_ERRORS)
-            ]
+            lines = problem.details.splitlines()
+            signature_errors = [line for line in lines if any(phrase in line for phrase in _SIGNATURE_ERRORS)]
             if self.source == self.release.repository and signature_errors:
                 name, why = self.release.name, signature_errors[-1]
                 text = message("apt rejected the repository for Docker {name}: {why}", name=name, why=why)

@@ -7,8 +7,6 @@ a history of a single `docker import`.
 
 import json
 import re
-from collections.abc import Iterator
-from dataclasses import dataclass
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import Message, message
@@ -24,53 +22,37 @@ IMPORTED = "Imported from -"
 _UNTAGGED = "<none>:<none>"
 
 
-@dataclass(frozen=True)
-class _Image:
-    name: str
-    identifier: str
-
-    def __str__(self) -> str:
-        return self.identifier if self.name == _UNTAGGED else self.name
-
-
 def remove_built_images(host: Host) -> list[Message]:
     """Remove swarmdrill's images, and return a message for each labelled image that was kept.
 
     Images in use are kept. Removal is by name, so tags that others added survive. Raises ClientFailed.
     """
-    images = [_Image(*line.split()) for line in _list_labelled_images(host)]
-    own_images = [each for each in images if _is_swarmdrill_image(each, host)]
-    notes = [
-        message(
-            "not removed: image {image}: it has the label {label} but not a swarmdrill image name",
-            image=str(each),
-            label=LABEL,
-        )
-        for each in images
-        if each not in own_images
-    ]
+    options = ("--no-trunc", "--filter", f"label={LABEL}", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}")
+    own_images, notes = [], []
+    for name, image_id in map(str.split, host.docker("images", *options).splitlines()):
+        image = image_id if name == _UNTAGGED else name
+        if _is_swarmdrill_image(name, image_id, host):
+            own_images.append(image)
+        else:
+            note = message(
+                "not removed: image {image}: it has the label {label} but not a swarmdrill image name",
+                image=image,
+                label=LABEL,
+            )
+            notes.append(note)
     if own_images:
         with trace.phase("remove the node images"):
-            notes.extend(_remove_each(own_images, host))
+            for image in own_images:
+                try:
+                    host.docker("rmi", image)
+                except ClientFailed as problem:
+                    notes.append(message("not removed: image {image}: {problem}", image=image, problem=problem.stderr))
     return notes
 
 
-def _list_labelled_images(host: Host) -> list[str]:
-    options = ("--no-trunc", "--filter", f"label={LABEL}", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}")
-    return host.docker("images", *options).splitlines()
-
-
-def _is_swarmdrill_image(image: _Image, host: Host) -> bool:
-    if image.name != _UNTAGGED:
-        return IMAGE_NAME_PATTERN.fullmatch(image.name) is not None
-    kind = host.docker("image", "inspect", "--format", f'{{{{index .Config.Labels "{LABEL}"}}}}', image.identifier)
-    steps = host.docker("history", "--no-trunc", "--format", "{{json .Comment}}", image.identifier).splitlines()
+def _is_swarmdrill_image(name: str, image_id: str, host: Host) -> bool:
+    if name != _UNTAGGED:
+        return IMAGE_NAME_PATTERN.fullmatch(name) is not None
+    kind = host.docker("image", "inspect", "--format", f'{{{{index .Config.Labels "{LABEL}"}}}}', image_id)
+    steps = host.docker("history", "--no-trunc", "--format", "{{json .Comment}}", image_id).splitlines()
     return kind in KINDS and [json.loads(step) for step in steps] == [IMPORTED]
-
-
-def _remove_each(images: list[_Image], host: Host) -> Iterator[Message]:
-    for image in images:
-        try:
-            host.docker("rmi", str(image))
-        except ClientFailed as problem:
-            yield message("not removed: image {image}: {problem}", image=str(image), problem=problem.stderr)

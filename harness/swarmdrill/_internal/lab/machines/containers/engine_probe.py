@@ -4,7 +4,6 @@ import hashlib
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass
-from pathlib import Path
 
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
@@ -53,13 +52,13 @@ class EngineComponents:
 
 def probe_components(image: str, host: Host) -> EngineComponents:
     """Start the image's engine and return its component versions, cached per image. Raises LabBroken."""
-    file = _cache_file(image)
-    if not file.exists():
+    cache_file = releases.engines_directory() / f"parts-{hashlib.sha256(image.encode()).hexdigest()[:12]}.json"
+    if not cache_file.exists():
         privileges = (*privilege_probe.node_run_arguments(image, host), "--cgroupns=private")
         output = host.docker(*_run_arguments(*privileges, image, "sh", "-c", _VERSION_SCRIPT), timeout=PROBE_SECONDS)
-        file.parent.mkdir(parents=True, exist_ok=True)
-        file.write_text(output, encoding="utf-8")
-    server = json.loads(file.read_bytes())
+        cache_file.parent.mkdir(parents=True, exist_ok=True)
+        cache_file.write_text(output, encoding="utf-8")
+    server = json.loads(cache_file.read_bytes())
     versions: Mapping[str, str] = {each["Name"]: each["Version"] for each in server["Components"]}
     newest = server.get("ApiVersion") or server["APIVersion"]  # as client 29.0.0 spells it
     return EngineComponents(versions.get("containerd", "?"), versions.get("runc", "?"), server["MinAPIVersion"], newest)
@@ -107,7 +106,3 @@ def _find_config_parse_error(image: str, host: Host, daemon_json: str) -> str:
 
 def _run_arguments(*arguments: str) -> tuple[str, ...]:
     return ("run", "--rm", "--network=none", *privilege_probe.LABELS, *arguments)
-
-
-def _cache_file(image: str) -> Path:
-    return releases.engines_directory() / f"parts-{hashlib.sha256(image.encode()).hexdigest()[:12]}.json"

@@ -28,10 +28,9 @@ def start(host: Host, plan: Plan, labels: Sequence[str], allowed_destinations: S
     lab = {"bridge": f"br-{network_id[:12]}", "subnet": plan.subnet, "allow": allow}
     name = container_name(plan.id)
     variables = (f"--env=PROGRAM={PROGRAM.read_text(encoding='utf-8')}", f"--env=LAB={json.dumps(lab)}")
+    options = ("--detach", f"--name={name}", *_PRIVILEGES, *labels, *variables)
     try:
-        host.docker(
-            "run", "--detach", f"--name={name}", *_PRIVILEGES, *labels, *variables, plan.machine["image"], *_RUN_SCRIPT
-        )
+        host.docker("run", *options, plan.machine["image"], *_RUN_SCRIPT)
         host.docker("exec", name, *_RUN_SCRIPT, "install")
     except ClientFailed as error:
         raise LabBroken(message("Cannot isolate the lab's network: {why}", why=error.stderr)) from None

@@ -71,14 +71,13 @@ class Containers:
             return self._own_disk_capability()
         if need == capabilities.SERVICE_VIPS:
             return self._ipvs_capability()
-        return {
-            capabilities.SNAPSHOTS: (False, message("Vagrant's docker provider does not support snapshots")),
-            capabilities.OWN_CLOCK: (False, message("containers share the host's kernel and clock")),
-            capabilities.ENGINE_CHANGE: (
-                True,
-                message("the container is recreated from another image and keeps its volume"),
-            ),
-        }.get(need, (False, capabilities.UNSUPPORTED_REASON))
+        if need == capabilities.ENGINE_CHANGE:
+            return True, message("the container is recreated from another image and keeps its volume")
+        if need == capabilities.SNAPSHOTS:
+            return False, message("Vagrant's docker provider does not support snapshots")
+        if need == capabilities.OWN_CLOCK:
+            return False, message("containers share the host's kernel and clock")
+        return False, capabilities.UNSUPPORTED_REASON
 
     def _ipvs_capability(self) -> tuple[bool, str]:
         """Return whether IPVS is available. An installed module is assumed to work until a lab has tried to load it."""
@@ -99,7 +98,6 @@ class Containers:
         )
 
     def report(self) -> ProviderReport:
-        """Return the provider's status and capabilities for `swarmdrill doctor`."""
         missing = [program for program in (self.host.client, "vagrant") if shutil.which(program) is None]
         answer = query_engine(self.host)
         reason = f"missing: {', '.join(missing)}" if missing else answer.error
@@ -160,7 +158,6 @@ class Containers:
         return name
 
     def digests(self) -> dict[str, str]:
-        """Return the id of each built node image, by engine version."""
         columns = "{{.Repository}}:{{.Tag}} {{.ID}}"
         options = ("--no-trunc", "--filter", f"label={image.LABEL}=node", "--format", columns)
         image_ids = dict(line.split() for line in self.host.docker("images", *options).splitlines())
@@ -168,11 +165,7 @@ class Containers:
         return {version: image_ids[tag] for version, tag in tags.items() if tag in image_ids}
 
     def claim_network(self, lab: str, directory: Path, subnet: str) -> tuple[str, str]:
-        """Create the lab's network and return its name and subnet. `subnet` is a /24 or "auto".
-
-        The engine rejects overlapping subnets, which settles races between labs that start together. Raises
-        UsageProblem if the requested subnet is taken, and LabBroken if the pool is exhausted.
-        """
+        """Create the lab's network. The engine rejects overlapping subnets, which settles races between labs."""
         name = f"swarmdrill-{lab}"
         labels = ("--label", f"{LABEL}={lab}", "--label", f"{DIRECTORY_LABEL}={directory}")
 
@@ -242,10 +235,7 @@ class Containers:
         return line.getvalue()
 
     def labels(self) -> list[Label]:
-        """Return the lab labels of all containers, networks and volumes.
-
-        They are read as JSON, because a label can hold any text.
-        """
+        """Return the lab labels of all containers, networks and volumes, read as JSON: a label can hold any text."""
         labels = []
         for kind, name_column, list_command in (
             ("container", "Names", ("ps", "--all")),
@@ -255,9 +245,8 @@ class Containers:
             values = (f".{name_column}", f'(.Label "{LABEL}")', f'(.Label "{DIRECTORY_LABEL}")')
             # A Go template that prints the three values as a JSON array.
             row = f"[{','.join(f'{{{{json {value}}}}}' for value in values)}]"
-            for line in self.host.docker(
-                *list_command, "--format", row, "--filter", f"label={DIRECTORY_LABEL}"
-            ).splitlines():
+            output = self.host.docker(*list_command, "--format", row, "--filter", f"label={DIRECTORY_LABEL}")
+            for line in output.splitlines():
                 resource_name, lab, directory = json.loads(line)
                 inherited = kind == "container" and not resource_name.startswith(_name_prefix(lab))
                 doubt = message("it is not a lab node; it only inherited the labels from a node's image")
@@ -293,11 +282,9 @@ class Containers:
             self.host.docker("volume", "rm", "--force", *volumes)
 
     def remove_disks(self, lab: str, machines: Sequence[str]) -> None:
-        """Remove the Docker volumes of these machines."""
         self.host.docker("volume", "rm", "--force", *(f"swarmdrill-{lab}-{name}" for name in machines))
 
     def remove_built(self) -> list[Message]:
-        """Remove swarmdrill's images, and return a message for each image that was kept."""
         return built_images.remove_built_images(self.host)
 
 

@@ -57,11 +57,9 @@ class LibvirtHypervisor:
     virsh: Virsh
 
     def snapshots(self, lab: str, machine: str) -> list[str]:
-        """Return the names of the machine's snapshots."""
         return self.virsh("snapshot-list", full_name(lab, machine), "--name").split()
 
     def save(self, lab: str, name: str, machines: Sequence[str]) -> None:
-        """Pause all the machines, snapshot each as `name`, and resume them."""
         try:
             for_each_machine(lab, machines, lambda domain: self.virsh("suspend", domain))
             for_each_machine(lab, machines, lambda domain: self._run_slow_command("snapshot-create-as", domain, name))
@@ -70,7 +68,6 @@ class LibvirtHypervisor:
             for_each_machine(lab, machines, lambda domain: self.virsh("resume", domain) if domain in paused else "")
 
     def restore(self, lab: str, name: str, machines: Sequence[str]) -> None:
-        """Revert all the machines to the snapshot `name`, then resume them."""
         for_each_machine(
             lab, machines, lambda domain: self._run_slow_command("snapshot-revert", domain, name, "--paused")
         )
@@ -81,7 +78,6 @@ class LibvirtHypervisor:
         for_each_machine(lab, machines, lambda domain: self._run_slow_command("snapshot-delete", domain, name))
 
     def cut_power(self, lab: str, machines: Sequence[str]) -> None:
-        """Power the machines off without a shutdown."""
         for_each_machine(lab, machines, lambda domain: self.virsh("destroy", domain))
 
     def power_on(self, lab: str, machines: Sequence[str]) -> None:
@@ -119,7 +115,6 @@ class Libvirt:
         return virtual_machine_capability(need)
 
     def report(self) -> ProviderReport:
-        """Return the provider's status and capabilities for `swarmdrill doctor`."""
         programs = ("virsh", "qemu-system-x86_64", "vagrant")
         setup = suggest_command("setup", self.name)
         if missing := [program for program in programs if shutil.which(program) is None]:
@@ -139,7 +134,6 @@ class Libvirt:
         return ProviderReport(self.name, usable=True, reason=f"libvirt {answer.version}", capabilities=supported)
 
     def versions(self) -> dict[str, str]:
-        """Return the versions of libvirt and QEMU, by name."""
         return {"libvirt": libvirt.query_libvirt().version, "qemu": tools.check_program("qemu-system-x86_64").version}
 
     def vagrant_home(self) -> Path:
@@ -162,7 +156,6 @@ class Libvirt:
             raise UsageProblem(message("QEMU is unusable: {problem}; run `{setup}`", problem=problem, setup=setup))
 
     def require_room(self, machines: int) -> None:
-        """Raise UsageProblem unless the host has memory and disk for that many machines."""
         resources.require_memory(machines, MEMORY_MB)
         resources.require_disk(POOL_DIRECTORY, machines, BYTES_PER_MACHINE)
 
@@ -174,9 +167,8 @@ class Libvirt:
         """Build the box if necessary, add it to Vagrant and to libvirt's pool, and return its version."""
         node_box = box.ensure_box(release)
         self._require_qemu()  # check again: booting the box's kernel may show that KVM does not work
-        with locks.wait_for_lock(
-            locations.boxes_directory(), message("other box imports finish"), timeout=box.ADD_SECONDS
-        ):
+        condition = message("other box imports finish")
+        with locks.wait_for_lock(locations.boxes_directory(), condition, timeout=box.ADD_SECONDS):
             vagrant_plugins.share_plugin("vagrant-libvirt", self.vagrant_home(), self.host)
             self._add_to_vagrant(node_box)
             self._upload_box(node_box)
@@ -266,7 +258,6 @@ class Libvirt:
         return ()
 
     def machine_options(self, lab: str, directory: Path, made_from: str) -> dict[str, object]:  # noqa: ARG002
-        """Return the Vagrantfile options for machines that boot the box version `made_from`."""
         acceleration = detect_acceleration()
         return {
             "uri": URI,
@@ -346,17 +337,15 @@ class Libvirt:
                     self._virsh("pool-destroy", POOL)
                     self._virsh("pool-delete", POOL)
                     self._virsh("pool-undefine", POOL)
-        return [
-            message(
-                "not removed: volume {volume} in libvirt pool {pool}: {reason}",
-                volume=name,
-                pool=POOL,
-                reason=message("another checkout is uploading it")
-                if is_being_uploaded(name)
-                else message("that is not a swarmdrill volume name"),
-            )
-            for name in remaining
-        ]
+        return [_describe_kept_volume(name) for name in remaining]
+
+
+def _describe_kept_volume(name: str) -> Message:
+    if is_being_uploaded(name):
+        why = message("another checkout is uploading it")
+    else:
+        why = message("that is not a swarmdrill volume name")
+    return message("not removed: volume {volume} in libvirt pool {pool}: {reason}", volume=name, pool=POOL, reason=why)
 
 
 def is_being_uploaded(volume: str) -> bool:

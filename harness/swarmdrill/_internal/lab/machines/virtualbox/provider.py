@@ -50,11 +50,9 @@ class VirtualBoxHypervisor:
     client: VBoxManage
 
     def snapshots(self, lab: str, machine: str) -> list[str]:
-        """Return the names of the machine's snapshots."""
         return self.client.snapshots(full_name(lab, machine))
 
     def save(self, lab: str, name: str, machines: Sequence[str]) -> None:
-        """Pause all the machines, snapshot each as `name`, and resume them."""
         try:
             for_each_machine(lab, machines, lambda machine: self.client("controlvm", machine, "pause"))
             # Not --live: the machine is paused, and stays so.
@@ -74,7 +72,6 @@ class VirtualBoxHypervisor:
         for_each_machine(lab, machines, lambda machine: self._run_slow_command("snapshot", machine, "delete", name))
 
     def cut_power(self, lab: str, machines: Sequence[str]) -> None:
-        """Power the machines off without a shutdown."""
         for_each_machine(lab, machines, lambda machine: self.client("controlvm", machine, "poweroff"))
 
     def power_on(self, lab: str, machines: Sequence[str]) -> None:
@@ -129,7 +126,6 @@ class VirtualBox:
         return virtual_machine_capability(need)
 
     def report(self) -> ProviderReport:
-        """Return the provider's status and capabilities for `swarmdrill doctor`."""
         status = virtualbox.check_virtualbox()
         unverified = message("never tested on VirtualBox; see docs/machines.md")
         summary = join_messages([f"VirtualBox {status.version}" if status.ok else status.problem, unverified])
@@ -137,7 +133,6 @@ class VirtualBox:
         return ProviderReport(self.name, usable=status.ok, reason=summary, capabilities=supported)
 
     def versions(self) -> dict[str, str]:
-        """Return VirtualBox's version, under the key `virtualbox`."""
         return {"virtualbox": virtualbox.check_virtualbox().version}
 
     def vagrant_home(self) -> Path:
@@ -156,7 +151,6 @@ class VirtualBox:
             raise UsageProblem(message("VirtualBox is unusable: {problem}", problem=status.problem))
 
     def require_room(self, machines: int) -> None:
-        """Raise UsageProblem unless the host has memory and disk for that many machines."""
         resources.require_memory(machines, disk.MEMORY_MB)
         resources.require_disk(Path(self._client.machine_folder() or Path.home()), machines, BYTES_PER_MACHINE)
 
@@ -176,7 +170,6 @@ class VirtualBox:
         return node_box.version
 
     def digests(self) -> dict[str, str]:
-        """Return the SHA-256 of each built box, by engine version."""
         return {version: f"sha256:{node_box.checksum}" for version, node_box in disk.list_built_boxes().items()}
 
     def claim_network(self, lab: str, directory: Path, subnet: str) -> tuple[str, str]:  # noqa: ARG002
@@ -198,7 +191,6 @@ class VirtualBox:
         return f"{PREFIX}{lab}", str(network)
 
     def machine_options(self, lab: str, directory: Path, made_from: str) -> dict[str, object]:  # noqa: ARG002
-        """Return the Vagrantfile options for machines that boot the box version `made_from`."""
         return {
             "box": box.BOX_NAME,
             "box_version": made_from,

@@ -37,10 +37,8 @@ class VBoxManage:
 
     def version(self) -> str:
         """Return the output of `--version`, with any driver warning; empty if the client is missing or broken."""
-        if shutil.which(PROGRAM) is None:
-            return ""
         try:
-            return self("--version")
+            return self("--version") if shutil.which(PROGRAM) else ""
         except ClientFailed:
             return ""
 

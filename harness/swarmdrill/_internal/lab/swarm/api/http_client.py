@@ -4,6 +4,7 @@ import json
 import socket
 import time
 from collections.abc import Iterator
+from contextlib import closing
 from dataclasses import dataclass
 from http.client import HTTPConnection, HTTPException, HTTPResponse
 from pathlib import Path
@@ -68,20 +69,14 @@ class _DialStdioConnection(HTTPConnection):
 
 def get(socket_path: Path, resource: str, *, timeout: float) -> ApiResponse:
     """GET a resource such as `/nodes` in the newest API version, within `timeout` seconds in all. Raises NoAnswer."""
-    connection = _UnixConnection(socket_path, timeout)
-    try:
+    with closing(_UnixConnection(socket_path, timeout)) as connection:
         return _request(connection, resource)
-    finally:
-        connection.close()
 
 
 def post(socket_path: Path, resource: str, document: object, *, timeout: float) -> ApiResponse:
     """POST a JSON document to a resource, within `timeout` seconds in all. Raises NoAnswer."""
-    connection = _UnixConnection(socket_path, timeout)
-    try:
+    with closing(_UnixConnection(socket_path, timeout)) as connection:
         return _request(connection, resource, json.dumps(document))
-    finally:
-        connection.close()
 
 
 def get_by_context(client: str, context: str, resource: str, *, timeout: float) -> ApiResponse:
