@@ -10,6 +10,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.observation import Observation
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.shell import CommandFailed
 from swarmdrill._internal.members import autolock
 from swarmdrill._internal.observe.engine_state import swarm_state
 from swarmdrill._internal.pipeline.context import Deployment
@@ -36,6 +37,11 @@ class Operator:
 
         self._context.cluster.on_each(start, machines)
 
+    def start_damaged_engines(self) -> None:
+        """Start Docker everywhere. An engine may keep crashing on the state that the procedure has left."""
+        with suppress(CommandFailed):
+            self.start_engines(self._context.cluster.machines)
+
     def restart_abandoned(self, services: Collection[str]) -> None:
         """Restart those of the `services` that Swarm may not restart by itself because of their restart policy. Do
         nothing if the swarm has no leader.
@@ -56,7 +62,7 @@ class Operator:
         """Start Docker, and undo pauses, drains and scaling. `seen` is the last observation of the damaged swarm."""
         cluster, baseline, why = self._context.cluster, self._deployment.baseline, message("repair the swarm")
         with trace.phase("repair the swarm for the next test"), suppress(ConditionNotMet):
-            self.start_engines(cluster.machines)
+            self.start_damaged_engines()
             cluster.on_each(_unpause_containers, cluster.machines)
             engine = wait_for_leader(cluster).engine
             for member in baseline.members or ():

@@ -120,7 +120,7 @@ class RestoreRunner:
         """Restore a good backup on a swarm that a failed restore has left behind. Return whether that worked."""
         with trace.phase("restore a good backup for the next test"):
             self._destinations.put_back(files)
-            self._operator.start_engines(self._context.cluster.machines)
+            self._operator.start_damaged_engines()
             if self._disaster in (Disaster.EVERYTHING_LOST, Disaster.ALL_MANAGERS_LOST, Disaster.NEW_MACHINES):
                 restore = self.restore_after_disaster(files, generations, AS_ANY_BACKUP)
             else:
