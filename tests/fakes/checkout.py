@@ -61,6 +61,9 @@ def copy_checkout(directory: Path) -> Checkout:
     root, programs = directory / "checkout", directory / "bin"
     for name in ("harness", "scenarios"):
         shutil.copytree(ROOT / name, root / name, ignore=shutil.ignore_patterns("*.pyc.*"))
+    if sys.pycache_prefix:
+        cached, copy = (Path(f"{sys.pycache_prefix}{top}", "harness") for top in (ROOT, root))
+        shutil.copytree(cached, copy, ignore=shutil.ignore_patterns("*.pyc.*"))
     for name in ("conftest.py", "tox.ini", "pyproject.toml"):
         shutil.copy(ROOT / name, root)
     programs.mkdir()

@@ -4,8 +4,6 @@ import json
 import os
 import re
 import shutil
-import subprocess
-import sys
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -13,6 +11,7 @@ from typing import Any
 import jsonschema
 
 from fakes import QUICK_SESSION
+from fakes.fork_server import run_python
 from fakes.programs import script
 from swarmdrill._internal.reports.results.records import SCHEMA_FILE
 
@@ -58,9 +57,9 @@ def drill_with_launcher(program: tuple[str, ...], directory: Path, *arguments: s
     programs.mkdir(exist_ok=True)
     # python-vagrant complains when it is imported on a host without Vagrant.
     script(programs / "vagrant", "exit 1")
-    done = subprocess.run(
+    done = run_python(
         [
-            *(sys.executable, *program, "-c", os.devnull, "--rootdir", str(directory), "-p", "no:cacheprovider"),
+            *(*program, "-c", os.devnull, "--rootdir", str(directory), "-p", "no:cacheprovider"),
             *(f"--reports-dir={reports}", "test_it.py", *arguments),
         ],
         cwd=directory,
@@ -70,10 +69,6 @@ def drill_with_launcher(program: tuple[str, ...], directory: Path, *arguments: s
             **{"PATH": str(programs), "COLUMNS": "160"},
             **environment,
         },
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=120,
     )
     return Session(done.returncode, done.stdout, reports)
 

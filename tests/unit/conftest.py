@@ -6,12 +6,15 @@ violations.
 
 import gc
 import os
+import re
 import sys
 import tempfile
 import time
+from collections import defaultdict
 from collections.abc import Generator, Iterator
-from contextlib import contextmanager
-from functools import cache
+from contextlib import contextmanager, suppress
+from functools import cache, partial
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -35,12 +38,26 @@ _KEPT_VARIABLES = (
 )
 # UTC+5:45, as in tests/isolated.py.
 ODD_ZONE = "ODD-5:45"
+# With the default of 700, garbage collection takes a twelfth of the time.
+_ALLOCATIONS_PER_COLLECTION = 50_000
+_directory_numbers: defaultdict[str, Iterator[int]] = defaultdict(count)
 _fence = pytest.StashKey[Fence]()
 # A directory that modules may write to while they are imported, as matplotlib does.
 _imports = pytest.StashKey[Path]()
 _has_directories = pytest.StashKey[bool]()
 # Hypothesis reads every loaded module of the checkout before it generates its first value, which takes a second.
 settings.register_profile("unit", deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
+
+
+@pytest.fixture
+def tmp_path(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Replace pytest's fixture, which lists the directories of all earlier tests to find a free name."""
+    name = re.sub(r"\W", "_", request.node.name)[:30]
+    while True:
+        path = tmp_path_factory.getbasetemp() / f"{name}{next(_directory_numbers[name])}"
+        with suppress(FileExistsError):
+            path.mkdir(mode=0o700)
+            return path
 
 
 @pytest.fixture
@@ -93,7 +110,8 @@ def pytest_configure(config: pytest.Config) -> None:
     drill_output = (path for name in (".swarmdrill", ".vagrant", "reports") for path in (CHECKOUT / name).glob("*"))
     others = [path for path in drill_output if path.name not in ("README.md", "hypothesis")]
     fence = Fence((CHECKOUT, Path(__file__).parent, Path(imports.name), *compiled), others)
-    sys.addaudithook(fence.hook)
+    # Python calls a bound method four times more slowly, and every `id()` is an audit event.
+    sys.addaudithook(partial(Fence.hook, fence))
     unaudited.wrap(fence)
     config.stash[_fence] = fence
 
@@ -126,6 +144,7 @@ def pytest_collection() -> Generator[None, object, object]:
     finally:
         gc.collect()
         gc.freeze()
+        gc.set_threshold(_ALLOCATIONS_PER_COLLECTION)
         gc.enable()
 
 

@@ -105,7 +105,7 @@ def outcome(tmp_path_factory: pytest.TempPathFactory) -> str:
     variables = {"LANG": "C", "USER": "somebody", "DOCKER_HOST": "tcp://somewhere", "PATH": "/usr/bin:/bin"}
     done = subprocess.run(
         [sys.executable, "-m", "pytest", *options, f"--rootdir={suite}", f"--basetemp={suite}/tmp", suite],
-        env={"PYTHONPATH": paths, **variables},
+        env={"PYTHONPATH": paths, "PYTHONPYCACHEPREFIX": sys.pycache_prefix or "", **variables},
         cwd=suite,
         capture_output=True,
         text=True,

@@ -3,10 +3,10 @@
 import os
 import shutil
 import subprocess
-import sys
 from pathlib import Path
 
 from fakes import QUICK_SESSION
+from fakes.fork_server import run_python
 from fakes.pytest_runs import HERE
 
 SCENARIOS = """
@@ -98,12 +98,8 @@ def drill(
     project: Path, *arguments: str, catalogue: Path | None = None, **environment: str
 ) -> "subprocess.CompletedProcess[str]":
     inherited = {k: v for k, v in os.environ.items() if not k.startswith(("PYTEST_", "SWARMDRILL_", "GITHUB_"))}
-    return subprocess.run(
-        [sys.executable, "-c", COMMAND, str(catalogue or project.parent / "scenarios"), *arguments],
+    return run_python(
+        ["-c", COMMAND, str(catalogue or project.parent / "scenarios"), *arguments],
         cwd=project,
         env={**inherited, **QUICK_SESSION, "COLUMNS": "160", **environment},
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=120,
     )

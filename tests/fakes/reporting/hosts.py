@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree
 
-from fakes import ROOT
+from fakes import ROOT, STARTUP
 from fakes.programs import script
 from fakes.reporting.command import drill
 
@@ -146,7 +146,8 @@ class Hosts:
         script(self._programs / "docker", "if [ -e full ]; then echo /proc; else echo /nowhere; fi")
         customized = project.parent / "customized"
         customized.mkdir()
-        (customized / "sitecustomize.py").write_text(CUSTOMIZED.format(scenarios=str(self.scenarios)))
+        quick_start = (STARTUP / "sitecustomize.py").read_text(encoding="utf-8")
+        (customized / "sitecustomize.py").write_text(quick_start + CUSTOMIZED.format(scenarios=str(self.scenarios)))
         for name in ("alpha", "beta"):
             programs = hosts / name / "swarmdrill-host" / "venv" / "bin"
             programs.mkdir(parents=True)

@@ -73,6 +73,8 @@ def private_imports_in_page(page: str) -> list[str]:
 
 def compat_imports(source: str) -> list[str]:
     """Return the imports of `swarmdrill.compat` and of released paths."""
+    if not re.search(r"swarmdrill(\.(?!_internal\b)|\s+import)", source):  # saves parsing most files
+        return []
     names = (name for name in imported_names(source) if name.startswith("swarmdrill."))
     return [name for name in names if re.split("[.:]", name)[1] in COMPAT_PACKAGES]
 

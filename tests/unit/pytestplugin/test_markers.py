@@ -1,5 +1,6 @@
 """`@scenario` and `case` reject bad arguments at import or collection, in one line with file and line number."""
 
+import os
 import re
 import subprocess
 import sys
@@ -7,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes import ROOT
+from fakes import QUICK_SESSION, ROOT
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario, scenario_info_of_function
 
 # Dependencies of the lab, the reports and the random searches, which importing the markers must not load.
@@ -28,6 +29,7 @@ def collect_in(directory: Path, *arguments: str) -> subprocess.CompletedProcess[
             *arguments,
         ],
         cwd=directory,
+        env={**os.environ, **QUICK_SESSION},
         capture_output=True,
         text=True,
         timeout=60,

@@ -21,6 +21,7 @@ def package(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def render(package: Path, template: str, **context: object) -> str:
     (package / "it.html").write_text(template, encoding="utf-8")
+    templates.create_environment.cache_clear()
     return templates.create_environment("shown", "page").get_template("it.html").render(**context)
 
 

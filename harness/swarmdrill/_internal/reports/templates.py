@@ -1,7 +1,7 @@
 """Create the Jinja environment for HTML and SVG reports. It escapes everything that a run recorded."""
 
 import re
-from functools import partial
+from functools import cache, partial
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
@@ -12,12 +12,13 @@ if TYPE_CHECKING:
     from jinja2 import Environment
 
 
+@cache
 def create_environment(package: str, folder: str, language: str = "en") -> "Environment":
     """Return an environment for the templates in `folder` of `package`, plus the shared templates and style.
 
     All values are escaped, and undefined names are errors. The test `is web` checks that a URL is safe to link: a
     browser would run a `javascript:` one. Templates write their own text with `message`, and every Message is
-    translated into `language`. The filter `prose` turns backtick spans into code.
+    translated into `language`. The filter `prose` turns backtick spans into code. Equal calls share one environment.
     """
     from jinja2 import ChoiceLoader, Environment, PackageLoader, StrictUndefined  # noqa: PLC0415  (only pages need it)
 

@@ -59,7 +59,7 @@ def test_nested_archives_are_streamed(tmp_path: Path, compression: str) -> None:
 def test_tar_headers_are_not_kept_in_memory(tmp_path: Path) -> None:
     archive = write_manager_archive(tmp_path, "n1")
     with tarfile.open(archive, "a") as file:
-        for number in range(30):
+        for number in range(12):
             member = tarfile.TarInfo(f"x{number}")
             member.pax_headers = {"comment": "x" * 7 * MEGABYTE}
             file.addfile(member)

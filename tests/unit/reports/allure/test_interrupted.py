@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from fakes import ROOT
+from fakes import QUICK_SESSION
 
 pytestmark = pytest.mark.session
 
@@ -43,7 +43,7 @@ def run_and_read_statuses(directory: Path, *, marked: bool) -> dict[str, str]:
     subprocess.run(
         [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "--rootdir=.", "--alluredir=results", "test_it.py"],
         cwd=directory,
-        env={"PYTHONPATH": str(ROOT / "harness"), "PATH": ""},
+        env={**QUICK_SESSION, "PATH": "", "PYTHONPYCACHEPREFIX": sys.pycache_prefix or ""},
         capture_output=True,
         timeout=60,
         check=False,
