@@ -277,9 +277,7 @@ class DataTracker:
         return replace(scan.copy, files=files, late=scan.copy.late or is_late)
 
     def _originals(self, store: Store) -> list[_Place]:
-        """Return the copies of `store` that a backup should save: those that a service uses or that could not be read.
-        If there are no such copies, return all existing ones.
-        """
+        """Return the copies that a backup should save: those in use or unreadable, or else all that exist."""
         copies = {place: each.copy for place, each in self._latest_scans.items() if place[0] == store.name}
         used = [place for place, each in copies.items() if each.services or each.error]
         return used or [place for place, each in copies.items() if each.exists]
