@@ -105,12 +105,15 @@ def _run_request(arguments: list[str], cwd: str, env: dict[str, str]) -> None:
     sys.argv[:] = [option, *rest]
     sys.path.insert(0, cwd)
     importlib.invalidate_caches()
+    # xdist gives its workers the search path that it saw when it was imported.
+    sys.modules["xdist.plugin"]._sys_path[:] = sys.path
     if option == "-c":
         exec(program, {"__name__": "__main__"})
         return
     # Otherwise pytest warns that these were imported before it could rewrite their assertions.
-    for package in _PLUGIN_PACKAGES:
-        sys.modules[package].__doc__ = "PYTEST_DONT_REWRITE"
+    for name, module in sys.modules.items():
+        if name in _PLUGIN_PACKAGES or name.startswith("swarmdrill._internal.pytestplugin."):
+            module.__doc__ = "PYTEST_DONT_REWRITE"
     runpy.run_module(program, run_name="__main__", alter_sys=True)
 
 

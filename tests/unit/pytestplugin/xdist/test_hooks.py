@@ -121,6 +121,7 @@ def test_scenarios_of_one_shape_go_to_one_worker(tmp_path: Path) -> None:
     ran = defaultdict(list)
     for worker, name in re.findall(r"^ran (\S+) (\S+)$", text, re.MULTILINE):
         ran[worker].append(name)
+    assert len(ran) == 2, text
     with_five, other = sorted(ran.values(), key=lambda names: "test_shaped_long" in names)
     assert with_five[:2] == ["test_shaped[2]", "test_shaped[4]"], text
     assert other[0] == "test_shaped_long"
