@@ -110,9 +110,9 @@ class EvidenceCollector:
 
     def _probe_changes(self) -> Iterator[tuple[str, Message]]:
         """Yield the first result of each probe and each change between passing and failing, in order of time."""
-        monitor = self._context.monitor
-        series = {**monitor.samples(), "docker node ls": monitor.management_samples}
-        changes = [(name, next(run)) for name in series for _, run in groupby(series[name], lambda each: each.passed)]
+        monitor, changes = self._context.monitor, []
+        for name, samples in {**monitor.samples(), "docker node ls": monitor.management_samples}.items():
+            changes += [(name, next(run)) for _, run in groupby(samples, lambda each: each.passed)]
         for name, each in sorted(changes, key=lambda change: change[1].at):
             what = message("{name}: {why}", name=name, why=each.error or message("good"))
             yield "", message("{time} {what}", time=_format_time(each.at), what=what)
