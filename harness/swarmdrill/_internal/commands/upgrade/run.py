@@ -131,7 +131,7 @@ def _deploy(installer: DockerInstaller, results: UpgradeResults) -> Deployment:
     if copy:
         results.notes.not_covered += restore_swarm_copy(copy, installer)
     mixed_versions.start_spare_engine(context.roles.client)
-    deployment = deploy_workload(context)
+    deployment = deploy_workload(context, probe_restarts_last=True)
     if context.drill.lab.autolock:
         installer.unlock_key = autolock.read_unlock_key(wait_for_leader(context.cluster))
     if not copy:

@@ -158,7 +158,8 @@ class AutoStartingProcedure:
         cluster, services = self.installer.cluster, self.baseline.services or {}
         self.installer.start(cluster.managers)
         # Tasks stopped with the engines. Only the restart policy `any` without a limit is sure to bring them back.
-        if needing_restart := [name for name, each in services.items() if each.running and not each.always_restarts]:
+        stopped = (name for name, each in services.items() if each.running and not each.always_restarts)
+        if needing_restart := [name for name in stopped if name != PROBE_SERVICE]:  # the monitor restarts that
             cluster.wait_ready()
             restart_services(cluster, needing_restart)
         return runs
