@@ -10,6 +10,7 @@ from swarmdrill._internal.base.errors import ConditionNotMet
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.judge.observation import Observation
 from swarmdrill._internal.lab.swarm.machine import Machine
+from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.lab.swarm.shell import CommandFailed
 from swarmdrill._internal.members import autolock
 from swarmdrill._internal.observe.engine_state import swarm_state
@@ -59,9 +60,12 @@ class Operator:
                 cluster.machine(leader).engine.docker(*update, why=message("restart the service"))
 
     def repair(self, seen: Observation) -> None:
-        """Start Docker, and undo pauses, drains and scaling. `seen` is the last observation of the damaged swarm."""
+        """Start Docker, and undo pauses, drains and scaling. `seen` is the last observation of the damaged swarm.
+
+        Gives up if an engine stays down, so the caller must check the result.
+        """
         cluster, baseline, why = self._context.cluster, self._deployment.baseline, message("repair the swarm")
-        with trace.phase("repair the swarm for the next test"), suppress(ConditionNotMet):
+        with trace.phase("repair the swarm for the next test"), suppress(ConditionNotMet, DaemonError):
             self.start_damaged_engines()
             cluster.on_each(_unpause_containers, cluster.machines)
             engine = wait_for_leader(cluster).engine
