@@ -267,7 +267,7 @@ def check_secrets(baseline: Baseline, now: Observation) -> Findings:
 
 
 def check_identities(baseline: Baseline, now: Observation) -> Findings:
-    """No manager has another's state. This is skipped if only one was restored, as with --force-new-cluster."""
+    """No manager has another manager's state. Skipped if only one manager was restored (--force-new-cluster)."""
     owners = {host.node_id: name for name, host in baseline.seen.hosts.items() if host.node_id}
     state_owners = {name: owners[host.node_id] for name, host in now.hosts.items() if host.node_id in owners}
     if sum(now.hosts[name].manager for name in state_owners) > 1:

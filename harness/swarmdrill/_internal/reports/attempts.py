@@ -69,7 +69,7 @@ def read_last_attempt(reports: Path) -> CommandAttempt | None:
 
 
 def remove_junit(reports: Path) -> None:
-    """Remove the previous command's JUnit file, which CI would show as this one's result. Other programs' stay."""
+    """Remove the previous command's JUnit file, which CI would show as this one's result. Keep a foreign file."""
     with suppress(UsageProblem, OSError):
         owned_files.junit_file_path(reports).unlink()
 

@@ -76,8 +76,9 @@ class LoadLog:
         merged: list[MachineOutage] = []
         for name, requests in self.requests.items():
             for outage in _find_outages(name, requests):
-                is_close = merged and merged[-1].machine == name and outage.since - merged[-1].until <= GAP_SECONDS
-                merged.append(outage._replace(since=merged.pop().since) if is_close else outage)
+                last = merged[-1] if merged else None
+                continues_last = last and last.machine == name and outage.since - last.until <= GAP_SECONDS
+                merged.append(outage._replace(since=merged.pop().since) if continues_last else outage)
         return sorted(merged)
 
     @property

@@ -89,8 +89,11 @@ def _detail_lines(certificate: Certificate, result: DisasterResult) -> Iterator[
     yield from explain_findings(reasons, result.step_errors)
     # An unchecked item gets its own line below, so leave it out of the coverage lines.
     unchecked = {each.what for each in result.not_checked}
-    listed_below = [row for row in result.coverage if f"{row.kind} {row.name}" in unchecked]
-    rows = [row for row in result.coverage if row.status is not Coverage.NOT_CHECKED or row not in listed_below]
+    rows = [
+        row
+        for row in result.coverage
+        if row.status is not Coverage.NOT_CHECKED or f"{row.kind} {row.name}" not in unchecked
+    ]
     yield from coverage_lines(rows)
     yield from not_checked_lines(result.not_checked)
     yield from (message("{name}: {why}", name="docker", why=line) for line in result.docker)

@@ -1,4 +1,4 @@
-"""Act on all seats (trainees' accounts) of a class: check the host's capacity, run a command each, or remove them."""
+"""Check the host's capacity for a class's seats (trainees' accounts), run a command for each, or remove them."""
 
 import time
 from collections.abc import Iterator, Sequence

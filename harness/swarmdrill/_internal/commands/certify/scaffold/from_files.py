@@ -110,7 +110,7 @@ def _bind_data(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestorer)
 
 
 def _host_names(lab: Mapping[str, Any]) -> list[str]:
-    """Return each lab node's host name from a placement constraint. If none or a variable, use its name in the lab."""
+    """Name each lab node by its placement constraint's host name, or by its lab name if that is absent or variable."""
     names = placement.lab_nodes(lab.get("managers", _MANAGERS), lab.get("workers", 0), {})
     hostnames = {name: node.get("hostname", "") for name, node in lab.get("nodes", {}).items()}
     return [host if (host := hostnames.get(name)) and "$" not in host else name for name in names]
