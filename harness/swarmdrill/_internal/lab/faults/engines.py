@@ -3,7 +3,6 @@
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from functools import partial
 
 from swarmdrill._internal.base import trace
 from swarmdrill._internal.base.messages import message
@@ -54,13 +53,13 @@ def unmask_docker(machine: Machine) -> None:
 def with_daemon_settings(machine: Machine, settings: Mapping[str, object]) -> Iterator[None]:
     """Temporarily add `settings` to `daemon.json`. Docker reads them at its next start."""
     original = machine.shell.quietly(f"[ ! -e {DAEMON_FILE} ] || cat {DAEMON_FILE}")
-    write = partial(machine.run, f"cat > {DAEMON_FILE}", why=message("write the daemon configuration"))
-    write(stdin=json.dumps({**json.loads(original or "{}"), **settings}))
+    why = message("write the daemon configuration")
+    machine.run(f"cat > {DAEMON_FILE}", why=why, stdin=json.dumps({**json.loads(original or "{}"), **settings}))
     try:
         yield
     finally:
         if original:
-            write(stdin=original)
+            machine.run(f"cat > {DAEMON_FILE}", why=why, stdin=original)
         else:
             machine.run(f"rm {DAEMON_FILE}", why=message("remove the daemon configuration"))
 
