@@ -18,6 +18,7 @@ from swarmdrill._internal.judge.faults.observation import FaultRecording, FaultT
 from swarmdrill._internal.judge.faults.properties import FaultJudgement, judge_faults
 from swarmdrill._internal.judge.faults.runs import (
     AS_ANY_BACKUP,
+    AS_DAMAGED_BACKUP,
     AS_NEW_BACKUP,
     assess_backup,
     assess_restore,
@@ -292,7 +293,8 @@ class _FaultDrill:
         trial = replace(trial, live_restore=live)
         self._update(position, trial)
         if not assess_restore(live, AS_ANY_BACKUP).problems:
-            trial = replace(trial, restore=self.restores.restore_after_disaster(damaged, generations, AS_ANY_BACKUP))
+            restore = self.restores.restore_after_disaster(damaged, generations, AS_DAMAGED_BACKUP)
+            trial = replace(trial, restore=restore)
             self._update(position, trial)
         return trial
 

@@ -1,0 +1,41 @@
+"""The fault `backup-damaged` truncates more files until the restore notices."""
+
+from unittest.mock import MagicMock
+
+import pytest
+
+from fakes.fault_trials import EXIT_0, GOOD_RESTORE, RUNNING, volumes
+from swarmdrill._internal.commands.certify import fault_drill
+from swarmdrill._internal.judge.faults.observation import RestoreObservation
+from swarmdrill._internal.pipeline.faults.destinations import StoredFile
+from swarmdrill._internal.pipeline.request.drill_file import Disaster
+
+UNUSED, USED = (StoredFile("client", name, size, name, 1, "0:0:600") for name, size in [("a", 9000), ("b", 8000)])
+
+
+@pytest.mark.parametrize(
+    ("matching", "truncated"),
+    [
+        pytest.param({"attempt", "last-good"}, [[UNUSED], [UNUSED, USED]], id="no data tells the backups apart"),
+        pytest.param({"last-good"}, [[UNUSED]], id="falls back on the older backup"),
+    ],
+)
+def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncated, monkeypatch):
+    def restore_after_disaster(_files, _generations, accepted):
+        """Stop at the first generation that matches, as the real comparison does."""
+        first_match = next(each for each in accepted if each in matching)
+        return RestoreObservation(EXIT_0, RUNNING, {first_match: volumes(db="same")})
+
+    good, deployment = MagicMock(new_files=[UNUSED, USED]), MagicMock()
+    deployment.context.drill.procedure = deployment.context.roles.predecessors = None
+    destinations = MagicMock(why_unknown="", **{"truncate.return_value": [4500]})
+    restores = MagicMock(restore_after_disaster=restore_after_disaster)
+    restores.restore_in_place.return_value = GOOD_RESTORE
+    monkeypatch.setattr(fault_drill, "Destinations", lambda *_: destinations)
+    monkeypatch.setattr(fault_drill, "Operator", MagicMock())
+    monkeypatch.setattr(fault_drill, "BackupRunner", lambda *_: MagicMock(good_backups=[good]))
+    monkeypatch.setattr(fault_drill, "RestoreRunner", lambda *_: restores)
+
+    fault_drill._FaultDrill(deployment, Disaster.STACK_REMOVED)._test_damaged_backup(good)
+
+    assert [call.args[0] for call in destinations.truncate.call_args_list] == truncated
