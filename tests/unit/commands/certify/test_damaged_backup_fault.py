@@ -14,19 +14,22 @@ UNUSED, USED = (StoredFile("client", name, size, name, 1, "0:0:600") for name, s
 
 
 @pytest.mark.parametrize(
-    ("matching", "truncated"),
+    ("matching", "truncated", "took_effect"),
     [
-        pytest.param({"attempt", "last-good"}, [[UNUSED], [UNUSED, USED]], id="no data tells the backups apart"),
-        pytest.param({"last-good"}, [[UNUSED]], id="falls back on the older backup"),
+        pytest.param(
+            {"attempt", "last-good"}, [[UNUSED], [UNUSED, USED]], False, id="the restored state matches both backups"
+        ),
+        pytest.param({"last-good"}, [[UNUSED]], True, id="falls back on the older backup"),
     ],
 )
-def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncated, monkeypatch):
+def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncated, took_effect, monkeypatch):
     def restore_after_disaster(_files, _generations, accepted):
         """Stop at the first generation that matches, as the real comparison does."""
         first_match = next(each for each in accepted if each in matching)
         return RestoreObservation(EXIT_0, RUNNING, {first_match: volumes(db="same")})
 
     good, deployment = MagicMock(new_files=[UNUSED, USED]), MagicMock()
+    good.files.listing = frozenset(good.new_files)
     deployment.context.drill.procedure = deployment.context.roles.predecessors = None
     destinations = MagicMock(why_unknown="", **{"truncate.return_value": [4500]})
     restores = MagicMock(restore_after_disaster=restore_after_disaster)
@@ -36,6 +39,8 @@ def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncat
     monkeypatch.setattr(fault_drill, "BackupRunner", lambda *_: MagicMock(good_backups=[good]))
     monkeypatch.setattr(fault_drill, "RestoreRunner", lambda *_: restores)
 
-    fault_drill._FaultDrill(deployment, Disaster.STACK_REMOVED)._test_damaged_backup(good)
+    drill = fault_drill._FaultDrill(deployment, Disaster.STACK_REMOVED)
+    drill._test_damaged_backup(good)
 
     assert [call.args[0] for call in destinations.truncate.call_args_list] == truncated
+    assert bool(drill.recording.trials[-1].doubts) is not took_effect

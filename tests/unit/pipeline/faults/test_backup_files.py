@@ -27,6 +27,11 @@ def test_archive_is_damaged_after_a_larger_log_and_before_its_checksum():
     assert choose_files_to_damage([ARCHIVE, CHECKSUM, log]) == [[log], [log, ARCHIVE], [log, ARCHIVE, CHECKSUM]]
 
 
+def test_unchanged_files_are_damaged_last():
+    listing = frozenset([ARCHIVE, CHECKSUM, stored("monday")])
+    assert choose_files_to_damage([CHECKSUM], listing) == [[CHECKSUM], [CHECKSUM, ARCHIVE]]
+
+
 def test_single_small_file_is_damaged_once():
     assert choose_files_to_damage([CHECKSUM]) == [[CHECKSUM]]
 

@@ -270,10 +270,12 @@ class _FaultDrill:
         except NotApplicable as reason:
             self._add(FaultTrial(Fault.BACKUP_DAMAGED, skipped=reason.why))
             return
-        for files in choose_files_to_damage(good.new_files):
+        for files in choose_files_to_damage(good.new_files, good.files.listing):
             with trace.phase("restore a damaged backup"):
                 if not is_damage_unnoticed(self._restore_damaged(good, files)):
                     return
+        doubt = message("The fault did not take effect: the restore worked although every file was truncated")
+        self._add(FaultTrial(Fault.BACKUP_DAMAGED, doubts=(doubt,)))
 
     def _restore_damaged(self, good: GoodBackup, files: Sequence[StoredFile]) -> FaultTrial:
         """Truncate some files of a backup, and restore it on the running swarm. If that works, cause a disaster and

@@ -11,16 +11,18 @@ from swarmdrill._internal.pipeline.faults.destinations import Listing, StoredFil
 _ARCHIVE_BYTES = 1024
 
 
-def choose_files_to_damage(backup: Sequence[StoredFile]) -> list[list[StoredFile]]:
+def choose_files_to_damage(backup: Sequence[StoredFile], listing: Listing = frozenset()) -> list[list[StoredFile]]:
     """Return ever larger sets of a backup's files, to be tried until the restore notices the damage.
 
     The largest file may be one that no restore reads, such as a log. Small files come last: a restore that stops at a
     damaged checksum does not show what it would do with a damaged archive. Each set starts with the largest file.
+    The last one adds the rest of the destinations' `listing`, because a backup may need files that did not change.
     """
     by_size = sorted(backup, key=lambda each: -each.size)
     copies_of_largest = [each for each in by_size if each.digest == by_size[0].digest]
     archives = [each for each in by_size if each.size >= _ARCHIVE_BYTES or each in copies_of_largest]
-    file_sets = {len(files): files for files in (copies_of_largest, archives, by_size)}
+    everything = [*by_size, *sorted(each for each in listing - {*backup} if each.size)]
+    file_sets = {len(files): files for files in (copies_of_largest, archives, by_size, everything)}
     return [*file_sets.values()]
 
 
