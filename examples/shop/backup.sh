@@ -4,7 +4,9 @@ set -euo pipefail
 part=$1
 staging=$(mktemp -d -p /var/tmp)
 trap 'rm -rf "$staging"' EXIT
-save() { (cd "$1" && restic backup --quiet --tag="$part" .); }
+# restic retries a full or unreachable repository for many minutes. On SIGINT, it removes its lock.
+limited() { timeout --foreground --signal=INT --kill-after=10 "${BACKUP_TIMEOUT:-6h}" "$@"; }
+save() { (cd "$1" && limited restic backup --quiet --tag="$part" .); }
 
 case $part in
 swarm)

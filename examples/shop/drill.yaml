@@ -1,5 +1,5 @@
 # Backs up a whole application with restic to S3, and restores it on empty machines. See docs/shop.md.
-# Not run against the faults.
+# It fails the fault backup-damaged: each part is restored without first checking the whole repository.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: shop
@@ -13,6 +13,7 @@ variables:
   RESTIC_REPOSITORY: s3:https://s3.shop.example/backups
   # Keep the real password, and the S3 keys, outside the swarm that they restore.
   RESTIC_PASSWORD: only-for-the-lab
+  BACKUP_TIMEOUT: 45s
 carry: [backup.sh, restore.sh, order.sh, compose.yaml, nginx.conf]
 prepare:
   - {run: restic init, on: client}

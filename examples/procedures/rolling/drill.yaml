@@ -9,7 +9,13 @@ stack: ../stack/compose.yaml
 lab: {network: isolated}
 carry: [../stack/rejoin.sh]
 backup:
-  - run: systemctl stop docker.socket docker && rm -rf /srv/backup && cp -a /var/lib/docker/swarm /srv/backup && systemctl start docker
+  - name: stop Docker, copy its state and start it
+    run: |
+      set -e
+      trap 'systemctl start docker' EXIT
+      systemctl stop docker.socket docker
+      rm -rf /srv/backup
+      cp -a /var/lib/docker/swarm /srv/backup
     order: rolling
 keep: [/srv/backup]
 restore:

@@ -3,6 +3,8 @@
 # that still have the state of before would go on with it.
 set -euo pipefail
 first=$1
+# If Docker keeps crashing on the restored state, a docker command would wait for ever.
+ssh "$first" systemctl is-active docker
 address=$(getent hosts "$first" | awk '{ print $1; exit }')
 ssh "$first" "docker swarm init --force-new-cluster --advertise-addr $address"
 token=$(ssh "$first" docker swarm join-token --quiet manager)
