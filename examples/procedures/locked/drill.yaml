@@ -1,6 +1,6 @@
 # A cold backup with autolock. Store the unlock key separately: every restart and restore needs it.
 # Read docs/procedures.md before using this in production.
-# Not run against the faults.
+# It fails the faults destination-full, destination-down and interrupted. The run ended before it had decided the others.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: a locked swarm
