@@ -112,6 +112,15 @@ def test_killed_engine_in_training_is_a_lab_failure_only_if_the_host_caused_it(
     assert raises_lab_broken(_require_working_host, cluster) is is_lab_failure
 
 
+@pytest.mark.parametrize(
+    ("line", "culprit"),
+    [("fatal error: fault", Culprit.PROCEDURE), ("fatal error: concurrent map writes", Culprit.DOCKER)],
+)
+def test_crash_on_a_truncated_database_is_blamed_on_the_procedure(simulation, cluster, line, culprit):
+    end_engine(simulation, line)
+    assert find_culprit([Cause.STEP_FAILED, Cause.NO_LEADER], read_drill_health(cluster)).culprit is culprit
+
+
 @pytest.mark.parametrize("restarted", [False, True])
 def test_runtime_panic_is_blamed_on_docker_but_excuses_no_bad_backup(simulation, cluster, restarted):
     end_engine(simulation, "panic: runtime error: invalid memory address", restarted)

@@ -31,6 +31,8 @@ TIMEOUT_CAUSES = frozenset(
 _PROCEDURE_ONLY_CAUSES = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
 # Go runtime errors are bugs. Raft's own panics are not listed: they are how Docker rejects a bad restore.
 _ENGINE_BUGS = ("panic: runtime error", "fatal error: ")
+# Nor is this one a bug: dockerd maps its bbolt databases into memory, and gets SIGBUS if it is given a truncated one.
+_TRUNCATED_DATABASE = "fatal error: fault"
 
 
 class Culprit(StrEnum):
@@ -154,7 +156,8 @@ def _engine_bugs(health: LabHealth) -> Iterator[DockerFailure]:
     """Yield a failure for each engine whose latest exit was a Go runtime error."""
     for machine in health.machines:
         for each in machine.exits[-1:]:
-            if each.kind is ExitKind.CRASHED and any(marker in each.line for marker in _ENGINE_BUGS):
+            is_bug = any(marker in each.line for marker in _ENGINE_BUGS) and _TRUNCATED_DATABASE not in each.line
+            if each.kind is ExitKind.CRASHED and is_bug:
                 line = message("{machine}'s engine crashed: {words}", machine=machine.name, words=each.line)
                 yield DockerFailure(line, TIMEOUT_CAUSES | {Cause.STEP_FAILED, Cause.ENGINE_LEFT_STOPPED})
 
