@@ -1,6 +1,6 @@
 # A cold backup and restore of all managers, run by one playbook from outside the swarm.
 # Read docs/procedures.md before using this in production.
-# Not run against the faults.
+# With one manager, it fails the faults destination-full, destination-down, interrupted and backup-damaged.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: an Ansible playbook

@@ -1,6 +1,6 @@
 # The cold backup of all managers with plain cp. Management and the tasks on managers pause meanwhile.
 # Read docs/procedures.md before using this in production.
-# It fails the faults destination-full, destination-down and interrupted. The run ended before it had decided the others.
+# With one manager, it fails the faults destination-full, destination-down, interrupted, killed and backup-damaged.
 # It is warned of: quorum-lost-in-backup
 version: 1
 name: the document's procedure
