@@ -1,7 +1,7 @@
-"""Test that `status` and `clean` do not trust misleading labels. Docker objects are labelled as belonging to a lab, and
-neither the objects nor the directories that their labels name may be removed unless that lab is really dead.
+"""`status` and `clean` do not trust misleading labels.
 
-The labels are planted on objects of this host's engine.
+Each test plants Docker objects on this host's engine, labelled with a lab's id and directory. Neither the objects nor
+the directory may be removed unless that lab is dead: not kept, and not in use by any process.
 """
 
 import json
@@ -264,6 +264,6 @@ def test_derived_images_and_images_in_use_are_kept(tmp_path: Path) -> None:
         rows = host.docker("images", "--no-trunc", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}").splitlines()
     assert kept_lines.keys() == {"mine:1", nameless, used}
     assert "is using" in kept_lines[used]
-    names = dict(row.split()[::-1] for row in rows)
-    assert sorted(names.values()) == ["<none>:<none>", "mine:1", used]
-    assert names[nameless] == "<none>:<none>"
+    names_by_id = dict(row.split()[::-1] for row in rows)
+    assert sorted(names_by_id.values()) == ["<none>:<none>", "mine:1", used]
+    assert names_by_id[nameless] == "<none>:<none>"

@@ -1,6 +1,6 @@
 """Nodes reach each other at their production addresses, even if another Docker network on the host has them too.
 
-`inside` is the lab's subnet. `outside` is the production subnet, which the other network and its bystander also use.
+The other network uses the production subnet. Its container, the bystander, must be unreachable from the lab.
 """
 
 import secrets
@@ -31,10 +31,13 @@ while True:
 def test_overlapping_network_neither_breaks_the_lab_nor_is_reached():
     host, name = this_host(), f"addresses-{secrets.token_hex(3)}"
     node_image = image.ensure_image(releases.find_release("26.1.5"), host)
-    *_, inside, outside = subnets.free_subnets(host)
-    plan = SimpleNamespace(id=name, network=f"{name}-lab", subnet=str(inside), machine={"image": node_image})
-    lab_addresses = {"manager": str(inside[11]), "worker": str(inside[21])}
-    identities = {"manager": Identity("manager", str(outside[11])), "worker": Identity("worker", str(outside[21]))}
+    *_, lab_subnet, production_subnet = subnets.free_subnets(host)
+    plan = SimpleNamespace(id=name, network=f"{name}-lab", subnet=str(lab_subnet), machine={"image": node_image})
+    lab_addresses = {"manager": str(lab_subnet[11]), "worker": str(lab_subnet[21])}
+    identities = {
+        "manager": Identity("manager", str(production_subnet[11])),
+        "worker": Identity("worker", str(production_subnet[21])),
+    }
 
     def start(role, network, address):
         options = (f"--name={name}-{role}", f"--network={name}-{network}", f"--ip={address}", "--cap-add=NET_ADMIN")
@@ -47,21 +50,21 @@ def test_overlapping_network_neither_breaks_the_lab_nor_is_reached():
 
     with ExitStack() as cleanup:
         cleanup.callback(firewall.stop, host, name)
-        for network, subnet in (("lab", inside), ("other", outside)):
+        for network, subnet in (("lab", lab_subnet), ("other", production_subnet)):
             host.docker("network", "create", f"--subnet={subnet}", f"{name}-{network}")
             cleanup.callback(host.docker, "network", "rm", f"{name}-{network}")
-        firewall.start(host, plan, [], [])
+        firewall.start(host, plan, [], [])  # no labels, and no allowed destinations
         firewall.allow_foreign_addresses(host, plan)
-        start("bystander", "other", outside[50])
+        start("bystander", "other", production_subnet[50])
         for role, address in lab_addresses.items():
             start(role, "lab", address)
             script = identity_script(role, identities, lab_addresses)
             # Give the node its production address. `hostname` is stubbed out, since only addresses matter here.
             host.docker("exec", f"{name}-{role}", "bash", "-ec", f"hostname() {{ :; }}\n{script}")
-        assert source_seen_by(outside[11]) == str(outside[21])
+        assert source_seen_by(production_subnet[11]) == str(production_subnet[21])
         # Even with a route through the gateway, the firewall must block the bystander.
-        route = (str(outside[50]), "via", str(inside[1]), "src", str(outside[21]))
+        route = (str(production_subnet[50]), "via", str(lab_subnet[1]), "src", str(production_subnet[21]))
         host.docker("exec", f"{name}-worker", "ip", "route", "add", *route)
         with pytest.raises(ClientFailed):
-            source_seen_by(outside[50])
-        assert [each.target for each in firewall.read_blocked_attempts(host, plan)] == [f"{outside[50]}:7000"]
+            source_seen_by(production_subnet[50])
+        assert [each.target for each in firewall.read_blocked_attempts(host, plan)] == [f"{production_subnet[50]}:7000"]

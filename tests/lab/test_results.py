@@ -73,6 +73,7 @@ def test_no_secret_is_written(product: Product, tmp_path: Path) -> None:
     run = product.drill(str(DRILLS / "test_leaking.py"), SECRETS_FILE=str(secrets_file))
     assert run.wait() == 1
     secrets = json.loads(secrets_file.read_text())
+    # The needles are the parts of the secrets to search for.
     needles = {name: _middle(value) for name, value in secrets.items()}
     assert len(needles) == 4
     artefacts = {str(path): _readable(path) for path in run.reports.rglob("*") if path.is_file()}

@@ -81,16 +81,16 @@ def engine(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SecondEngine]:
 @pytest.fixture
 def second_host(engine: SecondEngine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Environment]:
     """The second engine with the node image, which is built from here because that engine has no outside network."""
-    made = Environment(engine, tmp_path / "state")
-    prepare_state_directory(made.state)
-    (made.state / "bin").mkdir()
-    (made.state / "bin" / "docker").symlink_to(this_host().client)
-    monkeypatch.setenv(locations.STATE_VARIABLE, str(made.state))
-    Containers(made.host).prepare(find_release(ENGINE))
+    environment = Environment(engine, tmp_path / "state")
+    prepare_state_directory(environment.state)
+    (environment.state / "bin").mkdir()
+    (environment.state / "bin" / "docker").symlink_to(this_host().client)
+    monkeypatch.setenv(locations.STATE_VARIABLE, str(environment.state))
+    Containers(environment.host).prepare(find_release(ENGINE))
     try:
-        yield made
+        yield environment
     finally:
-        made.run("swarmdrill", "down")
+        environment.run("swarmdrill", "down")
 
 
 @pytest.mark.nightly

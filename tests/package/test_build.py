@@ -41,8 +41,8 @@ def version(wheel_metadata: str) -> str:
 def copy_clone(clone: Path, target: Path, *, git: bool) -> Path:
     """Copy the clone without the output of earlier builds."""
     shutil.copytree(clone, target, ignore=None if git else shutil.ignore_patterns(".git"))
-    for left in (target / "build", *(target / "harness").glob("*.egg-info")):
-        shutil.rmtree(left, ignore_errors=True)
+    for build_output in (target / "build", *(target / "harness").glob("*.egg-info")):
+        shutil.rmtree(build_output, ignore_errors=True)
     return target
 
 
@@ -88,16 +88,16 @@ def test_wheel_metadata_has_readme_license_and_python_version(clone: Path, wheel
 
 
 def test_the_sdist_builds_the_same_wheel_without_git(clone: Path, wheel: Path, tmp_path: Path) -> None:
-    made = build("sdist", clone, tmp_path / "dist")
-    with tarfile.open(made) as file:
+    sdist = build("sdist", clone, tmp_path / "dist")
+    with tarfile.open(sdist) as file:
         file.extractall(tmp_path, filter="data")
     (source,) = (path for path in tmp_path.iterdir() if path.name != "dist")
     top_level_names = {path.name for path in source.iterdir()}
     assert {"LICENSE", "README.md", "harness", "scenarios", "pyproject.toml", "setup.py"} <= top_level_names
     assert not {"tests", "tools", "docs", "examples", ".git"} & top_level_names
-    again = build("wheel", source, tmp_path / "again")
-    assert again.name == wheel.name
-    assert wheel_files(again) == wheel_files(wheel)
+    rebuilt_wheel = build("wheel", source, tmp_path / "again")
+    assert rebuilt_wheel.name == wheel.name
+    assert wheel_files(rebuilt_wheel) == wheel_files(wheel)
 
 
 def test_untagged_version_contains_the_commit(clone: Path, wheel: Path) -> None:

@@ -67,9 +67,9 @@ def import_every_module(wheel: Path, installed: Installed) -> "subprocess.Comple
 
 def find_failures(wheel: Path, installed: Installed) -> list[str]:
     """Run the basic commands and import every module in the installation. Return the failures."""
-    plain = installed.python.parents[2] / "plain"
-    plain.mkdir(exist_ok=True)
-    (plain / "test_plain.py").write_text(PLAIN, encoding="utf-8")
+    user_project = installed.python.parents[2] / "plain"
+    user_project.mkdir(exist_ok=True)
+    (user_project / "test_plain.py").write_text(PLAIN, encoding="utf-8")
     # Each entry has the highest acceptable exit status, and the finished process.
     results = {
         "--version": (0, installed.swarmdrill("--version")),
@@ -77,14 +77,14 @@ def find_failures(wheel: Path, installed: Installed) -> list[str]:
         "doctor": (1, installed.swarmdrill("doctor")),  # 1 if this host lacks a requirement
         "drill": (0, installed.swarmdrill("drill", "--collect-only", "-q")),
         "modules": (0, import_every_module(wheel, installed)),
-        "pytest": (0, run(installed.python, "-m", "pytest", "-p", "no:cacheprovider", cwd=plain)),
+        "pytest": (0, run(installed.python, "-m", "pytest", "-p", "no:cacheprovider", cwd=user_project)),
     }
     failed = {
-        name: one
-        for name, (max_status, one) in results.items()
-        if not 0 <= one.returncode <= max_status or "Traceback" in one.stderr
+        name: process
+        for name, (max_status, process) in results.items()
+        if not 0 <= process.returncode <= max_status or "Traceback" in process.stderr
     }
-    return [f"{name}: {(one.stdout + one.stderr).strip().splitlines()[-1]}" for name, one in failed.items()]
+    return [f"{name}: {(process.stdout + process.stderr).strip().splitlines()[-1]}" for name, process in failed.items()]
 
 
 def remove_dependency(wheel: Path, dependency: str, target: Path) -> Path:

@@ -1,4 +1,7 @@
-"""The installed wheel: its command in an empty directory, and its types in a user's code."""
+"""The installed wheel: its command in an empty directory, and its types in a user's code.
+
+`Installed(python, empty)` runs the commands of the wheel's environment in the directory `empty`.
+"""
 
 import re
 import shutil

@@ -51,6 +51,7 @@ def test_init_writes_a_working_volume_backup(product: Product, disaster: str, st
     drill["data"] |= {"seed": [SEED], "queries": [QUERY]}
     drill["external"] = {"secrets": ["by-hand"]}
     (result,) = report_of(product, drill, "certificate.json", "certify", f"--disaster={disaster}")["disasters"]
+    # `only_in_state` lists the objects that no Compose file describes.
     assert (result["verdict"], result["only_in_state"]) == ("restores", ["secret/by-hand"])
     # The rows are the three volumes, and the image.
     assert [each["status"] for each in result["coverage"]] == [status, status, status, "not-exercised"]

@@ -76,8 +76,10 @@ def test_successful_upgrade_is_a_go(product: Product) -> None:
 def test_full_depth_tests_every_rollback_and_repair(product: Product) -> None:
     report = run_upgrade(product, "--depth=full", "--moves=follower1,leader+follower2")
     assert report["verdict"] == "go", report["reasons"]
+    # `after` is the number of the upgrade step that was rolled back, and `way` is the rollback method.
     working = [(rollback["after"], rollback["way"]) for rollback in report["way_back"] if rollback["works"]]
     assert sorted(working) == [(n, rollback) for n in (1, 2) for rollback in ("backup", "engines", "later-backup")]
+    # `left` describes the state that an interrupted upgrade left on the node.
     after_bad_config, after_partial_install, _ = (each["left"] for each in report["interruptions"])
     assert "no-such-key" in after_bad_config
     assert "docker.io" in after_partial_install

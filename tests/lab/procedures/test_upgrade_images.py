@@ -59,6 +59,7 @@ def test_lost_images_are_reported_and_supplied_again(product: Product, method: s
     process = product.swarmdrill("upgrade", "--from=26.1.5", "--to=28.5.2", *files, seconds=1500)
     assert process.returncode == 0, process.stdout + process.stderr
     report = json.loads((directory / "reports/upgrade.json").read_bytes())
+    # `exchanged` says why the node was replaced, and is empty if it was upgraded in place.
     assert bool(report["steps"][0]["exchanged"]) == (method == "replaced")
     (assumption,) = report["assumptions"]
     assert assumption.startswith("assumes that manager1 can pull nginx:latest and shop:1 again")

@@ -83,11 +83,13 @@ def reform_swarm(product: Product) -> list[str]:
     listed = run_on(product, "manager1", "docker node inspect --format '{{.ManagerStatus.Addr}}' " + " ".join(MANAGERS))
     lab_addresses = [each.partition(":")[0] for each in listed.split()]
     addresses = [PUBLIC, gateway(), lab_addresses[2]]
-    for machine, at in zip(MANAGERS, lab_addresses, strict=True):
+    for machine, own_address in zip(MANAGERS, lab_addresses, strict=True):
         lines = [
-            f"sudo ip address add {new}/32 dev lo" if old == at else f"sudo ip route add {new}/32 via {old}"
-            for old, new in zip(lab_addresses, addresses, strict=True)
-            if old != new
+            f"sudo ip address add {new_address}/32 dev lo"
+            if lab_address == own_address
+            else f"sudo ip route add {new_address}/32 via {lab_address}"
+            for lab_address, new_address in zip(lab_addresses, addresses, strict=True)
+            if lab_address != new_address
         ]
         run_on(product, machine, "\n".join(["set -e", *lines, "docker swarm leave --force"]))
     init = f"docker swarm init --advertise-addr {PUBLIC} >/dev/null && docker swarm join-token --quiet manager"

@@ -1,5 +1,4 @@
-"""Test the fault-injection programs against local shell processes and directories: `watch-backup` (the watcher), which
-interrupts a running backup step with a signal, and `backup-files`, which lists or truncates backups.
+"""The fault-injection programs, run against local shell processes and directories.
 
 `watch-backup` (the watcher) signals a running backup step when the step deletes an old backup (`point="delete"`) or
 writes its Nth file (`point="write"`, `ordinal=N`). `backup-files` lists or truncates backups.

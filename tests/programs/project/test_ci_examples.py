@@ -185,19 +185,19 @@ def test_projects_own_workflow_sets_the_package_and_installs_make() -> None:
 @pytest.mark.parametrize("example", [each for each in DRILLING if "github" in each])
 def test_github_examples_always_upload_reports(example: str) -> None:
     for job in jobs(read(example)).values():
-        drill, keep = job["steps"][-2:]
-        assert (keep["uses"].split("@")[0], keep["if"]) == ("actions/upload-artifact", "always()")
+        drill, upload = job["steps"][-2:]
+        assert (upload["uses"].split("@")[0], upload["if"]) == ("actions/upload-artifact", "always()")
         assert drill["timeout-minutes"] < job["timeout-minutes"]
 
 
 def test_gitlab_example_always_uploads_reports() -> None:
     """GitLab does not merge a job's own artifacts with the default (gitlab-org/gitlab#440672)."""
     pipeline = read("examples/ci/gitlab/.gitlab-ci.yml")
-    usual = pipeline["default"]["artifacts"]
-    assert usual["reports"]["junit"] == JUNIT
+    default_artifacts = pipeline["default"]["artifacts"]
+    assert default_artifacts["reports"]["junit"] == JUNIT
     for name, job in jobs(pipeline).items():
-        kept = job.get("artifacts", usual)
-        assert (kept.get("when"), kept.get("paths")) == ("always", ["reports/"]), name
+        artifacts = job.get("artifacts", default_artifacts)
+        assert (artifacts.get("when"), artifacts.get("paths")) == ("always", ["reports/"]), name
         assert "timeout" in pipeline.get(job.get("extends"), job), "that of `default` is ignored (gitlab#213634)"
 
 

@@ -96,6 +96,7 @@ def test_claims_target_calls_tox(checkout: Path) -> None:
 def test_make_bench_passes_the_base_commit_and_the_number_of_rounds(checkout: Path) -> None:
     _, calls, _ = run(checkout, "make", "bench", "BASE=decbe5f", "N=9", "ARGS=--docs")
     assert calls[1].startswith("tox bench -- --base=decbe5f --rounds=9 --docs")
+    # The log accumulates over both runs, so this is the fourth call. The exported settings are cut off.
     assert run(checkout, "make", "bench")[1][3].split(" SWARM")[0] == "tox bench"
 
 

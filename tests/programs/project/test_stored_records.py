@@ -33,7 +33,7 @@ def git(repository: Path, *words: str) -> str:
 def deleted_by_commit(repository: Path) -> dict[str, set[str]]:
     """Return the stored records that each commit deleted or renamed."""
     # Include every merged branch, and files that a merge commit itself drops.
-    words = (
+    log_arguments = (
         "log",
         "--full-history",
         "-m",
@@ -43,14 +43,14 @@ def deleted_by_commit(repository: Path) -> dict[str, set[str]]:
         "--name-only",
         "--",
     )
-    found: dict[str, set[str]] = {}
+    deleted: dict[str, set[str]] = {}
     commit = ""
-    for line in git(repository, *words, *(f"{place}/*.json" for place in PLACES)).splitlines():
+    for line in git(repository, *log_arguments, *(f"{place}/*.json" for place in PLACES)).splitlines():
         if line.startswith("commit "):
             commit = line.removeprefix("commit ")
         elif line:
-            found.setdefault(commit, set()).add(line)
-    return found
+            deleted.setdefault(commit, set()).add(line)
+    return deleted
 
 
 def names(found: dict[str, set[str]]) -> list[str]:

@@ -45,6 +45,7 @@ def results(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize("start", ["preloaded", pytest.param("preloaded, but killed", marks=pytest.mark.nightly)])
 def test_generator_writes_one_file_without_external_requests(results: Path, tmp_path: Path, start: str) -> None:
+    # The preloaded generator is a process started in advance. `generator` is the fallback, which fails if it is used.
     preloaded, generator = PreloadedGenerator(INSTALLED), Path("/bin/false")
     if start != "preloaded":
         preloaded._process.kill()
@@ -55,6 +56,7 @@ def test_generator_writes_one_file_without_external_requests(results: Path, tmp_
     assert [path.name for path in (tmp_path / "out").iterdir()] == ["index.html"]
     assert not re.findall(r"<(?:script|link|img)[^>]+(?:src|href)=\"https?:[^\"]*", text)
     assert "gtag" not in text.split("<body>")[1].split("base64")[0]
+    # The page embeds each of its JSON files as d("NAME","BASE64").
     data = {
         name: base64.b64decode(content).decode("utf-8")
         for name, content in re.findall(r'd\("([^"]+\.json)","([^"]*)"\)', text)

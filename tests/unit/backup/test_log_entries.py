@@ -136,6 +136,7 @@ def test_half_written_record_is_a_torn_write_only_in_the_last_segment() -> None:
 
     parsed = read_log(half_written(2))
     assert "checksum is wrong" in parsed.torn_write_location or "no record" in parsed.torn_write_location
+    # The last segment starts with entry 7. Its entries have 1000 bytes each, so the zeros begin in entry 8.
     assert parsed.last_index == 7
     with pytest.raises(DamagedLog):
         read_log(half_written(1))
@@ -166,10 +167,10 @@ def test_no_changed_byte_silently_alters_the_log() -> None:
     builder.entries(1, range(1, 12), size=90)
     builder.state(1, 7, 11)
     before, (segment,) = builder.read(), builder.files()
-    *others, last = [frame.offset for frame in frames(segment.content)]
-    type_offsets = {offset + LENGTH_BYTES + 1 for offset in others}
+    *earlier_offsets, last_offset = [frame.offset for frame in frames(segment.content)]
+    type_offsets = {offset + LENGTH_BYTES + 1 for offset in earlier_offsets}
     silent = []
-    for at in sorted({*range(last)} - type_offsets):
+    for at in sorted({*range(last_offset)} - type_offsets):
         for byte in {0, segment.content[at] ^ 1, segment.content[at] ^ 64} - {segment.content[at]}:
             content = segment.content[:at] + bytes([byte]) + segment.content[at + 1 :]
             try:

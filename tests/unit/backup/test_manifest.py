@@ -34,6 +34,7 @@ def state(owner: str, *, at: str = "backup") -> dict[str, File]:
     }
 
 
+# OWN and OTHER are the backups of manager1 and manager2. NOW is manager1's live state, which has a later log.
 OWN, OTHER = state("manager1"), state("manager2")
 BACKUPS = {"manager1": OWN, "manager2": OTHER, "manager3": state("manager3")}
 NOW = state("manager1", at="now")

@@ -20,6 +20,7 @@ SEGMENT = LOG + bytes(64)
 
 
 def test_frames_end_at_the_unused_part() -> None:
+    # `Frame` takes the offset, the size of the data and the size of the padding.
     assert list(frames(SEGMENT)) == [Frame(0, 16, 0), Frame(24, 5, 3), Frame(40, 200, 0)]
     assert [frame.end_offset for frame in frames(SEGMENT)] == [24, 40, len(LOG)]
 

@@ -102,9 +102,9 @@ class TestThreads:
         with trace.step("everywhere"), ThreadPoolExecutor(4) as pool:
             for done in [pool.submit(copy_context().run, work, f"manager{i}") for i in range(4)]:
                 done.result()
-        everywhere, *each = of_type(StepStarted, events)
-        assert {step.step for step in each} == {everywhere.id}
-        by_title = {step.title: step.id for step in each}
+        everywhere, *thread_steps = of_type(StepStarted, events)
+        assert {step.step for step in thread_steps} == {everywhere.id}
+        by_title = {step.title: step.id for step in thread_steps}
         assert {o.title: o.step for o in of_type(Observation, events)} == {
             title.removeprefix("on "): id_ for title, id_ in by_title.items()
         }
@@ -198,6 +198,7 @@ def command() -> None:
     )
 
 
+# A sample of a Raft log, with secrets in an object's name. `Looked` is the event for a sample of a machine.
 LOG = SeenLog(1, 1, (), {WITH_SECRETS: ""})
 # An emitter for each event type, with secrets in every free-text field.
 EMITTERS: dict[type[Event], Callable[[], None]] = {

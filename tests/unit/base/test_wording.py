@@ -17,9 +17,9 @@ from swarmdrill._internal.training.demo.narration import find_narration_by_key
 
 
 def test_rewordings_are_not_chained_and_keep_their_placeholders():
-    table = rewordings()
-    assert not table.keys() & table.values()
-    assert [old for old, new in table.items() if placeholders(old) != placeholders(new)] == []
+    new_by_old = rewordings()
+    assert not new_by_old.keys() & new_by_old.values()
+    assert [old for old, new in new_by_old.items() if placeholders(old) != placeholders(new)] == []
 
 
 @pytest.mark.parametrize("language", ["en", "ja"])
@@ -58,5 +58,5 @@ def test_a_trial_survives_a_rewording_but_not_a_change_of_its_claim():
     def status_if_claim_reads(claim):
         return CurrentSources({"restore-one": record.source}, {}, {"D6": claim}).classify(stored.run, record)
 
-    assert status_if_claim_reads(text) is EvidenceStatus.TODAY
+    assert status_if_claim_reads(text) is EvidenceStatus.TODAY  # still current
     assert status_if_claim_reads("Restoring one manager is enough.") is EvidenceStatus.OUTDATED

@@ -1,9 +1,11 @@
-"""A campaign runs scenarios until it has stored as many trials (runs of one scenario) as its profile requires. These
-tests cover counting the missing trials, and dividing them among pytest sessions. A column is what the profile requires
-for one provider and engine, and `lacks` is the expected number of missing trials.
+"""Counting a campaign's missing trials, and dividing them among pytest sessions.
 
-A column requires `trials` of each scenario, `verdicts` on each claim, and `varying` verdicts on each claim whose
-outcome varies. A trial's `source` is its scenario's digest: "new" is current and "old" is outdated.
+A trial is one run of one scenario. A campaign runs trials until it has stored as many as its profile requires.
+A column is the profile's requirement for one provider and engine: `trials` of each scenario, `verdicts` on each claim,
+and `varying` verdicts on each claim whose outcome varies.
+
+A trial's `source` is its scenario's digest: "new" is current and "old" is outdated. `lacks` is the expected number of
+missing trials.
 """
 
 import subprocess
@@ -174,10 +176,10 @@ def test_speedup_comes_from_the_newest_comparable_runs() -> None:
 
     broken = make_run(*[record(name="drill-a", status="broken")] * 8, id=run_id(7), seconds=1.0, parallel=2)
     # Not comparable: broken trials, fewer than four trials per cluster, and another number of clusters.
-    unlike = broken, run(8, 1.0, trials=7), run(9, 1.0, trials=12, parallel=3)
-    assert speedup("docker", 2, SCENARIOS, stored(*unlike)) == 2
-    entries = stored(run(1, 1.0), run(2, 1.0), run(3, 960.0), run(4, 320.0), run(5, 240.0), *unlike)
-    assert speedup("docker", 2, SCENARIOS, entries) == 8 * 60 / 320
+    incomparable = broken, run(8, 1.0, trials=7), run(9, 1.0, trials=12, parallel=3)
+    assert speedup("docker", 2, SCENARIOS, stored(*incomparable)) == 2
+    entries = stored(run(1, 1.0), run(2, 1.0), run(3, 960.0), run(4, 320.0), run(5, 240.0), *incomparable)
+    assert speedup("docker", 2, SCENARIOS, entries) == 8 * 60 / 320  # run 4: eight 60 s trials in 320 s
     assert speedup("libvirt", 2, SCENARIOS, entries) == 2
 
 

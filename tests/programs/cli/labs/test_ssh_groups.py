@@ -29,6 +29,7 @@ def lab(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "ssh").write_text(FAKE_SSH)
     (tmp_path / "ssh").chmod(0o755)
     default_lab().keep()
+    # Only the nodes matter. The rest are the id, provider, engine, network, subnet, registry, pace and machine options.
     default_lab().store(Plan("id", "docker", "26.1.5", "net", "", False, 1.0, {}, NODES))
 
 

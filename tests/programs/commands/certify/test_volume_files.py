@@ -79,6 +79,7 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     volume.run(f"sleep 0.02; {application}")  # file times lag by up to a clock tick
     copy = NodeCopy("v", "node", ("db",), files={"node": compare(reference, volume.scan(), tasks_created_at)})
     observation = Observation({}, data=DataState((copy,)))
+    # The baseline lists the same volume, "v", which the service db mounts and which is checked by its files.
     baseline = Baseline(observation, data=DataBaseline((Store("volume", "v", "", "files"),), (copy,), survived={}))
     assert [each.cause for each in check_data(baseline, observation) if isinstance(each, Reason)] == (
         [cause] if cause else []
@@ -113,12 +114,13 @@ def test_marking_and_wiping_follow_no_link(volume, tmp_path):
     ],
 )
 def test_rotated_files_are_told_apart_from_lost_ones(volume, application, replaced, lost):
+    """A file counts as `replaced` if the application rewrote it, or rotated it to a name with another number."""
     volume.run("echo 1 | tee aof.1.base aof.1.incr manifest photo1 photo2")
     before, started = volume.scan(), time.time()
     volume.run(f"sleep 0.02; {application}")
-    faults = [each for each in compare(ReferenceManifests(before), volume.scan(), started) if each.content != "same"]
-    assert sum(each.count for each in faults if each.replaced) == replaced
-    assert sum(each.count for each in faults if not each.replaced) == lost
+    changed = [each for each in compare(ReferenceManifests(before), volume.scan(), started) if each.content != "same"]
+    assert sum(each.count for each in changed if each.replaced) == replaced
+    assert sum(each.count for each in changed if not each.replaced) == lost
 
 
 def test_disasters_writes_are_not_attributed_to_the_application(volume):

@@ -3,6 +3,9 @@
 A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id, a name and a version.
 `write(..., kind=1)` appends a membership change, whose protobuf fields are 2 (1 for a removal), 3 (the Raft id) and 4
 (the member).
+
+In the result, `of_one_moment` means that the backups are consistent, and `twice` names managers with several backups.
+`outcomes` predicts the restore of all backups, and `of_majorities` that of each minimal majority.
 """
 
 import re

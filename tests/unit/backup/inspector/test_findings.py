@@ -1,5 +1,7 @@
 """Findings on damaged backups, and whether each prevents a restore.
 
+A finding's `weight` is its severity (`TROUBLE` is a warning), and `what` is its text.
+
 A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id, a name and a version.
 `write(..., kind=1)` appends a membership change, whose protobuf fields are 2 (1 for a removal), 3 (the Raft id) and 4
 (the member).
@@ -185,8 +187,10 @@ def test_an_empty_task_store_is_harmless() -> None:
     ids=["intermediate", "expired", "of another swarm", "root with a bad signature"],
 )
 def test_intermediate_ca_is_accepted_only_if_valid(issuer: str, owner: str, days: int, is_good: bool) -> None:
-    own, period = root_ca(owner)[0], (NOW - timedelta(days=99), NOW + timedelta(days=days))
-    certificate = x509.CertificateBuilder(root_ca(issuer)[0].subject, own.subject, own.public_key(), 2, *period)
+    owner_ca, validity = root_ca(owner)[0], (NOW - timedelta(days=99), NOW + timedelta(days=days))
+    certificate = x509.CertificateBuilder(
+        root_ca(issuer)[0].subject, owner_ca.subject, owner_ca.public_key(), 2, *validity
+    )
     signed = certificate.sign(root_ca("company")[1], SHA256()).public_bytes(Encoding.PEM)
     assert inspect(StateFiles("it", BackupBuilder().all() | {ROOT_CA: signed}, NOW), NOW).is_good is is_good
 

@@ -2,7 +2,7 @@
 
 A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id, a name and a version.
 `write(..., kind=1)` appends a membership change, whose protobuf fields are 2 (1 for a removal), 3 (the Raft id) and 4
-(the member).
+(the member). A finding with `Weight.TROUBLE` is a warning.
 """
 
 from base64 import b64encode, urlsafe_b64encode

@@ -36,12 +36,12 @@ def count_outcomes(case, trials, timing=DEFAULT_TIMING, seed=1):
 @st.composite
 def clusters(draw: st.DrawFn) -> tuple[list[Entry], dict[str, LogPosition]]:
     """Generate managers whose logs are prefixes of the same entries, with arbitrary terms."""
-    steps = draw(st.lists(st.integers(0, 5), min_size=2, max_size=20))
+    term_draws = draw(st.lists(st.integers(0, 5), min_size=2, max_size=20))
     entries, term = [], 1
-    for step in steps:
-        new = step >= 4  # a new leader, after 0 or 1 elections that failed
-        term += step - 3 if new else 0
-        entries.append(Entry(term, "" if new else f"entry {len(entries) + 1}"))
+    for term_draw in term_draws:
+        is_new_leader = term_draw >= 4  # a new leader, after 0 or 1 elections that failed
+        term += term_draw - 3 if is_new_leader else 0
+        entries.append(Entry(term, "" if is_new_leader else f"entry {len(entries) + 1}"))
     lengths = draw(st.lists(st.integers(1, len(entries)), min_size=1, max_size=3))
     logs = {}
     for number in range(draw(st.integers(1, 7))):
@@ -118,6 +118,7 @@ class TestOdds:
 
     def test_newest_state_wins_a_third_of_trials_with_two_of_three_restored(self) -> None:
         counts = count_outcomes(RestoreCase(3, 2), 600)
+        # A third of 600 trials is 200, with a standard deviation of about 12.
         assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(200, abs=40)
 
     def test_newest_state_always_wins_after_two_elections(self) -> None:

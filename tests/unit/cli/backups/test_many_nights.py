@@ -46,6 +46,8 @@ def test_number_of_archives_read_does_not_grow_with_the_number_of_nights(verify,
         opened.clear()
         save_nights(range(count), pattern=pattern)
         status, output = verify(*(name_of(night, pattern) for night in range(count) if as_arguments))
+        # Eight archives are read: the newest seven and the oldest. The two on either side of the skipped range are
+        # opened twice, to check that they hold the same nodes.
         assert (status, len(opened)) == (0, 10), output
         assert f"newer good backup: {count - 8}\n" in output
 
@@ -68,6 +70,7 @@ def add_an_encrypted_copy_of_an_old_night():
 
 
 def fail_an_old_night_while_a_manager_has_no_backup():
+    """Make every backup list a second manager, n2, that has no backup of its own. Then empty an old archive."""
     backup = BackupBuilder(days=36500)
     backup.write(encode_message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
     save_nights(range(NIGHTS), backup.all())

@@ -40,6 +40,7 @@ def certify(verdict: DrillVerdict, *options: str, meanwhile: Callable[[], object
 
     def drill(arguments: Sequence[str], plugins: Sequence[object]) -> int:
         meanwhile()
+        # `finding` returns a replacement for `pytest.main` that makes the drill end with this verdict.
         return finding(verdict)(arguments, plugins)
 
     with pytest.MonkeyPatch.context() as patch:

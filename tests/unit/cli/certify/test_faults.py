@@ -21,6 +21,7 @@ from swarmdrill._internal.pipeline.faults.outcome import FaultOutcome, FaultRepo
 from swarmdrill._internal.pipeline.faults.restores import choose_disaster
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
 
+# The destination is full, and the backup fails cleanly: it exits with 1 and leaves the earlier backups unchanged.
 HARMLESS = trial()
 # The backup fails, but its steps exit with status 0.
 FALSE_SUCCESS = trial(backup=replace(HARMLESS_FAILURE, steps=StepResults(output=("<b>Backup complete",))))
@@ -104,6 +105,7 @@ def test_violation_fails_a_drill_whose_disasters_pass(certify):
     ("trials", "status", "line"),
     [
         ([FaultTrial(Fault.KILLED, skipped="It needs a worker")], 0, "not checked: fault killed"),
+        # `doubts` says why the fault did not take effect.
         ([FaultTrial(Fault.KILLED, doubts=("no signal was delivered",))], 3, "no signal was delivered"),
         ([], 3, "the run ended before the faults were tested"),
     ],

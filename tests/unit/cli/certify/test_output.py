@@ -33,6 +33,7 @@ COLD_BACKUP = DrillOutcome(
     DISASTER,
     DrillVerdict.RESTORES,
     [finding(Cause.QUORUM_LOST, "at one point only 0 of 1 managers were running")],
+    # The outage took 20 s in total and 12 s at the longest, and it ended. A phase has a start and an end time.
     Costs(rto=30.0, changes=11, changes_lost=10, rpo=41.0, management=Outage(20, 12, True)),
     [StoredPhase("leader", 0, 12), StoredPhase("users served", 12, 20)],
     coverage=[CoverageRow("volume", "app_uploads", Coverage.RESTORED)],

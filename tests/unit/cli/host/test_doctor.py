@@ -21,25 +21,26 @@ def satisfied(name: str) -> Requirement:
 
 
 def test_tables_show_requirements_and_provider_capabilities() -> None:
-    table = (
+    requirements = (
         satisfied("Python"),
         satisfied("Vagrant"),
         Requirement("Node.js", "reports", satisfied("").check, optional=True),
     )
-    findings = {
+    statuses = {
         "Python": ToolStatus("3.11.7"),
         "Vagrant": ToolStatus(problem="vagrant is missing"),
         "Node.js": ToolStatus(problem="node is missing"),
     }
-    lines = doctor.requirements_table(table, findings, suggest_command("setup", "libvirt")).splitlines()
+    lines = doctor.requirements_table(requirements, statuses, suggest_command("setup", "libvirt")).splitlines()
     assert lines[1:] == [
         "✓  Python   3.11.7              is there",
         "✗  Vagrant  vagrant is missing  is there",
         "-  Node.js  node is missing     reports",
         "run `make setup PROVIDER=libvirt` to install what is missing",
     ]
-    assert not doctor.all_requirements_met(table, findings)
-    assert doctor.all_requirements_met(table, {**findings, "Vagrant": ToolStatus("2.3.4")})
+    assert not doctor.all_requirements_met(requirements, statuses)
+    assert doctor.all_requirements_met(requirements, {**statuses, "Vagrant": ToolStatus("2.3.4")})
+    # A report has the provider's name, whether it is usable, (supported, why) by capability, and why it is unusable.
     libvirt = capabilities.ProviderReport(
         "libvirt", False, {"snapshots": (False, "no VMs")}, "vagrant-libvirt is missing"
     )
@@ -53,9 +54,9 @@ def test_tables_show_requirements_and_provider_capabilities() -> None:
 
 
 def test_plugins_are_listed_with_their_load_errors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    points = "nightly = theirs:Nightly\ngone = theirs:Gone"
+    entry_points = "nightly = theirs:Nightly\ngone = theirs:Gone"
     code = "class Nightly:\n    def backup(self, cluster): ...\n    def restore(self, cluster, backup): ...\n"
-    install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, points=points, code=code)
+    install(tmp_path / "site", monkeypatch, group=plugins.PROCEDURES, points=entry_points, code=code)
     lines = cli_doctor.plugins_table("procedure", loading.list_procedures(), loading.load_procedure).splitlines()
     assert lines[0].strip() == "procedure"
     assert {"✓  document", "✓  nightly"} <= set(lines)

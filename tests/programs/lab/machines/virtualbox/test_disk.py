@@ -114,8 +114,8 @@ def test_the_vmdk_can_be_read_from_front_to_back(source: Box, scratch: Path) -> 
         disk[offset : offset + len(content)] = content
     assert disk == (scratch / "disk.raw").read_bytes()
     # Control: qemu-img's own output ends where the next marker should be.
-    without = ["qemu-img", "convert", "-O", "vmdk", "-o", "subformat=streamOptimized"]
-    subprocess.run([*without, scratch / "disk.raw", scratch / "without.vmdk"], check=True)
+    plain_convert = ["qemu-img", "convert", "-O", "vmdk", "-o", "subformat=streamOptimized"]
+    subprocess.run([*plain_convert, scratch / "disk.raw", scratch / "without.vmdk"], check=True)
     with pytest.raises(struct.error):
         list(read_as_virtualbox_does(scratch / "without.vmdk"))
 
