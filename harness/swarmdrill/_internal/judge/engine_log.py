@@ -68,11 +68,11 @@ def classify_exit(log: str, *, restarted: bool = False) -> EngineExit:
 
 def engine_exits(log: str, *, running: bool) -> tuple[EngineExit, ...]:
     """Return the exits since swarmdrill last killed the engine on purpose, oldest first."""
-    processes = log.rpartition(KILLED_BY_DRILL_LINE)[2].split(STARTUP_LINE)[1:]
-    earlier = tuple(classify_exit(each, restarted=True) for each in processes[:-1])
+    process_logs = log.rpartition(KILLED_BY_DRILL_LINE)[2].split(STARTUP_LINE)[1:]
+    earlier_exits = tuple(classify_exit(each, restarted=True) for each in process_logs[:-1])
     if running:
-        return earlier
-    return (*earlier, classify_exit(processes[-1]) if processes else EngineExit(ExitKind.STOPPED))
+        return earlier_exits
+    return (*earlier_exits, classify_exit(process_logs[-1]) if process_logs else EngineExit(ExitKind.STOPPED))
 
 
 def log_timestamp(line: str) -> float:

@@ -1,6 +1,6 @@
 """Check a swarm that was restored from a real backup against the stacks, volumes and queries of its drill file.
 
-Unlike in a lab drill, the swarm was never observed before, so the checks use only the settings of their `Baseline`.
+Unlike in a lab drill, the swarm was never observed before, so a `Baseline` supplies only settings, not a past state.
 """
 
 from collections.abc import Iterator

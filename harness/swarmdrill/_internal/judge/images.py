@@ -10,7 +10,7 @@ from swarmdrill._internal.judge.services import SETTLE_SECONDS
 
 
 def check_registry(baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
-    """The registry serves every image that it served in the baseline, with the same id."""
+    """Check that the registry serves every image that it served before the disaster (`baseline.seen`), by id."""
     if baseline.seen.registry is None or (baseline.seen.registry and now.registry is None):
         yield now.report_unread(message("Registry"), "registry")
         return

@@ -39,22 +39,22 @@ def compare_states(before: ClusterState, after: ClusterState, *, same_ids: bool)
 def _list_same_kind(name: str, before: Collection[str], now: Collection[str]) -> tuple[str, ...]:
     """Return two lines of evidence: the objects of the same kind as `name` at the backup, and now."""
     kind = name.partition("/")[0] + "/"
-    then, later = (
+    names_before, names_now = (
         sorted(each for each in names if each.startswith(kind)) or [message("none")] for names in (before, now)
     )
-    return message("at the backup: {objects:,}", objects=then), message("now: {objects:,}", objects=later)
+    return message("at the backup: {objects:,}", objects=names_before), message("now: {objects:,}", objects=names_now)
 
 
 def _comparable_fields(state: ClusterState, *, same_ids: bool) -> Mapping[str, Mapping[str, Any]]:
     """Return each object's fields by `kind/name`. Without `same_ids`, drop what changes when an object is recreated."""
-    names = {each.id: str(each) for each in state.objects}
+    names_by_id = {each.id: str(each) for each in state.objects}
     non_nodes = [each for each in state.objects if each.kind != "node"]
     if same_ids:
         return {str(each): each.fields for each in non_nodes}
     recreated = ClusterState(tuple(non_nodes)).without(_FIELDS_SET_AT_CREATION)
     # For the cluster, compare only settings such as auto-lock: the rest differs in every new swarm.
     return {
-        str(each): {"Spec": each.fields["Spec"]} if each.kind == "cluster" else _replace_ids(each.fields, names)
+        str(each): {"Spec": each.fields["Spec"]} if each.kind == "cluster" else _replace_ids(each.fields, names_by_id)
         for each in recreated.objects
     }
 
@@ -93,9 +93,9 @@ def find_new_members(
     before: ClusterState, now: ClusterState, replaced_machines: Collection[str] = ()
 ) -> Iterator[Message]:
     """Describe nodes that are new or have a new id (swarmkit#2284), except those replaced on purpose."""
-    known = {each.id for each in before.beginning("node/")}
+    known_ids = {each.id for each in before.beginning("node/")}
     for node in now.beginning("node/"):
-        if node.id not in known and node.name not in replaced_machines:
+        if node.id not in known_ids and node.name not in replaced_machines:
             yield message("{machine} has a new node ID, {id}", machine=node.name, id=node.id)
 
 
@@ -120,9 +120,9 @@ def _compare_node_specs(
     def spec_of(node: SwarmObject) -> Mapping[str, Any]:
         return {name: value for name, value in node.fields.get("Spec", {}).items() if name not in ignored_fields}
 
-    was = {each.name: spec_of(each) for each in before.beginning("node/")}
+    old_specs = {each.name: spec_of(each) for each in before.beginning("node/")}
     for node in after.beginning("node/"):
-        earlier = was.get(former_names.get(node.name, node.name))
-        if earlier is not None and (changes := list(find_differences(str(node), earlier, spec_of(node)))):
+        old_spec = old_specs.get(former_names.get(node.name, node.name))
+        if old_spec is not None and (changes := list(find_differences(str(node), old_spec, spec_of(node)))):
             text = message("{changes:;}", changes=[each.describe_briefly() for each in changes[:_MAX_FIELDS_SHOWN]])
             yield Reason(Cause.OBJECTS_CHANGED, text, node.name)

@@ -19,8 +19,8 @@ BACKUP_FLAWS = (Cause.NOTHING_BACKED_UP, Cause.INCOMPLETE_BACKUP, Cause.STALE_BA
 def downgrade_disproved_findings(findings: Sequence[Reason], checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
     """Yield the findings, downgrading "empty backup" and "incomplete backup" to warnings if the restore refutes them.
 
-    A backup is not empty if anything came back from it. It is not incomplete if everything that the disaster destroyed
-    came back from it, and not by a rejoin or a redeployment. No restore shows that a stale backup was a new one.
+    "Empty" is refuted if anything came back from the backup. "Incomplete" is refuted if all that the disaster destroyed
+    came back from the backup, rather than by a rejoin or a redeployment. A restore can never refute "stale backup".
     """
     refuted = set[Cause]()
     if checkpoints:
@@ -33,7 +33,7 @@ def downgrade_disproved_findings(findings: Sequence[Reason], checkpoints: Sequen
                 refuted.add(Cause.INCOMPLETE_BACKUP)
     for each in findings:
         text = message("{finding}. However, data that only the backup held was restored.", finding=each.text)
-        yield replace(each, text=text, allowed=True) if each.cause in refuted else each
+        yield replace(each, text=text, allowed=True) if each.cause in refuted else each  # `allowed` means a warning
 
 
 def _parts_came_from_backup(checkpoint: Checkpoint, *, has_recovered: bool) -> Iterator[bool]:

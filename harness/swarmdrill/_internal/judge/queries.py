@@ -2,7 +2,8 @@
 drill.yaml that prints an application's data. A store is a volume or bind mount. A query runs in every task of its
 service, because each task may have its own copy of the store.
 
-A slot is a task's replica number. `was` is always the result in the baseline, before the disaster.
+A slot is a task's replica number. `was` is always a result in the baseline. Such a result is `trivial` if the query
+prints the same without the restored data, and has a `problem` if it cannot serve for comparison.
 """
 
 from collections.abc import Iterator, Mapping
@@ -24,7 +25,7 @@ def find_counterpart(key: str, results: Mapping[str, QueryResult], baseline: Bas
     too, because each now mounts the other's copy of the named volume.
     """
     was = baseline.data.queries[key]
-    if not was.query or was.slot == ANY_SLOT:
+    if not was.query or was.slot == ANY_SLOT:  # not tied to one task, so there is only one result
         return results.get(key)
     same_query = [each for each in results.values() if each.query == was.query and each.status is not None]
     same_node = [each for each in same_query if baseline.old_name(each.machine) == was.machine]
@@ -83,8 +84,8 @@ def _compare(key: str, store: Store | None, baseline: Baseline, now: Observation
 
     if result is None or result.status is None:
         # A global service has no task on a drained node.
-        is_due = not was.query or bool(was.slot) or was.machine in map(baseline.old_name, now.eligible_machines)
-        yield NotChecked(name, message("{service} has no running task", service=was.service), required=is_due)
+        needs_task = not was.query or bool(was.slot) or was.machine in map(baseline.old_name, now.eligible_machines)
+        yield NotChecked(name, message("{service} has no running task", service=was.service), required=needs_task)
     elif matches_baseline(was, result):
         if len(was.candidates) > 1:
             text = message("{service} has several mounts. Name the one that it reads in volume.", service=was.service)

@@ -1,7 +1,8 @@
 """Decide whether a service runs as well as it did in the baseline, before the disaster or upgrade.
 
 A slot is the place of one replica, which successive tasks fill. A periodic service is one whose tasks exit 0 and are
-always restarted. The docstring of `Service` explains the counts that decide the result.
+always restarted. A service's `wanted` is its replica count, `scheduled` is how many tasks the managers still intend to
+run, and `rerun` has the tasks that started after the backup, restore or upgrade, and exited 0.
 """
 
 from collections import Counter
@@ -24,8 +25,8 @@ def stable_tasks(service: Service, min_seconds: float) -> list[TaskRun]:
     """Return one task for each slot that has run for `min_seconds` and outlived the slot's recent crashes."""
 
     def is_stable(task: TaskRun) -> bool:
-        crashes = [each.seconds for each in service.crashed if each.slot == task.slot]
-        return task.seconds >= max([min_seconds, *(each + STABLE_SECONDS for each in crashes)])
+        crash_ages = [each.seconds for each in service.crashed if each.slot == task.slot]
+        return task.seconds >= max([min_seconds, *(each + STABLE_SECONDS for each in crash_ages)])
 
     return _one_per_slot(filter(is_stable, service.running))
 

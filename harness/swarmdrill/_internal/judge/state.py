@@ -55,7 +55,7 @@ class ClusterState:
         return tuple(sorted(each.fields.get("Options", {}).get(VXLAN_ID_OPTION, "none") for each in networks))
 
     def network_numbers(self) -> Mapping[str, tuple[str, Any, str]]:
-        """Each network's id, subnets and VXLAN id, by name."""
+        """Return each network's id, subnets and VXLAN id, by name."""
         networks = self.beginning("network/")
         return {
             each.name: (each.id, each.fields.get("IPAM"), each.fields.get("Options", {}).get(VXLAN_ID_OPTION, "none"))

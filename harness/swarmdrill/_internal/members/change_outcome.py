@@ -12,8 +12,8 @@ from swarmdrill._internal.members.quorum import verify_leaderless
 def has_change_failed(cluster: Cluster, reply: Reply, via_manager: Machine, *, swarm_works: bool) -> bool | None:
     """Return whether a promotion or a join failed, judging by the swarm's state afterwards.
 
-    Return False if the swarm works. If it does not, return True if the command was accepted or the swarm stays
-    leaderless, and otherwise None, because Docker may never have executed the command.
+    Return False if the swarm works. For a broken swarm, return True if `reply` reports success or there is still no
+    leader. Otherwise return None, because Docker may never have executed the command.
 
     `via_manager` is a manager from before the change. Raises LabBroken if it is unknown whether there is a leader.
     """

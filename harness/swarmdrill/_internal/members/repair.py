@@ -63,7 +63,7 @@ def restart_outside_swarm(machine: Machine) -> None:
     """Restart Docker outside swarm mode but keep the swarm's state, by moving `docker-state.json` aside.
 
     An engine whose swarm state is `error` refuses to force a new cluster (moby daemon/cluster: "not a swarm manager").
-    An engine that is in no swarm uses the state that it finds on disk.
+    An engine that is in no swarm accepts that command, and uses the state that it finds on disk.
     """
     with trace.step("{machine} forgets its swarm membership", machine=machine):
         machine.stop_docker()

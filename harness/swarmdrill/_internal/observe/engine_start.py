@@ -49,6 +49,7 @@ def poll_start_outcome(machine: Machine, mark: LogMark) -> Answer[EngineStartRes
     if state.matches("error"):
         return Done(EngineStartResult(error=state.describe()))
     view = read_manager_view(machine.engine)
+    # `has_well`: there is a leader, and this node is ready and reachable.
     return Done(EngineStartResult()) if view.has_well(machine.name) else NotYet(view.describe())
 
 

@@ -102,10 +102,10 @@ def _read_machine_health(machine: Machine, others: Sequence[str]) -> MachineHeal
     before = time.time()
     result = machine.run(script, why=message("check the lab's health"), timeout=COMMAND_SECONDS)
     after = time.time()
-    state, ping_reply, free_mb, clock, image, restarts, unreachable = result.stdout.splitlines()
-    loaded, _, active = state.partition(" ")
-    is_stopped_on_purpose = loaded == "masked" or InjectedFault.ENGINE in machine.taken
-    is_down = not is_stopped_on_purpose and active not in ("active", "activating", "reloading", "deactivating")
+    state, ping_reply, free_mb, clock, image, restarts, unreachable_peers = result.stdout.splitlines()
+    load_state, _, active_state = state.partition(" ")
+    is_stopped_on_purpose = load_state == "masked" or InjectedFault.ENGINE in machine.taken
+    is_down = not is_stopped_on_purpose and active_state not in ("active", "activating", "reloading", "deactivating")
     is_silent = state == "loaded active" and ping_reply != "OK"
     is_clock_right = before - COMMAND_SECONDS < int(clock) < after + COMMAND_SECONDS
     return MachineHealth(
@@ -113,7 +113,7 @@ def _read_machine_health(machine: Machine, others: Sequence[str]) -> MachineHeal
         silent=(ping_reply or message("nothing")) if is_silent else "",
         # The log is large, so fetch it only if the engine is down or was restarted.
         exits=engine_log.engine_exits(machine.engine_log(0), running=not is_down) if is_down or int(restarts) else (),
-        cut_off_from=tuple(unreachable.split()),
+        cut_off_from=tuple(unreachable_peers.split()),
         free_mb=int(free_mb),
         clock_offset=0 if is_clock_right else int(clock) - after,
         missing_image="" if image == "image" else WORKLOAD_IMAGE,

@@ -34,6 +34,7 @@ def find_lab_problems(cluster: Cluster) -> Message:
     panic or fatal error, which is Docker's behaviour and not a problem of the lab.
     """
     with trace.step("every node passes its health check"), trace.polling():
+        # Given no findings, `find_culprit` explains only what is wrong with the lab.
         return join_messages(find_culprit((), read_health(cluster)).explanation, if_empty=NO_MESSAGE)
 
 
@@ -50,11 +51,12 @@ def find_engine_crashes(cluster: Cluster, problem: LabBroken) -> Message:
             return NO_MESSAGE
         machine = untouched[cause.machine]
         # Take the logs of the engine's last two runs. The empty string stands in for a missing earlier one.
-        *_, earlier, latest = "", *machine.engine_log(0).split(STARTUP_LINE)
-        # Socket activation restarts the engine on the next request, so the crash may be in the previous run.
-        engine_exit = classify_exit(latest)
-        if not engine_exit.line and cause.is_gone and KILLED_BY_DRILL_LINE not in earlier:
-            engine_exit = classify_exit(earlier)
+        *_, previous_log, latest_log = "", *machine.engine_log(0).split(STARTUP_LINE)
+        # Socket activation restarts the engine on the next request, so the crash may be in the previous run. Look there
+        # if the latest run has no fatal line and the connection was refused or closed (`is_gone`).
+        engine_exit = classify_exit(latest_log)
+        if not engine_exit.line and cause.is_gone and KILLED_BY_DRILL_LINE not in previous_log:
+            engine_exit = classify_exit(previous_log)
         if engine_exit.kind is not ExitKind.CRASHED:
             return NO_MESSAGE
         crashes.append(message("{machine}'s engine crashed: {words}", machine=machine, words=engine_exit.line))

@@ -179,7 +179,8 @@ class Observer:
         started_at: the Unix time when the action under test, such as a restore, began.
         probe_service: without one, `add_details` only compares the Raft logs.
         recreate_probe_service: create it again if it is missing, for procedures that recreate the swarm's objects.
-        read_probes, read_unrestored, read_data, read_registry: each supplies the `Observation` field of that name.
+        read_probes, read_data, read_registry: return the user's probe results, the data, and the registry's image ids.
+        read_unrestored: returns the managers that kept their state through a restore, and whether each was restarted.
         read_only: skip the scheduling test, which creates a service.
         tests_network: whether to test service discovery and traffic.
     """
@@ -262,15 +263,15 @@ class Observer:
         self._machines = self.cluster.on_each(_read_machine, self.cluster.machines)
         hosts = {name: each.report for name, each in self._machines.items()}
         times_named_leader = Counter(host.leader for host in hosts.values() if host.leader)
-        leaders = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
+        candidates = [name for name, host in hosts.items() if host.leader and host.leader == host.node_id]
         # If a promoted worker leads, use any manager that knows it: managers forward every request to the leader.
-        leaders = leaders or [name for name, host in hosts.items() if host.leader]
-        leader = max(leaders, key=lambda name: times_named_leader[hosts[name].leader], default="")
+        candidates = candidates or [name for name, host in hosts.items() if host.leader]
+        leader = max(candidates, key=lambda name: times_named_leader[hosts[name].leader], default="")
         nodes = self._machines[leader].nodes if leader else ()
         members = tuple(Member(n.id, n.hostname, n.state, n.availability, n.reachability) for n in nodes)
-        ready = {each.id for each in members if each.is_ready}
+        ready_ids = {each.id for each in members if each.is_ready}
         for name, host in hosts.items():
-            is_missing = bool(host.error) if host.manager else bool(leader) and host.node_id not in ready
+            is_missing = bool(host.error) if host.manager else bool(leader) and host.node_id not in ready_ids
             # Ask a missing node for its own swarm state, unless there is no leader: then the call blocks for seconds.
             if host.running and is_missing and not is_leaderless_error(host.error):
                 state = self._read_section(name, partial(swarm_state, self.cluster.machine(name).engine))
@@ -338,9 +339,9 @@ class Observer:
 
         Managers that are stopped, have no log or are in no member list are skipped: they are lost, not diverged.
         """
-        voters = {node.id for each in self._machines.values() for node in each.nodes if node.reachability}
+        manager_ids = {node.id for each in self._machines.values() for node in each.nodes if node.reachability}
         in_swarm = {name: host for name, host in observation.hosts.items() if not host.is_outside_swarm}
-        names = [name for name, host in in_swarm.items() if host.node_id in voters]
+        names = [name for name, host in in_swarm.items() if host.node_id in manager_ids]
         managers = [self.cluster.machine(name) for name in names if self._machines[name].has_raft_log]
         if len(managers) < 2:
             return ""

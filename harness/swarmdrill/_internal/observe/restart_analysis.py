@@ -68,10 +68,11 @@ class Restart:
         """
         logs = {name: position.to_log_position(ManagerState.NEWEST) for name, position in self.positions.items()}
         leader_log = logs[leader]
-        grown = replace(leader_log, last_index=leader_log.last_index + 1, commit=leader_log.last_index + 1)
+        advanced = replace(leader_log, last_index=leader_log.last_index + 1, commit=leader_log.last_index + 1)
         restored = replace(logs[restored_manager], state_name=ManagerState.OLD)
-        logs = dict.fromkeys(logs, grown) | {restored_manager: restored}
-        return predict_live_restore(logs, leader, [restored_manager], {restored_manager: grown.last_index})
+        logs = dict.fromkeys(logs, advanced) | {restored_manager: restored}
+        # The last argument is the index up to which the leader believes that the manager's log matches its own.
+        return predict_live_restore(logs, leader, [restored_manager], {restored_manager: advanced.last_index})
 
     def trial_factors(self, state_names: StateNames) -> Mapping[Message, Message]:
         """Return trial conditions that may explain an outcome: first candidate, start order, gap between logs."""
@@ -95,7 +96,7 @@ def _describe_head_start(positions: Collection[StartPosition]) -> Message:
     A manager that starts earlier also campaigns that much earlier, because all pick their timeouts the same way.
     """
     newest = max(map(_log_end, positions))
-    older = [position.time for position in positions if _log_end(position) != newest]
+    older = [position.time for position in positions if _log_end(position) != newest]  # the others' start times
     if not older:
         return message("as on all others")
     seconds = round(2 * (min(position.time for position in positions if _log_end(position) == newest) - min(older))) / 2

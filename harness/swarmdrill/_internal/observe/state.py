@@ -104,10 +104,10 @@ def _read_state(engine: Engine) -> ClusterState:
     objects = [_parse_object("cluster", "", _read_cluster_object(engine, why))]
     for node in engine.listed(NODES.full_documents, why=why).documents():
         objects.append(_parse_object("node", node["Description"].get("Hostname", ""), node))
-    tasks = _read_desired_task_states(engine, why)
+    task_states = _read_desired_task_states(engine, why)
     for service in listing.inspect_objects(engine, "service", why=why):
         objects.append(
-            _parse_object("service", service["Spec"]["Name"], {**service, "Tasks": tasks.get(service["ID"])})
+            _parse_object("service", service["Spec"]["Name"], {**service, "Tasks": task_states.get(service["ID"])})
         )
     for kind, endpoint in (("secret", SECRETS), ("config", CONFIGS)):
         documents = engine.listed(endpoint.full_documents, why=why).documents()

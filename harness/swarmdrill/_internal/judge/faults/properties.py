@@ -3,6 +3,9 @@
 Five properties must hold: the exit status is truthful, the swarm keeps running, the last good backup survives, the next
 backup works, and restoring a damaged backup is safe. A trial is one backup under one fault. A doubt is a reason, such
 as a lab failure, why a result cannot be trusted.
+
+`AS_NEW_BACKUP`, `AS_ANY_BACKUP` and `AS_BEFORE` say which data a restore may yield: that of the backup under test, that
+of this or the last good backup, or only what the swarm had before the restore.
 """
 
 from collections.abc import Callable, Iterator
@@ -177,12 +180,12 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
     """Check that the next backup exits 0 and writes new data, although nobody has cleaned up."""
     if trial.backup is None:
         return _NOT_APPLICABLE
-    if (following := trial.next_backup) is None:
+    if (next_backup := trial.next_backup) is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    # A swarm that was down already is a violation of the other property.
+    # A swarm that was down already violates SWARM_RUNS, so it is not counted again here.
     was_running = trial.backup.swarm is not None and not trial.backup.swarm.assess().failures
     result = _property_result(
-        assess_backup(following if was_running else replace(following, swarm=None)),
+        assess_backup(next_backup if was_running else replace(next_backup, swarm=None)),
         Cause.NEXT_BACKUP_FAILED,
         lambda why: message("The next backup did not work: {why}", why=why),
     )
@@ -259,10 +262,10 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     trials = [judge_trial(each, restore_works=restore_works) for each in recording.trials]
     # If only the backup from before the faults restores, blame the last trial whose next backup had seemed to work.
     # If no backup restores, the failure belongs to no trial.
-    suspects = [at for at, each in enumerate(trials) if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
-    if final.reason and restore_works and suspects:
-        last = trials[suspects[-1]]
-        trials[suspects[-1]] = replace(last, results={**last.results, Property.NEXT_BACKUP_WORKS: final})
+    suspect_indexes = [i for i, each in enumerate(trials) if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
+    if final.reason and restore_works and suspect_indexes:
+        blamed = trials[suspect_indexes[-1]]
+        trials[suspect_indexes[-1]] = replace(blamed, results={**blamed.results, Property.NEXT_BACKUP_WORKS: final})
     elif final.reason and first.status is not CheckStatus.UNKNOWN:
         failed_restore = recording.first_restore if first.reason else recording.final_restore
         failures += assess_restore(failed_restore, AS_NEW_BACKUP).failures if failed_restore else ()

@@ -17,10 +17,10 @@ from swarmdrill._internal.judge.recording import Checkpoint
 AS_NEW_BACKUP: tuple[Generation, ...] = ("attempt", "live")
 # A failed backup may have completed some of its parts, so each part may come from either backup.
 AS_ANY_BACKUP: tuple[Generation, ...] = ("last-good", "attempt", "live")
-# The same, for a damaged backup. The first match counts, and without listed data the newer state matches both backups.
-# So "attempt" comes first, or damage to a file that the restore never reads would look like a fallback.
+# For a damaged backup. The first match counts, and if the drill lists no data, the newer state matches both backups. So
+# "attempt" comes first; otherwise damage to a file that the restore never reads would look like a fallback.
 AS_DAMAGED_BACKUP: tuple[Generation, ...] = ("attempt", "last-good", "live")
-AS_BEFORE: tuple[Generation, ...] = ("live",)
+AS_BEFORE: tuple[Generation, ...] = ("live",)  # for a restore that must leave the running swarm as it was
 
 
 def assess_backup(backup: BackupObservation) -> Assessment:

@@ -20,8 +20,8 @@ def kill_engines(cluster: Cluster, machines: Sequence[Machine]) -> None:
 
 
 def _kill_engine(machine: Machine) -> None:
-    machine.taken.add(InjectedFault.ENGINE)
-    machine.tell_ended()
+    machine.taken.add(InjectedFault.ENGINE)  # so that health checks know that the outage is intended
+    machine.tell_ended()  # marks the kill as deliberate in the engine's log
     machine.run(
         "systemctl kill --signal=KILL docker.service containerd.service; systemctl stop docker.socket; "
         "pkill -KILL -f containerd-shim; while pgrep -x dockerd; do sleep 0.05; done",

@@ -1,4 +1,4 @@
-"""Cut the power to virtual machines, and boot them again."""
+"""Cut the power to virtual machines, and boot them again. `Machine.taken` holds a machine's injected faults."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -50,7 +50,7 @@ def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
             machine.run("true", why=message("check that the node is reachable"), check=False)
             raise
         clock.sync_with_host(machine)
-        machine.tell_ended()
+        machine.tell_ended()  # notes in the engine's log that the earlier exit was no crash
         machine.taken.difference_update((InjectedFault.POWER, InjectedFault.ENGINE))
 
     with trace.step("power on {machines:,}", machines=machines):

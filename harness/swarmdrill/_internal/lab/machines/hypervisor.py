@@ -28,7 +28,7 @@ class LabHypervisor:
     def save(self, name: str, machines: Sequence[str]) -> None:
         """Snapshot the machines, replacing any snapshot of that name. Raises LabBroken."""
         to_replace = [machine for machine, snapshots in self._snapshots(machines).items() if name in snapshots]
-        self._require_hypervisor().forget(self.lab.id, name, to_replace)
+        self._require_hypervisor().forget(self.lab.id, name, to_replace)  # deletes the old snapshots
         self._require_hypervisor().save(self.lab.id, name, machines)
 
     def restore(self, name: str, machines: Sequence[str]) -> None:

@@ -35,12 +35,12 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
     provider = registry.selected_provider(settings)
     provider.require()
     provider.require_room(settings.machines)
-    made_from = prepare_engine(provider, release)
+    image_or_box = prepare_engine(provider, release)
     client_images = _client_images(settings, provider, release)
     lab.directory.mkdir(parents=True, exist_ok=True)
     network, subnet = provider.claim_network(lab.id, lab.directory, settings.subnet)
     prefix = subnet.rsplit(".", 1)[0]
-    machine = provider.machine_options(lab.id, lab.directory, made_from)
+    options = provider.machine_options(lab.id, lab.directory, image_or_box)
     plan = Plan(
         id=lab.id,
         provider=settings.provider,
@@ -48,8 +48,8 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         network=network,
         subnet=subnet,
         registry=settings.registry,
-        pace=provider.pace(),
-        machine=machine if settings.limit_disks else {**machine, "disk": 0},
+        pace=provider.pace(),  # the factor for all timeouts
+        machine=options if settings.limit_disks else {**options, "disk": 0},  # 0: no size limit
         nodes=(
             *(Node(f"manager{i + 1}", "manager", f"{prefix}.{FIRST_MANAGER + i}") for i in range(settings.managers)),
             *(Node(f"worker{i + 1}", "worker", f"{prefix}.{FIRST_WORKER + i}") for i in range(settings.workers)),
@@ -91,9 +91,9 @@ def prepare_engine(provider: Provider, release: EngineRelease) -> str:
     Raises UsageProblem if the host's client cannot talk to that engine, or no source has it.
     """
     api_versions.require_compatible_api(provider.host.client, release.version)
-    made_from = provider.prepare(release)
+    image_or_box = provider.prepare(release)
     releases.remember_release(release)
-    return made_from
+    return image_or_box
 
 
 def _client_images(settings: Settings, provider: Provider, release: EngineRelease) -> tuple[str | None, ...]:

@@ -94,7 +94,7 @@ def remove_without_vagrant(lab: Lab) -> None:
     require_ownership(lab)
     if reason := unreachable_reason(lab):
         raise LabBroken(message("lab '{lab}' was not removed: {reason}", lab=lab.id, reason=reason))
-    if lab.marked:
+    if lab.marked:  # its processes carry a token, `mark`, in their environment
         terminate_marked_processes(lab.mark())
     for provider in running_providers(hosts.candidate_hosts(lab)):
         provider.remove_lab(lab.id, str(lab.directory))
@@ -127,6 +127,7 @@ def discover_labs(host: Host) -> LabInventory:
     labs: dict[str, Lab] = {}
     skipped: list[SkippedLab] = []
     for label in _labels(host):
+        # `doubt` says why a resource is not part of the lab despite its label.
         if label.doubt and not ownership.find_ownership_problem(label.lab, label.directory):
             skipped.append(SkippedLab(label.lab, label.directory, (label.what,), str(label.doubt)))
         else:

@@ -99,7 +99,7 @@ def up(lab: Lab, clock: Clock) -> None:
 
 
 def _boot_timeout_seconds(plan: Plan, machines: Sequence[object]) -> float:
-    return UP_SECONDS * plan.pace * max(1.0, len(machines) / 3)
+    return UP_SECONDS * plan.pace * max(1.0, len(machines) / 3)  # `pace` is above 1 for slow machines
 
 
 def _boot_slot() -> AbstractContextManager[None]:

@@ -120,7 +120,7 @@ def _set_up_host(
 
 
 def run_readiness_check(host: RemoteHost, settings: Mapping[str, str], *options: str) -> str:
-    """Run `pytestplugin.xdist.ready` on the host and return its output. Raises HostFailed."""
+    """Have the host check and prepare for running labs with `settings`, and return its output. Raises HostFailed."""
     arguments = ["-m", "swarmdrill._internal.pytestplugin.xdist.ready", json.dumps(dict(settings)), *options]
     # Use the absolute path, by which `REQUIRE_UNUSED` detects a running drill.
     command = f'{shell.cd_command(host)} && "$(pwd -P)"/{PYTHON} {shlex.join(arguments)}'

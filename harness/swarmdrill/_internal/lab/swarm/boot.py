@@ -64,7 +64,7 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
             require_version(cluster.client, settings.engine)
         except ConditionNotMet as problem:
             raise LabBroken(message("cannot form a swarm: {problem}", problem=problem)) from problem
-    save_golden_snapshot(cluster)
+    save_golden_snapshot(cluster)  # the state that a reset returns to
     return cluster
 
 

@@ -24,7 +24,7 @@ def sync_with_host(machine: Machine) -> None:
     """
     machine.run(_NOW, why=message("read the clock before it is set"))
     machine.run(f"date --utc --set=@{time.time():.3f}", why=message("reset the clock"))
-    machine.taken.discard(InjectedFault.CLOCK)
+    machine.taken.discard(InjectedFault.CLOCK)  # health checks expect the right time again
 
 
 def shift_clocks(cluster: Cluster, *, days: int) -> None:
@@ -32,7 +32,7 @@ def shift_clocks(cluster: Cluster, *, days: int) -> None:
     target = datetime.now(UTC) + timedelta(days=days)
     with trace.step("move every machine's clock to {time} UTC", time=f"{target:%Y-%m-%d %H:%M}"):
         for machine in cluster.machines:
-            machine.taken.add(InjectedFault.CLOCK)
+            machine.taken.add(InjectedFault.CLOCK)  # tells health checks that the wrong time is intended
         why = message("{days} days later", days=days)
         cluster.on_each(
             lambda machine: machine.run(f"date --utc --set=@{target.timestamp():.0f}", why=why), cluster.machines

@@ -18,7 +18,7 @@ def reset(cluster: Cluster) -> None:
     try:
         with trace.phase("reset to an empty swarm"):
             for machine in cluster.machines:
-                machine.taken.clear()
+                machine.taken.clear()  # forget the faults that were injected
             if cluster.hypervisor.has(GOLDEN_SNAPSHOT, names):
                 roll_back(cluster, GOLDEN_SNAPSHOT)
                 cluster.hypervisor.forget_all_but(GOLDEN_SNAPSHOT, names)

@@ -16,9 +16,9 @@ PRIVATE_IMAGE = f"{_HOST}/web:1"
 
 def start_registry(cluster: Cluster, node: Machine) -> Registry:
     """Start a registry that this node trusts. Raises UsageProblem if the host has no Debian mirror."""
-    # A reset does not remove the registry, so the lab cannot be reused.
+    # A reset does not remove the registry, so mark the lab as not reusable.
     cluster.lab.use_up()
-    if not cluster.brings_workload:
+    if not cluster.brings_workload:  # the nodes do not come with the built-in image
         node.run("load-workload")
     names.issue_certificate(node, [_HOST])
     names.configure_name_and_trust(node, node, {_HOST: node.address})

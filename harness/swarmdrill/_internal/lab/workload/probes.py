@@ -222,9 +222,9 @@ class ProbeService:
 
         def find_problems(machine: Machine) -> ProbeProblems:
             addresses = set(probe(machine, running[machine.name][0], tasks))
-            unseen = dict.fromkeys(task.machine for task in tasks if task.address not in addresses)
+            unreachable = dict.fromkeys(task.machine for task in tasks if task.address not in addresses)
             stale = sorted(addresses - {task.address for task in tasks})
-            return ProbeProblems(unreachable_peers=tuple(unseen), stale_addresses=tuple(stale))
+            return ProbeProblems(unreachable_peers=tuple(unreachable), stale_addresses=tuple(stale))
 
         return cluster.on_each(find_problems, cluster.machines)
 

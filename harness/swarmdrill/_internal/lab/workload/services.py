@@ -167,8 +167,8 @@ def read_running_containers(cluster: Cluster, via_manager: Machine) -> Answer[Ru
 
     Returns `NotYet` if one cannot answer. Engines that the scenario stopped are skipped: a request would start them.
     """
-    stopped = {InjectedFault.ENGINE, InjectedFault.POWER}
-    online = [machine for machine in cluster.machines if not machine.taken & stopped]
+    outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}
+    online = [machine for machine in cluster.machines if not machine.taken & outage_faults]  # `taken`: its faults
     # Read the containers first, so that a task that starts between the two reads does not look orphaned.
     answers = cluster.on_each(_containers_or_error, online).values()
     if errors := [each for each in answers if isinstance(each, Message)]:

@@ -176,12 +176,12 @@ class Stack:
 
     def _poll_containers_gone(self, cluster: Cluster) -> Answer[None]:
         why = message("list the containers of the stack")
-        remaining = cluster.on_each(
+        containers_by_machine = cluster.on_each(
             lambda m: m.engine.listed(CONTAINERS, self._label_filter, why=why).rows(), cluster.machines
         )
         descriptions = [
             message("containers still running on {machine}: {number}", machine=name, number=len(containers))
-            for name, containers in remaining.items()
+            for name, containers in containers_by_machine.items()
             if containers
         ]
         return NotYet(message("{machines:,}", machines=descriptions)) if descriptions else Done(None)

@@ -99,7 +99,8 @@ def wait_placed_with_cleanup(
     description: Message,
     predicate: Callable[[services.Placement], bool],
 ) -> PlacementResult:
-    """Like `services.wait_for_placement`, but after a timeout remove any leftover interfaces and wait once more.
+    """Wait until `predicate` accepts the service's container count by machine. After a timeout, remove any leftover
+    interfaces and wait once more.
 
     A timeout is a result, not an error. Raises DaemonError if the manager cannot list the task errors.
     """
@@ -107,12 +108,12 @@ def wait_placed_with_cleanup(
     def try_placement() -> tuple[bool, Message]:
         return try_wait(lambda: services.wait_for_placement(cluster, via_manager, name, description, predicate))
 
-    placed, answer = try_placement()
-    stuck = () if placed else machines_rejecting_tasks(cluster, via_manager, [name])
+    is_placed, evidence = try_placement()
+    stuck = () if is_placed else machines_rejecting_tasks(cluster, via_manager, [name])
     if stuck:
         remove_stale_interfaces(cluster, stuck)
-        placed, answer = try_placement()
-    return PlacementResult(placed, stuck, answer)
+        is_placed, evidence = try_placement()
+    return PlacementResult(is_placed, stuck, evidence)
 
 
 def machines_rejecting_tasks(

@@ -174,8 +174,8 @@ def _try_command(cluster: Cluster, service: str, command: str, retry_statuses: f
         return NotYet(problem.message)
     if reply.exit_status == 0:
         return Done(reply.stdout)
-    status, words = reply.exit_status, reply.stderr.strip()
-    answer = message("{machine}: exit status {status}: {words}", machine=machine, status=status, words=words)
+    status, stderr = reply.exit_status, reply.stderr.strip()
+    answer = message("{machine}: exit status {status}: {words}", machine=machine, status=status, words=stderr)
     is_gone = any(sign in reply.stderr for sign in CONTAINER_GONE_ERRORS)
     return NotYet(answer) if is_gone or reply.exit_status in retry_statuses else Never(answer)
 

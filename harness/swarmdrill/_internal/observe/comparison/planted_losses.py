@@ -114,6 +114,7 @@ SERVICE_LOSSES = (
     ),
     _service_loss("listed", f"{_TASK}.Networks", "--network-rm mesh", "--network-add mesh"),
     _service_loss("scaled", "Spec.Mode.Replicated.Replicas", "--replicas 1", "--replicas 0", "Tasks"),
+    # Both pairs of updates end with the same Spec, so only PreviousSpec differs.
     PlantedLoss(
         ("service/kept PreviousSpec.TaskTemplate.ContainerSpec.Hostname",),
         tuple(f"service update --detach --no-resolve-image --hostname {name} kept" for name in ("one", "kept")),
@@ -129,12 +130,12 @@ SERVICE_LOSSES = (
 
 def _recreation_loss(kind: str, fields: Sequence[str], create_original: str, create_altered: str) -> PlantedLoss:
     """Return a loss for an immutable object called `spare`, which is removed and recreated with other options."""
-    ids = ("ID", "Id", "CreatedAt", f"Options.{VXLAN_ID_OPTION}")
+    regenerated_fields = ("ID", "Id", "CreatedAt", f"Options.{VXLAN_ID_OPTION}")
     return PlantedLoss(
         tuple(f"{kind}/spare {field}" for field in fields),
         (f"{kind} rm spare", create_altered),
         (f"{kind} rm spare", create_original),
-        tuple(Field(kind, each, _RECREATED) for each in ids),
+        tuple(Field(kind, each, _RECREATED) for each in regenerated_fields),
     )
 
 

@@ -2,7 +2,8 @@
 Two Docker bugs can leave an engine unable to create overlay networks (libnetwork#1765, moby#34864). "The workaround"
 for both stops Docker, removes its leftover interfaces and starts it again.
 
-The probe service has a task on every node. A span is the start and end time of one phase.
+The probe service has a task on every node. A span is the start and end time of one phase. `Machine.taken` holds the
+faults that are injected into a machine, such as a moved clock.
 """
 
 import time
@@ -131,12 +132,12 @@ class RestartTimer:
 
     def _spans_of(self, machine: Machine, now: float) -> Iterator[Span]:
         name = machine.name
-        starting, started = self._commands[START_REASON][name]
+        start_began, start_ended = self._commands[START_REASON][name]
         if name in self._commands[STOP_REASON]:
-            stopping, stopped = self._commands[STOP_REASON][name]
-            yield Span(_STOP, stopping, stopped, name)
-            yield Span(_COPY, stopped, starting, name)
-        yield Span(_START, starting, self._logged_at(machine, ElectionKind.START, now) or started, name)
+            stop_began, stop_ended = self._commands[STOP_REASON][name]
+            yield Span(_STOP, stop_began, stop_ended, name)
+            yield Span(_COPY, stop_ended, start_began, name)
+        yield Span(_START, start_began, self._logged_at(machine, ElectionKind.START, now) or start_ended, name)
 
     def _logged_at(self, machine: Machine, kind: ElectionKind, now: float) -> float | None:
         """Return the time of the engine's last event of this kind, or None if there is none or its clock was moved."""

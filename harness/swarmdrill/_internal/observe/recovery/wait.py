@@ -119,6 +119,7 @@ class _RecoveryPoller:
         # Postpone the first full observation of a swarm that is starting up.
         if is_starting and self.last_full_observation_at == float("-inf"):
             self.last_full_observation_at = self.last_basic_observation_at - scaled(_NORMAL_INTERVAL)
+        # Space full observations further apart as the wait goes on.
         full_interval = max(scaled(_STARTUP_INTERVAL if is_starting else _NORMAL_INTERVAL), waited / 30)
         has_just_recovered = self.had_basic_failures and not failures
         if time.monotonic() - self.last_full_observation_at < full_interval and not has_just_recovered:
@@ -137,7 +138,7 @@ class _RecoveryPoller:
         return Done(observation) if is_over else NotYet(self.pending_reason)
 
     def _remaining_stability_seconds(self, observation: Observation) -> float:
-        """Return how long the user's tasks must still stay up, or 0 if the cheap checks wait for more than that."""
+        """Return how long the user's tasks must still stay up, or 0 if a check also fails for another reason."""
         if assess(replace(self.baseline, stable_seconds=0), observation, self.checks).failures:
             return 0
         services = (each for name, each in (observation.services or {}).items() if name != PROBE_SERVICE)

@@ -51,8 +51,8 @@ def register_engine(source: str | Path, base: str = "", base_id: str = "") -> st
         version, entry = _import_files(source, files) if isinstance(source, Path) else _copy_release(source, files)
         entry = {**entry, **({"base": base} if base else {})}
         # The name depends on the content and the base image's id, but not on where the files came from.
-        inputs = [releases.directory_digest(files), base_id, {**entry, "origin": ""}]
-        name = f"{version}+{hashlib.sha256(json.dumps(inputs).encode()).hexdigest()[:12]}"
+        name_inputs = [releases.directory_digest(files), base_id, {**entry, "origin": ""}]
+        name = f"{version}+{hashlib.sha256(json.dumps(name_inputs).encode()).hexdigest()[:12]}"
         lines = [f'[engine."{name}"]', *(f"{key} = {json.dumps(value)}" for key, value in entry.items())]
         (staging / releases.USER_CATALOGUE).write_text("\n".join([*lines, ""]), encoding="utf-8")
         try:

@@ -140,7 +140,7 @@ def resolve_version(name: str) -> str:
 
 
 def find_release(name: str) -> EngineRelease:
-    """Return the user's release of that name, else the catalogue's, else Docker's. Raises UsageProblem."""
+    """Look a name up in the user's engines, the catalogue, then Docker's repository. Raises UsageProblem."""
     file = engines_directory() / name / USER_CATALOGUE
     releases = _read_catalogue(file) if "+" in name and file.is_file() else {**builtin_releases(), **user_releases()}
     if name in releases:
@@ -176,8 +176,8 @@ def _release_from_docker_repository(name: str) -> EngineRelease:
 
 def _read_catalogue(file: Path) -> dict[str, EngineRelease]:
     try:
-        table = load_toml(file)
-        return {version: _parse_release(file, version, entry) for version, entry in table["engine"].items()}
+        document = load_toml(file)
+        return {version: _parse_release(file, version, entry) for version, entry in document["engine"].items()}
     except (KeyError, AttributeError, TypeError):
         example = '[engine."28.1.1"]'
         raise UsageProblem(

@@ -101,6 +101,7 @@ class Containers:
         missing = [program for program in (self.host.client, "vagrant") if shutil.which(program) is None]
         answer = query_engine(self.host)
         reason = f"missing: {', '.join(missing)}" if missing else answer.error
+        # `is_usual`: the engine is at Docker's default socket.
         location = "" if self.host.is_usual else f" at {redact_address(self.host.engine)}"
         summary = (reason or f"Docker Engine {answer.version}") + location
         return ProviderReport(self.name, usable=not reason, reason=summary, capabilities=capabilities.abilities(self))
@@ -249,8 +250,8 @@ class Containers:
             for line in output.splitlines():
                 resource_name, lab, directory = json.loads(line)
                 inherited = kind == "container" and not resource_name.startswith(_name_prefix(lab))
-                doubt = message("it is not a lab node; it only inherited the labels from a node's image")
-                labels.append(Label(lab, directory, f"{kind} {resource_name}", doubt if inherited else NO_MESSAGE))
+                why_not = message("it is not a lab node; it only inherited the labels from a node's image")
+                labels.append(Label(lab, directory, f"{kind} {resource_name}", why_not if inherited else NO_MESSAGE))
         return labels
 
     def last_words(self, lab: str) -> dict[str, str]:
@@ -271,7 +272,7 @@ class Containers:
         is_isolated = firewall.container_name(lab) in names
         if is_isolated:
             names.remove(firewall.container_name(lab))
-        # Containers made from a node's image inherit its labels. Remove those only without a `directory`.
+        # Other containers made from a node's image inherit its labels. Remove those only if `directory` is None.
         if containers := [name for name in names if directory is None or name.startswith(_name_prefix(lab))]:
             self.host.docker("rm", "--force", "--volumes", *containers)
         if networks := self.host.docker("network", "ls", "--quiet", "--no-trunc", *filters).split():

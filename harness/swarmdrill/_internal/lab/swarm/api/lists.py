@@ -21,7 +21,7 @@ class ListEndpoint:
     """A kind of object to list: the equivalent docker command, the API resource, and a reader for each column.
 
     Without columns, whole documents are listed. Only those that satisfy `predicate` are included. If the response is a
-    JSON object instead of a list, `list_key` is the key that holds the list; without one, it is the only object.
+    JSON object instead of a list, `list_key` names its list. Without a `list_key`, that object is the only item.
     """
 
     command: str
