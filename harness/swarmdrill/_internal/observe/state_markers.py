@@ -145,7 +145,7 @@ def force_leader_change(cluster: Cluster) -> NextLeader:
     try:
         cluster.change_leader()
     except ConditionNotMet as problem:
-        require_conclusive_result(message_from_error(problem))
+        require_conclusive_result(message_from_error(problem))  # raises if the lab may be the cause
         next_leader = read_leader_of_unready_cluster(cluster)
         if next_leader.name:
             trace.observe(message("there is a new leader, but not all nodes are ready"), message_from_error(problem))

@@ -127,12 +127,12 @@ def checking_backups(context: DrillContext, activity: backup_checks.EngineActivi
 
     The downloaded files are inspected while the block runs. The block may destroy the machines.
     """
-    journal, keep, last = context.journal, context.drill.keep, context.journal.backups[-1]
+    journal, keep_paths, last_backup = context.journal, context.drill.keep, context.journal.backups[-1]
     managers = [machine.name for machine in context.cluster.managers]
-    copies, machines = last.machine_backups, context.roles.all_machines if keep else ()
-    if keep:
+    copies, machines = last_backup.machine_backups, context.roles.all_machines if keep_paths else ()
+    if keep_paths:
         journal.findings += backup_checks.check_new_data_written(copies, state_expected=context.requires_same_ids)
-        journal.findings += backup_checks.check_keep_paths(keep, copies, machines)
+        journal.findings += backup_checks.check_keep_paths(keep_paths, copies, machines)
     with in_background(partial(on_each, lambda each: transfer.inspect_copy(copies[each.name]), machines)) as inspection:
         try:
             yield
@@ -147,7 +147,7 @@ def _find_engine_flaws(
     activity: backup_checks.EngineActivity,
     managers: Sequence[str],
 ) -> Iterable[Reason]:
-    """Return the hot copies and losses of quorum, once per cause and machine even if several backups have them."""
+    """Return the hot copies (made while Docker ran) and losses of quorum, once per cause and machine."""
     stops = (backup_checks.check_engine_stops(activity, managers, each.started_at, each.ended_at) for each in backups)
     hot_copies = backup_checks.check_hot_copies(last_contents, activity, backups[-1].started_at, backups[-1].ended_at)
     flaws: dict[tuple[Cause, str], Reason] = {}

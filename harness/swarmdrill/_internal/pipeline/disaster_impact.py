@@ -45,7 +45,7 @@ def assess_state_impact(deployment: Deployment, disaster: DisasterName | None, b
     observer = create_observer(deployment, since=0)
     observer = replace(observer, read_only=True, recreate_probe_service=False, read_data=lambda _: DataState())
     observation = observer.add_details(observer.observe_basics())
-    baseline = replace(baseline, stable_seconds=0)
+    baseline = replace(baseline, stable_seconds=0)  # do not require that tasks have run for a while
     state_checks = checks.check_engines, checks.check_nodes, checks.check_objects
     if not observation.leader or checks.assess(baseline, observation, state_checks).failures:
         return StateImpact.DAMAGED

@@ -60,7 +60,7 @@ def read_restore_point(deployment: Deployment) -> RestorePoint:
     """Return the state that a restore of the last backup must bring back."""
     context, contents = deployment.context, deployment.baseline.contents or {}
     backup = context.journal.backups[-1]
-    newest_position = read_raft_log(wait_for_leader(context.cluster)).newness
+    newest_position = read_raft_log(wait_for_leader(context.cluster)).newness  # the last term and index
     return RestorePoint(
         backup.state,
         {name.removeprefix("secret/"): each[0] for name, each in contents.items() if name.startswith("secret/")},
@@ -128,8 +128,8 @@ def _prepare_restore(deployment: Deployment, restore_point: RestorePoint, disast
     context = deployment.context
     with trace.phase("copy the backup back to the nodes"):
         context.journal.assumptions += prepare_machines_for_restore(context)
-    if disaster and (unsettled := wait_until_settled(context.cluster, deployment.baseline)):
-        context.step_runner.add_remark(unsettled)
+    if disaster and (unsettled_note := wait_until_settled(context.cluster, deployment.baseline)):
+        context.step_runner.add_remark(unsettled_note)
     data = context.data_tracker.before_restore(context.roles)
     if any(map(data.destroyed_copies, data.stores)):
         failing = probes.failing_content_probes(context.monitor, context.request.stacks, deployment.required_responses)
@@ -149,7 +149,10 @@ def failure_keys_blamed_on_backups(journal: Journal) -> set[str]:
 def build_restore_baseline(
     restore_point: RestorePoint, deployed: Observation, roles: MachineRoles, *, same_ids: bool
 ) -> Baseline:
-    """Combine the observation after the deployment with the objects and node ids at the time of the backup."""
+    """Combine the observation after the deployment with the objects and node ids at the time of the backup.
+
+    The baseline also gets the old name of each renamed machine. Its `marks` are the monitor's timed writes.
+    """
     hosts = {name: replace(host, node_id=restore_point.node_ids.get(name, "")) for name, host in deployed.hosts.items()}
     marks = tuple(restore_point.timed_write_names)
     observation = replace(deployed, hosts=hosts, state=restore_point.state, marks=marks)

@@ -2,9 +2,8 @@
 because after a real disaster the user would have to supply them.
 
 `keep` in drill.yaml lists the paths to which the backup writes. Except in strict mode, the lab saves the files in those
-paths and puts them back.
-
-Withheld paths get no files from the lab, because the procedure itself has to restore them.
+paths and puts them back. The procedure itself has to restore what `data:` lists, so provisioning leaves those paths
+empty, and the upload skips a listed bind mount inside a `keep` path.
 """
 
 from collections import defaultdict
@@ -23,13 +22,13 @@ def prepare_machines_for_restore(context: DrillContext) -> list[Message]:
     drill.yaml). Return messages that say what the lab supplied.
     """
     roles, assumptions = context.roles, list[Message]()
-    if rebuilt := [machine for machine in roles.cluster.machines if machine.name in roles.replacement_names]:
-        withheld = ["/"] if context.drill.strict else context.data_tracker.listed_paths()
+    if replacements := [machine for machine in roles.cluster.machines if machine.name in roles.replacement_names]:
+        left_empty = ["/"] if context.drill.strict else context.data_tracker.listed_paths()
         provisioning.provision(
-            context.request.drill, roles, rebuilt, stacks=context.request.stacks, excluded_paths=withheld
+            context.request.drill, roles, replacements, stacks=context.request.stacks, excluded_paths=left_empty
         )
-        assumptions += _replacement_assumptions(context, [each.name for each in rebuilt], withheld)
-    if roles.predecessors:
+        assumptions += _replacement_assumptions(context, [each.name for each in replacements], left_empty)
+    if roles.predecessors:  # some replacements have new names and addresses
         context.monitor.start_network_probes()
     return assumptions if context.drill.strict else [*_upload_backup(context), *assumptions]
 
@@ -39,16 +38,17 @@ def _upload_backup(context: DrillContext) -> Iterator[Message]:
     which paths the user must copy off those machines.
     """
     roles, copies, paths = context.roles, context.journal.backups[-1].machine_backups, context.drill.keep
-    binds = [each.path for each in context.data_tracker.baseline.stores if each.kind == "bind" and each.is_listed]
-    withheld = [each for each in binds if any(map(PurePosixPath(each).is_relative_to, paths))]
+    data_binds = [each.path for each in context.data_tracker.baseline.stores if each.kind == "bind" and each.is_listed]
+    data_binds_in_keep = [each for each in data_binds if any(map(PurePosixPath(each).is_relative_to, paths))]
+    # Backups are stored under the old names. `predecessors` has the old name and address of each renamed machine.
     old_names = {each.name: roles.predecessors.get(each.name, (each.name, ""))[0] for each in roles.all_machines}
 
     def upload(machine: Machine) -> Sequence[str]:
         if (copy := copies.get(old_names[machine.name])) is None:
             return ()
-        changed = transfer.changed_paths(copy, transfer.list_files(machine, paths), paths, withheld)
+        changed = transfer.changed_paths(copy, transfer.list_files(machine, paths), paths, data_binds_in_keep)
         if changed or machine.name in roles.replacement_names:
-            transfer.upload(machine, copy, paths, withheld)
+            transfer.upload(machine, copy, paths, data_binds_in_keep)
         return changed
 
     machines_by_path = defaultdict[str, list[str]](list)

@@ -97,8 +97,8 @@ class DocumentProcedure:
         """Stop all managers, replace the state directories of all or `only` some of them, and start them all.
 
         Each restored directory is compared with the backup before Docker starts. If one is not of the expected `kind`,
-        UnfaithfulRestore names the machines and Docker stays stopped. After a restore of all managers, the swarm's
-        objects must also match the backups (`copy_checks.expect_restored_objects`).
+        UnfaithfulRestore names the machines and Docker stays stopped. After a restore of all managers, the swarm must
+        elect a leader and have the backups' objects. Otherwise the claim that a backup restores the state is refuted.
         """
         from swarmdrill._internal.procedures.copy_checks import RESTORE_CLAIMS, expect_restored_objects  # noqa: PLC0415  (it loads the inspector)
 

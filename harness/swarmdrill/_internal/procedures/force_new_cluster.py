@@ -53,7 +53,7 @@ class ForceNewClusterProcedure:
         ):
             self._cold_backup.steps.copy_back(manager, backup)
             findings = self._cold_backup.inspect(cluster, backup, [manager]) if origin == manager else ()
-            manifest.require_kind(findings)
+            manifest.require_kind(findings)  # by default, an exact copy
             cluster.start_docker()
             cluster.wait_engines(cluster.managers)
             force_new_cluster(cluster, manager)

@@ -23,7 +23,7 @@ def restore_single_manager(procedure: DocumentProcedure, cluster: Cluster, machi
         machine.stop_docker()
         procedure.steps.delete(machine)
         procedure.steps.copy_back(machine, backup)
-        manifest.require_kind(procedure.inspect(cluster, backup, [machine]))
+        manifest.require_kind(procedure.inspect(cluster, backup, [machine]))  # by default, an exact copy
         machine.start_docker()
 
 
@@ -66,7 +66,7 @@ class RollingBackup:
             while_stopped = partial(self._while_stopped, cluster, machine)
             backups.append(back_up_single_manager(self._cold_backup, machine, while_stopped=while_stopped))
             cluster.wait_ready()
-        return Backup.together(backups)
+        return Backup.together(backups)  # merge the managers' backups into one
 
     def restore(self, cluster: Cluster, backup: Backup, *, only: Sequence[Machine] | None = None) -> Restoration:
         return self._cold_backup.restore(cluster, backup, only=only)

@@ -152,7 +152,7 @@ def _fixture(item: pytest.Item, name: str) -> Any:
 def settings_for(item: pytest.Item, settings: Settings) -> Settings:
     """Return the run's settings with the scenario's lab overrides. Raises UsageProblem for an unknown engine."""
     info, case_info = scenario_info_of(item), _case_metadata(item)
-    shapes = [each.shape.given() for each in (info, case_info) if each and each.shape]
+    shapes = [each.shape.given() for each in (info, case_info) if each and each.shape]  # the fields that are set
     overrides = {name: value for shape in shapes for name, value in shape.items()}
     values = {name: value(settings.engine) if callable(value) else value for name, value in overrides.items()}
     return dataclasses.replace(settings, **values)

@@ -43,7 +43,7 @@ class LabManager:
         """
         lab_settings = shape or self._settings
         if self._lease is not None and lab_settings != self._lease.shape:
-            self.close(broken=True)
+            self.close(broken=True)  # here and below, `broken` only overrides `--keep=always`
         if self._lease is None:
             if self._settings.reuse:
                 self._lease = lease.borrow(default_lab(), lab_settings, self._clock)
@@ -77,7 +77,7 @@ class LabManager:
             self._lease = None
             current.leave_running()
             return
-        if current.lab.used_up:
+        if current.lab.used_up:  # the scenario marked the lab as not reusable
             self.close(broken=self._settings.keep != "always")
             return
         if not last and current.lab.other_engines:

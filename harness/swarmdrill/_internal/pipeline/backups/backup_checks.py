@@ -75,14 +75,16 @@ def check_restart_order(
     """
     # Skip the machines whose watcher has logged nothing.
     managers = [name for name in managers if activity.get(name)]
-    ups = ((at, name) for name in managers for at, event in activity.get(name, ()) if event == "up")
-    starts = [(at, name) for at, name in ups if at >= restore_started_at]
+    all_starts = ((at, name) for name in managers for at, event in activity.get(name, ()) if event == "up")
+    starts = [(at, name) for at, name in all_starts if at >= restore_started_at]
     if not starts:
         return
-    at, earliest = min(starts)
-    if others := [name for name in managers if name != earliest and _was_running(activity.get(name, ()), at)]:
+    at, first_started = min(starts)
+    if others := [name for name in managers if name != first_started and _was_running(activity.get(name, ()), at)]:
         text = message(
-            "Docker was started on {machine} while it was still running on {others:,}", machine=earliest, others=others
+            "Docker was started on {machine} while it was still running on {others:,}",
+            machine=first_started,
+            others=others,
         )
         yield Reason(Cause.NEWER_STILL_RAN, text)
 

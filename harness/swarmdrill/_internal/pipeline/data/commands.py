@@ -88,13 +88,13 @@ def record_baseline_queries(
     def poll_steady(number: int, latest: dict[str, QueryResult]) -> Answer[None]:
         """Run a query twice, store its results in `latest`, and return Done if both runs agree in every task."""
         running = _all_containers(cluster)
-        first = [*_run_query(declared, number, cluster, stores, running)]
-        works = any(each.status == 0 and each.digest for _, each, _ in first)
+        first_run = [*_run_query(declared, number, cluster, stores, running)]
+        works = any(each.status == 0 and each.digest for _, each, _ in first_run)
         second = {key: each for key, each, _ in _run_query(declared, number, cluster, stores, running)} if works else {}
-        errors.extend(error for _, _, error in first if error)
-        problems = {key: _why_unusable(each, second.get(key)) for key, each, _ in first}
+        errors.extend(error for _, _, error in first_run if error)
+        problems = {key: _why_unusable(each, second.get(key)) for key, each, _ in first_run}
         latest.clear()
-        for key, each, _ in first:
+        for key, each, _ in first_run:
             text = message("Before the backup on {machine}: {why}", machine=each.machine, why=problems[key])
             latest[key] = replace(each, problem=text if problems[key] else "")
         pending = dict.fromkeys(filter(None, problems.values()))
@@ -141,7 +141,7 @@ def _run_query(
 ) -> Iterator[tuple[str, QueryResult, str]]:
     """Yield a key, result and stderr for each task of a query. Tasks that share their data share one run.
 
-    The key is `data.queries.N`, followed by `@SLOT` or `@MACHINE` if there are several results.
+    The key is `data.queries.N`, followed by `@SLOT` (the replica number) or `@MACHINE` if there are several results.
     """
     query, name = declared.data.queries[query_number], f"data.queries.{query_number}"
     service = min(declared.resolve_services(query.service))  # the preflight check allows only one match
@@ -154,7 +154,7 @@ def _run_query(
     if not tasks:
         yield name, QueryResult(default_store, service, query=name), ""
     elif query.volume is not None and not any(task_stores.values()):
-        # No task mounts the query's volume, so the query reads over the network and any task will do.
+        # No task mounts the query's volume, so the query reads over the network and any task (`ANY_SLOT`) will do.
         task = next(iter(tasks.values()))
         status, output, error = _exec_in_container(cluster, task, query.exec)
         yield name, QueryResult(default_store, service, task.machine, status, output, name, ANY_SLOT), error

@@ -63,12 +63,12 @@ def _find_stores(spec_mounts: Sequence[Model], running: Sequence[RunningContaine
         volumes |= {each["Name"]: each for each in documents}
     anonymous = {name for _, name in mounted - spec_sources if _GENERATED_NAME.fullmatch(name)}
     # List a source such as `data-{{.Task.Slot}}` itself only if no container mounts an expansion of it.
-    unused = {
+    unmounted = {
         (kind, each) for kind, each in spec_sources if not any(matches_template(name, each) for _, name in mounted)
     }
     # Mounts are listed by their source, except for the anonymous volumes of tasks, which follow below.
     mounted_in_tasks = {mount.source for each in running if each.service for mount in each.mounts}
-    listed_by_source = {(kind, name) for kind, name in mounted if name not in anonymous & mounted_in_tasks} | unused
+    listed_by_source = {(kind, name) for kind, name in mounted if name not in anonymous & mounted_in_tasks} | unmounted
     stores = {store for kind, source in listed_by_source for store in _stores_of_source(kind, source, volumes)}
     slot_counts = Counter(service for service, _ in {(each.service, each.slot) for each in running})
     # A task's anonymous volume gets a new name with each task, so identify it by service, slot and target.

@@ -106,7 +106,8 @@ def compare(reference: ReferenceManifests, manifest: Path, tasks_created_at: flo
             is_damaged = after_damage is not None and current.checksum == after_damage.checksum
             is_rewritten = current.modified >= tasks_created_at and not is_damaged
             has_known_access = any(current.access == each.access for each in versions)
-            # `rewritten`: modified since the tasks were created. `replaced`: rewritten with new content, or rotated.
+            # `inherited`: older than the tasks. `rewritten`: modified since the tasks were created.
+            # `replaced`: rewritten with new content, or rotated. `access`: the old and new owner and mode, if changed.
             group = FileGroup(
                 backed_up.kind,
                 content,
@@ -132,7 +133,7 @@ def _changed_between_scans(entries: Sequence[_Entry]) -> bool:
 
 
 def _classify_content(versions: Sequence[_Entry], earlier: _Entry | None, current: _Entry) -> Content:
-    """Classify how `current` differs from the backed-up file; see `FileGroup.content`.
+    """Classify how `current` differs from the backed-up file. "earlier" means as in the previous backup.
 
     `versions` are the file's entries from just before the last backup until the disaster. `earlier` is its entry before
     the previous backup.

@@ -1,6 +1,7 @@
-"""List the files of one node's stores (volumes and bind mounts), add marker files to the stores, and empty them. A copy
-is a store as it exists on one node, and a manifest is the list of a copy's files. The tasks that mount a copy are its
-users. Those that can write to it are its owners; if none can, all users count as owners.
+"""List the files of one node's stores (volumes and bind mounts), add marker files to the stores, and empty them.
+
+A copy is a store as it exists on one node, and a manifest is the list of a copy's files. The tasks that mount a copy
+are its users. The users that can write to the copy are its owners; if none can, all users count as owners.
 
 A marker is a file with random content, which shows which backup was restored.
 """
@@ -91,7 +92,7 @@ class Scanner:
         }
         markers: dict[str, str] = {}
         if stores_to_mark is not None:
-            markable = (each for each in paths if each.policy == "files" and not each.inside)
+            markable = (each for each in paths if each.policy == "files" and not each.inside)  # skip nested volumes
             markers = {paths[each]: f"{uuid4()}\n" for each in markable if each.name in stores_to_mark or users[each]}
         pids = {paths[store]: [self._container_details(each).pid for each in ids] for store, ids in owners.items()}
         compared = sorted({path for store, path in paths.items() if store.compares_files})

@@ -3,7 +3,9 @@ A copy is the live store on one node, not a backup of it. The originals are the 
 saved, and a manifest lists a copy's files.
 
 Before each backup, the drill adds a marker file with random content to the originals. A query is a command from
-`data.queries` in drill.yaml, whose output must survive the restore.
+`data.queries` in drill.yaml, whose output must survive the restore. A query result has the slot (replica number)
+`ANY_SLOT` if it was read over the network, so that the data may be on any node. Its `candidates` are the stores that
+may hold the data, if its task mounts several.
 """
 
 import copy as copying
@@ -111,14 +113,14 @@ class DataTracker:
             if is_healthy:
                 queries = commands.record_baseline_queries(self._declared, roles.cluster, self.baseline.stores)
                 self.baseline = replace(self.baseline, queries=queries, earlier=self.baseline.queries)
-            self._scan(roles.cluster, marked=())
-            places = {place: store for store in self._scanner.stores for place in self._originals(store)}
+            self._scan(roles.cluster, marked=())  # adds a marker to each copy that a task mounts
+            store_at = {place: store for store in self._scanner.stores for place in self._originals(store)}
             # The first scan marked only mounted copies. Scan again to mark the originals that no task mounts.
-            unused = [place for place in places if not self._latest_scans[place].copy.services]
-            if any(places[each].policy == "files" for each in unused):
-                self._scan(roles.cluster, unused)
-            scans = {place: self._latest_scans[place] for place in places if place in self._latest_scans}
-            store_scans = [(places[place], scan) for place, scan in scans.items()]
+            unmounted = [place for place in store_at if not self._latest_scans[place].copy.services]
+            if any(store_at[each].policy == "files" for each in unmounted):
+                self._scan(roles.cluster, unmounted)
+            scans = {place: self._latest_scans[place] for place in store_at if place in self._latest_scans}
+            store_scans = [(store_at[place], scan) for place, scan in scans.items()]
             originals = describe_originals(store_scans, self._scanner, roles.cluster)
         previous = {place: each.before_last_backup for place, each in self._references.items()}
         manifests = {place: scan.manifest for place, scan in scans.items() if scan.manifest}
@@ -142,15 +144,15 @@ class DataTracker:
         self._wiped = {(store.name, machine) for store in stores for machine in failed}
 
     def damage(self, cast: MachineRoles, name: str) -> None:
-        """Run the custom disaster `name`. `cast` has the machines' roles. Raises UsageProblem if a step fails."""
+        """Run the custom disaster `name` on `cast`, the machines by role. Raises UsageProblem if a step fails."""
         drill = self._declared.drill.drill
         with _private_read_step():
             self._scan(cast.cluster)
-        self.after_backup()
+        self.after_backup()  # keep this last scan of the intact data too
         self._is_damaged_by_steps = True
-        path = "disasters", drill.disaster_names.index(CustomName(name))
+        key_path = "disasters", drill.disaster_names.index(CustomName(name))
         # The steps get BACKUP=2, because the disaster follows the second backup.
-        commands.run_private_steps(self._declared, drill.custom_disasters[name], path, cast, 2)
+        commands.run_private_steps(self._declared, drill.custom_disasters[name], key_path, cast, 2)
 
     def listed_paths(self) -> list[str]:
         """Return the paths of the stores listed under `data:`. On a new machine, only the restore may fill them."""
@@ -167,11 +169,11 @@ class DataTracker:
                 results = commands.run_queries(self._declared, roles.cluster, self.baseline.stores)
         self._running_before_restore = frozenset(id_ for each in self._latest_scans.values() for id_ in each.owners)
         old_names = {new: old for new, (old, _) in roles.predecessors.items()}
-        # `find_counterpart` needs a baseline to match the results of renamed machines.
-        pairing = Baseline(Observation({}), former=old_names, data=self.baseline)
-        current = {key: find_counterpart(key, results, pairing) for key in self.baseline.queries}
-        originals = self.baseline.queries.items()
-        changed_queries = [each for key, each in originals if current[key] and not matches_baseline(each, current[key])]
+        # Find each baseline query's current result. That needs only the data and the renamed machines' old names.
+        baseline = Baseline(Observation({}), former=old_names, data=self.baseline)
+        current = {key: find_counterpart(key, results, baseline) for key in self.baseline.queries}
+        expected = self.baseline.queries.items()
+        changed_queries = [each for key, each in expected if current[key] and not matches_baseline(each, current[key])]
         survived: dict[str, tuple[str, ...]] = {}
         for store in self._scanner.stores:
             copies = self.baseline.original_copies(store)
@@ -248,7 +250,8 @@ class DataTracker:
     def _scan(self, cluster: Cluster, marked: Collection[_Place] | None = None) -> None:
         """List each copy's files into `_latest_scans`, after deleting manifests that no comparison needs.
 
-        See `Scanner.scan` for `marked`.
+        With `marked=None`, no marker is written. Otherwise the copies in `marked`, and all that a task mounts, first
+        get a new marker file, provided that their store is checked by its files.
         """
         if not self._scanner.stores:
             return
@@ -314,8 +317,8 @@ def _is_trivial_query(
         if is_destroyed:
             return True
     # The disaster gave no evidence either way, so compare with the output before the drill wrote any data.
-    pairing = Baseline(Observation({}), data=data)
-    return unseeded_results is None or matches_baseline(original, find_counterpart(key, unseeded_results, pairing))
+    baseline = Baseline(Observation({}), data=data)
+    return unseeded_results is None or matches_baseline(original, find_counterpart(key, unseeded_results, baseline))
 
 
 @contextmanager

@@ -134,7 +134,7 @@ def _parse_result(state: Sequence[str]) -> tuple[int, Message]:
 
 
 def start_watcher(machine: Machine, name: str, stdin: str = "") -> None:
-    """Start or restart a watcher: a script in `on_machines` that also starts at boot. See `read_watcher_log`."""
+    """Start or restart a watcher: a script in `on_machines` that also starts at boot. Its output is logged."""
     program, path, unit = (_FILES / name).read_text(encoding="utf-8"), f"{_DISK_DIR}/{name}", f"swarmdrill-watch@{name}"
     machine.shell.quietly(f"cat > {path}.py", program)
     machine.shell.quietly(

@@ -41,7 +41,7 @@ class TrackedData(Protocol):
         """Empty every local volume, and the bind mounts that `data:` lists."""
 
     def damage(self, cast: MachineRoles, name: str) -> None:
-        """Run the steps of the custom disaster `name`. `cast` has the machines' roles."""
+        """Run the steps of the custom disaster `name` on `cast`, the machines by role."""
 
 
 @dataclass(frozen=True)
@@ -100,7 +100,7 @@ def _lose_worker(target: DisasterTarget) -> MachineRoles:
         return sum(each.is_listed for each in stores), len(stores)
 
     lost = max(target.roles.cluster.workers, key=count_listed_and_all_stores)
-    return boot_replacements(target.roles, {lost.name: lost.name})
+    return boot_replacements(target.roles, {lost.name: lost.name})  # the replacement keeps the name
 
 
 def _remove_stack(target: DisasterTarget) -> MachineRoles:
@@ -114,8 +114,8 @@ def _remove_secrets(target: DisasterTarget) -> MachineRoles:
     if not target.object_names("secret"):
         raise UsageProblem(message("the disaster secrets-removed needs a swarm with secrets"))
     tasks = {each.name: each.fields["Spec"]["TaskTemplate"] for each in target.state.beginning("service/")}
-    users = [name for name, task in tasks.items() if task.get("ContainerSpec", {}).get("Secrets")]
-    _remove_objects(target, "service", users)
+    services_with_secrets = [name for name, task in tasks.items() if task.get("ContainerSpec", {}).get("Secrets")]
+    _remove_objects(target, "service", services_with_secrets)
     wait_for_no_orphans(target.running_machines, target.manager)
     _remove_objects(target, "secret", target.object_names("secret"))
     return target.roles
@@ -233,7 +233,7 @@ def boot_replacements(roles: MachineRoles, replacement_names: Mapping[str, str])
     booted = Cluster.of(lab, replace(roles.cluster.clock, scale=roles.cluster.clock.scale / lab.plan().pace))
     survivors = {machine.name: machine for machine in roles.cluster.machines if machine not in lost}
     cluster = booted.of_machines([survivors.get(machine.name, machine) for machine in booted.machines])
-    cluster.outside = roles.client
+    cluster.outside = roles.client  # the machine outside the swarm from which it is managed
     cluster.wait_engines([machine for machine in cluster.machines if machine.name not in survivors])
     return roles.with_replacements(cluster, roles.client, replacement_names)
 

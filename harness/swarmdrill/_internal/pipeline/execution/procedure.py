@@ -118,9 +118,9 @@ _HOST_EXHAUSTED = (errno.ENOSPC, errno.EDQUOT, errno.ENOMEM, errno.EMFILE)
 
 def _rekey_for_replacements(backup: Backup, roles: MachineRoles) -> Backup:
     """Return the backup with each replaced machine's entries under the name of its replacement."""
-    old_names = {new: former for new, (former, _) in roles.predecessors.items()}
-    names = {machine.name: old_names.get(machine.name, machine.name) for machine in roles.cluster.managers}
-    manifests = {new: backup.manifests[former] for new, former in names.items() if former in backup.manifests}
+    renamed = {new: former for new, (former, _) in roles.predecessors.items()}
+    old_name_of = {machine.name: renamed.get(machine.name, machine.name) for machine in roles.cluster.managers}
+    manifests = {new: backup.manifests[former] for new, former in old_name_of.items() if former in backup.manifests}
     return replace(backup, manifests=manifests)
 
 

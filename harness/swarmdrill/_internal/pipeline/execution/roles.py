@@ -72,6 +72,7 @@ class MachineRoles:
                 return tuple(each for each in managers if each.name != self.leader)
             case On.ANY_FOLLOWER:
                 return tuple(each for each in managers if each.name == self.any_follower)
+        # The target is a machine's name. If that machine was replaced under a new name, use its replacement.
         successor = next((new for new, (old, _) in self.predecessors.items() if old == target), target)
         return tuple(machine for machine in self.cluster.machines if machine.name == successor)
 

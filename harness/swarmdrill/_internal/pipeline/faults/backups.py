@@ -81,7 +81,7 @@ class BackupRunner:
 
     `good_backups` has those that worked, oldest first. While `needs_triggers` is set, backups are watched, and
     `triggers` collects the moments at which a later one can be signalled, such as its first deletion.
-    Once the lab cannot undo a fault's damage, `blocked` says so.
+    If the `operator`, which repairs the swarm between faults, cannot undo the damage, `blocked` says so.
     """
 
     def __init__(self, deployment: Deployment, destinations: Destinations, operator: Operator) -> None:
@@ -108,14 +108,14 @@ class BackupRunner:
 
     def run_trial(self, fault: Fault, inject: Injector) -> tuple[FaultTrial, PendingRestore | None]:
         """Run the backup under `fault`, then once without it. Return the trial and the restore that remains to be
-        tested, if any.
+        tested, if any. The trial's `doubts` say why its result cannot be trusted.
 
         Raises NotApplicable, or LabBroken or ConditionNotMet if the fault cannot be caused.
         """
         first_run = len(self._context.step_runner.runs)
         self._before_faults = self._before_faults or self.good_backups[-1]
         for _ in range(_MAX_SIGNAL_ATTEMPTS):
-            point = self.change_data()
+            restore_point = self.change_data()
             injection, backup = self._repeat_under_fault(fault, inject)
             if not injection.miss_reason:
                 break
@@ -123,7 +123,7 @@ class BackupRunner:
             if problems := assess_backup(backup).problems:
                 doubt = message("The backup failed before any signal was sent: {why}", why=problems[0])
                 return FaultTrial(fault, doubts=(doubt,), backup=backup), None
-            self._add_good_backup(point, self.good_backups[-1].files.listing)
+            self._add_good_backup(restore_point, self.good_backups[-1].files.listing)
             if not injection.missed_a_write:
                 return FaultTrial(fault, skipped=injection.miss_reason), None
         else:
@@ -132,18 +132,20 @@ class BackupRunner:
         last_good = self.good_backups[-1]
         is_restorable = not backup.is_unchanged and backup.new_files is not None
         files = self._destinations.save(self._listing) if is_restorable else None
-        following = self._run_normal_backup(point)
+        next_backup = self._run_normal_backup(restore_point)
         pending = None
         if files:
-            pending = PendingRestore(files, self._snapshot_contents(point), last_good, injection.stopped_services)
+            pending = PendingRestore(
+                files, self._snapshot_contents(restore_point), last_good, injection.stopped_services
+            )
         # An incremental backup has nothing to write if the one under the fault had already copied everything.
-        causes = {each.cause for each in assess_backup(following).failures}
+        causes = {each.cause for each in assess_backup(next_backup).failures}
         was_idle = bool(backup.new_files) and causes == {Cause.STALE_BACKUP}
         if was_idle:
-            following = self._run_normal_backup(self.change_data())
-        failures = [*(backup.swarm.assess().failures if backup.swarm else ()), *assess_backup(following).failures]
+            next_backup = self._run_normal_backup(self.change_data())
+        failures = [*(backup.swarm.assess().failures if backup.swarm else ()), *assess_backup(next_backup).failures]
         doubts = find_lab_failures(self._context, failures, first_run)
-        trial = FaultTrial(fault, injection.effect, "", doubts, injection.blocks_every_write, backup, following)
+        trial = FaultTrial(fault, injection.effect, "", doubts, injection.blocks_every_write, backup, next_backup)
         return replace(trial, had_idle_backup=was_idle), pending
 
     def repair_swarm(self, trial: FaultTrial) -> None:
@@ -185,7 +187,7 @@ class BackupRunner:
         written = {each.name for each in context.monitor.timed_writes}
         context.monitor.discard_writes(written - {*list_object_names(leader.engine, "config")})
         state, now = read_user_objects(leader).without(context.ignored_fields), time.time()
-        context.journal.backups.append(TakenBackup(state, now, now, {}))
+        context.journal.backups.append(TakenBackup(state, now, now, {}))  # no files; `read_restore_point` reads it
         self._point = read_restore_point(self._deployment)
         return self._point
 

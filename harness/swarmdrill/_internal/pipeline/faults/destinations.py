@@ -157,6 +157,7 @@ class Destinations:
             _run_backup_files(self._context.roles.client, "push", s3.FILER_URL, S3_MIRROR)
 
     def _original_name(self, machine: Machine) -> str:
+        """Return the machine's name before any disaster. `predecessors` has a renamed one's old name and address."""
         return self._context.roles.predecessors.get(machine.name, (machine.name, ""))[0]
 
 

@@ -38,8 +38,8 @@ exec {runc} "$@"
 
 
 def plan_node_outage(deployment: Deployment, operator: Operator) -> list[Injector]:
-    """Return an injector that takes one node down. Of the nodes that the swarm can do without, choose the one that runs
-    the most services with data. Raises NotApplicable.
+    """Return an injector (a function that applies a fault) that takes one node down. Of the nodes that the swarm can
+    do without, choose the one that runs the most services with data. Raises NotApplicable.
     """
     roles = deployment.context.roles
     followers = roles.machines_for("followers") if len(roles.cluster.managers) >= _MIN_MANAGERS_TO_LOSE_ONE else ()
@@ -91,11 +91,13 @@ def _is_pinned(deployment: Deployment, service: str) -> bool:
     assert state, "a baseline is complete"
     spec = next(each for each in state.beginning("service/") if each.name == service).fields["Spec"]
     constraints = [*map(Constraint.parse, spec["TaskTemplate"].get("Placement", {}).get("Constraints") or ())]
-    eligible = 0
+    eligible_node_count = 0
     for node in state.beginning("node/"):
         labels = {LABEL + key: value for key, value in (node.fields["Spec"].get("Labels") or {}).items()}
-        eligible += all(each.is_satisfied_by(node.name, {"node.id": node.id, **labels}) for each in constraints)
-    return "Global" in spec["Mode"] or eligible <= 1
+        eligible_node_count += all(
+            each.is_satisfied_by(node.name, {"node.id": node.id, **labels}) for each in constraints
+        )
+    return "Global" in spec["Mode"] or eligible_node_count <= 1
 
 
 @contextmanager
@@ -123,7 +125,7 @@ def _node_down(deployment: Deployment, operator: Operator, node: Machine) -> Ite
     undo = (*(f"-D {each}" for each in jumps), f"-F {_CHAIN}", f"-X {_CHAIN}")
     node.run("; ".join(f"iptables -w {each}" for each in undo), why=message("bring the node back"), check=False)
     operator.start_engines([node])
-    operator.restart_abandoned(services)
+    operator.restart_abandoned(services)  # those that Swarm may not restart by itself
 
 
 @contextmanager

@@ -19,9 +19,7 @@ from swarmdrill._internal.pipeline.execution.roles import current_leader, wait_f
 
 
 class Operator:
-    """Repairs a lab's swarm. Create the operator while the swarm is healthy, because the constructor reads the unlock
-    key.
-    """
+    """Repairs a lab's swarm. Create it while the swarm is healthy, because the constructor reads the unlock key."""
 
     def __init__(self, deployment: Deployment) -> None:
         self._deployment, self._context = deployment, deployment.context

@@ -1,7 +1,8 @@
-"""Run the restores of a fault drill, which tests a backup procedure under faults, in one lab. It restores from the
-backup files that each fault left, and from damaged backups. A generation is a version of the swarm's objects and data:
-"attempt" is that of the backup under test, "last-good" that of the good backup before it, and "live" that from just
-before the disaster. A restore must yield one of the `accepted` generations.
+"""Run the restores of a fault drill: from the backup files that each fault left, and from damaged backups.
+
+A generation is a version of the swarm's objects and data: "attempt" is the version in the backup under test,
+"last-good" the one in the good backup before it, and "live" the one just before the disaster. A restore must yield one
+of the `accepted` generations. `AS_ANY_BACKUP` accepts all three, and `AS_BEFORE` only "live".
 """
 
 import time
@@ -70,7 +71,10 @@ def choose_disaster(request: DrillRequest) -> DisasterName:
 
 
 class RestoreRunner:
-    """Runs the restores of one fault drill. `assumptions` lists what the lab supplied for the first restore."""
+    """Runs the restores of one fault drill. `assumptions` lists what the lab supplied for the first restore.
+
+    `operator` makes the repairs that a person would, such as starting stopped engines and services.
+    """
 
     def __init__(
         self, deployment: Deployment, destinations: Destinations, operator: Operator, disaster: DisasterName
@@ -94,6 +98,7 @@ class RestoreRunner:
         self._destinations.put_back(files)
         damaged_data = self._cause_disaster(generations["live"])
         with trace.phase("copy the backup back to the nodes"):
+            # Pass the saved files as the journal's last backup. Its start and end times (0, 0) are not used.
             backup = TakenBackup(generations["live"].point.state, 0, 0, files.keep)
             assumptions = prepare_machines_for_restore(
                 replace(context, journal=Journal(backups=[backup]), data_tracker=damaged_data)
@@ -103,7 +108,7 @@ class RestoreRunner:
         expected = self._build_expectations(generations, damaged_data)
         first_run, began = len(context.step_runner.runs), time.time()
         steps = self._run_steps()
-        self._operator.restart_abandoned(stopped_services)
+        self._operator.restart_abandoned(stopped_services)  # those that Swarm may not restart by itself
         return self._with_doubts(self._observe(steps, began, expected, accepted), accepted, first_run)
 
     def restore_in_place(self, generations: _Generations) -> RestoreObservation:
@@ -112,7 +117,7 @@ class RestoreRunner:
         first_run, began = len(self._context.step_runner.runs), time.time()
         with watching(self._deployment, self._destinations) as activity:
             steps = self._run_steps()
-        accepted = AS_BEFORE if steps.failures else AS_ANY_BACKUP
+        accepted = AS_BEFORE if steps.failures else AS_ANY_BACKUP  # a failed restore must change nothing
         restore = replace(self._observe(steps, began, expected, accepted), stopped=activity.stops())
         return self._with_doubts(restore, accepted, first_run)
 
@@ -131,14 +136,14 @@ class RestoreRunner:
     def _cause_disaster(self, live: SwarmContents) -> DataTracker:
         """Cause the disaster, and return a tracker that knows which data it destroyed."""
         context, damaged_data = self._context, live.data.fork()
-        former = context.roles.predecessors
+        earlier_renames = context.roles.predecessors
         if current_leader(context.cluster):  # replacing machines needs no leader
             context.refresh_roles()
         registry = servers.registry_of(context.drill, context.roles.client)
         target = DisasterTarget(context.roles, tuple(context.request.stacks), live.point.state, damaged_data, registry)
         roles = cause_disaster(self._disaster, target)
         # Machines that were renamed by an earlier disaster keep their new names.
-        context.assign_roles(replace(roles, predecessors=former or roles.predecessors))
+        context.assign_roles(replace(roles, predecessors=earlier_renames or roles.predecessors))
         return damaged_data
 
     def _build_expectations(self, generations: _Generations, damaged_data: DataTracker) -> _Expectations:
@@ -201,5 +206,6 @@ class RestoreRunner:
     def _with_doubts(
         self, restore: RestoreObservation, accepted: Collection[Generation], first_run: int
     ) -> RestoreObservation:
+        """Return `restore` with its `doubts`: lab failures that could explain a bad result since step `first_run`."""
         failures = assess_restore(restore, accepted).failures
         return replace(restore, doubts=find_lab_failures(self._context, failures, first_run))

@@ -170,7 +170,7 @@ def _fill_directories(destinations: Destinations, targets: _MountTargets, room: 
         yield Injection(effect, blocks_every_write=targets.is_every_destination)
         listing = destinations.list_files()
         left_behind = destinations.save(listing) if listing != before else None
-    if left_behind:
+    if left_behind:  # unmounting discarded what the backup wrote, which a real disk would keep
         destinations.put_back(left_behind)
         left_behind.delete_archives()
 

@@ -62,6 +62,6 @@ def find_lab_failures(context: DrillContext, failures: Sequence[Reason], first_r
     if not failures:
         return ()
     health = read_drill_health(context.cluster, failures, context.step_runner.runs[first_run:])
-    if not all(map(is_timeout, failures)):
+    if not all(map(is_timeout, failures)):  # overload can explain only timeouts
         health = replace(health, machines=tuple(replace(each, overloaded=False) for each in health.machines))
     return find_culprit({each.cause for each in failures}, health).explanation

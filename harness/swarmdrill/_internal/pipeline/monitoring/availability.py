@@ -25,9 +25,11 @@ def service_outages(samples: Samples, probe: str, since: float, until: float) ->
     probe_samples = samples_of(samples, probe)
     combined = combine_samples(probe_samples, {probe: 1})
     periods = find_outages(combined, since, min(until, combined[-1].at)) if combined else []
-    good = (each for answers in probe_samples.values() for each in answers if each.passed and since <= each.at < until)
+    passed = (
+        each for answers in probe_samples.values() for each in answers if each.passed and since <= each.at < until
+    )
     # Add the stalls: a request was outstanding, and no node answered for longer than the resolution.
-    requests = ((each.at + each.delay_seconds, each.duration_seconds) for each in good)
+    requests = ((each.at + each.delay_seconds, each.duration_seconds) for each in passed)
     responses = sorted((sent_at + seconds, sent_at) for sent_at, seconds in requests)
     last_response_at = since
     for received_at, sent_at in responses:

@@ -39,7 +39,7 @@ class CanaryObjects:
             for task in service.tasks_on(machine):
                 for kind, path in _PATHS.items():
                     root = f"/proc/{task.process}/root"
-                    # " lives" is printed only if the task still exists after the read, so the content is valid.
+                    # " lives" is appended if the task still exists after the read. Without it, the output is ignored.
                     command = f"cat {root}{path} 2>/dev/null; [ ! -d {root}/etc ] || echo ' lives'"
                     output = machine.shell.quietly(command)
                     if output.endswith(" lives\n") and output != f"{self.contents[kind]} lives\n":

@@ -42,11 +42,11 @@ class ProbeRestarter:
         """Replace the missing tasks, unless another task is joining a network. Raises DaemonError or LabBroken."""
         tasks = _list_tasks(manager, {"service": PROBE_SERVICE})
         current = [each for each in tasks if each["DesiredState"] in _CURRENT_STATES]
-        covered = {each.get("NodeID") for each in current}
+        nodes_with_task = {each.get("NodeID") for each in current}
         # Usually every machine has a task, which saves listing the nodes.
-        nodes = _list_nodes(manager) if len(covered) < len(cluster.machines) else ()
+        nodes = _list_nodes(manager) if len(nodes_with_task) < len(cluster.machines) else ()
         eligible = {each["ID"] for each in nodes if (each["Status"], each["Availability"]) == ("Ready", "Active")}
-        if eligible <= covered:
+        if eligible <= nodes_with_task:  # no task is missing
             self._missing_since, self._were_joins_finished = None, False
             if self._is_rolling_back:
                 # Swarm would restart the tasks itself until the rollback ends, which can take an update.

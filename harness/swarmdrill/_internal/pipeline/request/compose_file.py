@@ -20,7 +20,7 @@ _MAX_PORT = 65535
 
 @dataclass(frozen=True)
 class PublishedPort:
-    """A service's port range, `first` to `last`. With `mesh`, every node listens on it."""
+    """A service's port range, `first` to `last`. With `mesh` (the ingress routing mesh), every node listens on it."""
 
     service: str
     first: int

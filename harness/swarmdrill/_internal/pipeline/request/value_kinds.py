@@ -74,12 +74,12 @@ class Slot:
 
     @property
     def is_object_name(self) -> bool:
-        """Whether the scalar is the `name` of a top-level network, volume, secret or config."""
+        """Whether the value is the `name` of a top-level network, volume, secret or config."""
         return self.key_path[0] in MAX_NAME_LENGTHS and self.key == "name"
 
     @property
     def is_bind_device_path(self) -> bool:
-        """Whether the scalar is the `device` path of a volume with `o: bind`."""
+        """Whether the value is the `device` path of a volume with `o: bind`."""
         return self.key_path[2:] == ("driver_opts", "device") and "bind" in self._sibling("o")
 
     @property

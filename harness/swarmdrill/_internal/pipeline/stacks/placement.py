@@ -63,7 +63,7 @@ def never_runs(service: Model, nodes: Nodes) -> bool:
 def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
     """Label the nodes, and add as few as it takes, so that each service can be placed. Skips impossible ones."""
     nodes = lab_nodes(managers, workers, {})
-    # The services that are done, by the keys of their constraints, with the number of eligible nodes that each keeps.
+    # By constraint key: the services placed so far, each with the number of eligible nodes that it must keep.
     placed: dict[str, list[tuple[Model, int]]] = {}
     # The nodes that can be added, workers first.
     spare = sorted(lab_nodes(MAX_MANAGERS, MAX_WORKERS, {}), key=lambda name: name.startswith("manager"))
@@ -79,9 +79,9 @@ def design_lab(services: Iterable[Model], managers: int, workers: int) -> Nodes:
             minimums = [(service, count + 1), *(each for key in new_keys for each in placed.get(key, ()))]
             if all(len(eligible_nodes(each, changed_nodes)) >= minimum for each, minimum in minimums):
                 nodes = changed_nodes
-        kept = min(len(eligible_nodes(service, nodes)), required_node_count(service))
+        nodes_to_keep = min(len(eligible_nodes(service, nodes)), required_node_count(service))
         for key in {each.key for each in constraints_of(service)}:
-            placed.setdefault(key, []).append((service, kept))
+            placed.setdefault(key, []).append((service, nodes_to_keep))
     return nodes
 
 

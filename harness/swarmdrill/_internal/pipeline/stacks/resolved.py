@@ -118,7 +118,7 @@ def _resolve_with_docker(sources: Sequence[YamlFile], variables: Mapping[str, st
         if result.ok and "services:" in result.stdout:
             model = _parse_docker_output(result.stdout, directory)
             for where, file in (item for files in absent for item in files.items()):
-                model["services"][where[1]].setdefault("env_file", []).append(file)
+                model["services"][where[1]].setdefault("env_file", []).append(file)  # `where[1]` is the service
             return model
         # Only a client that has `stack config` lists this option, so the failure is the stack's.
         if "--skip-interpolation" in _run_stack_config(texts, variables, directory, "--help").stdout:

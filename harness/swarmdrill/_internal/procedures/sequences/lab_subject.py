@@ -113,7 +113,7 @@ class ClusterSubject:
         self._logs_at_start = self._cluster.mark(self._cluster.managers)
         self._procedure.steps.start(self._cluster)
         positions = restart_analysis.wait_for_raft_starts(self._cluster, self._logs_at_start).positions
-        return {name: position.to_log_position("") for name, position in positions.items()}
+        return {name: position.to_log_position("") for name, position in positions.items()}  # no state name yet
 
     def panicked(self) -> str:
         """Return the panics in the dockerd logs since all managers were last started."""

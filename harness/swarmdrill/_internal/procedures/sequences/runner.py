@@ -134,6 +134,7 @@ class _StepRunner:
         except ConditionNotMet as problem:
             if panic := self._subject.panicked():
                 raise ConditionNotMet(quoted(panic), str(problem)) from problem
+            # The model may predict that the leader can commit nothing. A timeout is then no contradiction.
             if ReplicaFate.STUCK in {outcome.fate for outcome in prediction.possible_outcomes}:
                 raise _EarlyEnd(
                     message("{fate}, as the model allows. {problem}", fate=ReplicaFate.STUCK, problem=problem)

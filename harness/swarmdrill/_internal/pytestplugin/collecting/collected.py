@@ -43,7 +43,7 @@ _STORED: TypeAdapter[Collection] = TypeAdapter(Collection)
 
 
 def describe_item(item: pytest.Item, settings: Settings) -> CollectedScenario:
-    """Describe a pytest item. A skipped one needs no particular lab."""
+    """Describe a pytest item. A skipped one needs no particular lab (an empty shape) and takes 0 seconds."""
     if item.get_closest_marker("skip"):
         return CollectedScenario(items.stored_name_of(item), "", settings.machines, 0.0)
     lab_settings = items.settings_for(item, settings)

@@ -1,6 +1,6 @@
 """Apply `--shard`: split the selected scenarios among CI jobs (shards), run this job's part, and record the split.
 
-Every process computes the same partition, so shards and workers need no coordination.
+The partition is the list of each shard's scenarios. Every process computes the same one, so none needs to coordinate.
 """
 
 from collections.abc import Sequence

@@ -49,7 +49,7 @@ def test_upgrade(cluster: Cluster, pytestconfig: pytest.Config) -> None:
         if results.plan.copy:
             blocked = [each for each in blocked if each != network.HOW_TO_ALLOW]
         results.notes.not_covered += blocked
-        if (refusal := results.ending.refused) and blocked:
+        if (refusal := results.ending.refused) and blocked:  # the blocked connections may explain the refusal
             results.ending = replace(results.ending, refused=message("{lines:lines}", lines=[refusal, *blocked]))
     changes = (each for stack in drill_request.stacks.values() for each in stack.adaptation.substitutions)
     # What the lab changes in swarmdrill's own stack is of no interest to the user.

@@ -27,5 +27,5 @@ def test_backup(cluster: Cluster, pytestconfig: pytest.Config) -> None:
     except UsageProblem as problem:
         request.refused = problem
         raise
-    # A caller that starts pytest directly reads `found` and `refused`.
+    # A caller that starts pytest directly reads the result from `found`, or the usage error from `refused`.
     request.found = restored

@@ -144,9 +144,9 @@ def build_scenario_record(phases: Mapping[str, Any], stored_name_of: Callable[[s
         "reason": "" if call else str(message("pytest reported no result")),
         **notes,
         "status": _status(phases),
-        "seconds": round(call.duration, 3) if call else 0.0,
+        "seconds": round(call.duration, 3) if call else 0.0,  # the test function alone
         "waited": round(min(notes.get("waited", 0.0), call.duration), 3) if call else 0.0,
-        "lasted": round(sum(report.duration for report in phases.values()), 3),
+        "lasted": round(sum(report.duration for report in phases.values()), 3),  # with setup and teardown
     }
     # Not strict: xdist delivers lists and strings where the record has tuples and enums.
     return _RECORD_ADAPTER.validate_python(data, strict=False)

@@ -174,12 +174,12 @@ def parse_engine_events(lines: Iterable[str]) -> Iterator[EngineMoment]:
         if stamp := _TIME.search(line):
             at = datetime.fromisoformat(stamp[1]).timestamp()
         yield from (EngineMoment(at, kind) for kind, marker in _LOG_MARKERS.items() if marker in line)
-        logs = [
-            SeenLog(each.last_index, each.commit, ((0, each.last_term),))
+        log_at_start = [
+            SeenLog(each.last_index, each.commit, ((0, each.last_term),))  # 0: the term's first index is unknown
             for each in elections.parse_start_positions(line)
         ]
         for each in elections.parse_raft_events(line):
-            yield EngineMoment(at, each.kind.name.lower(), each.term, each.raft_id, each.peer_raft_id, *logs)
+            yield EngineMoment(at, each.kind.name.lower(), each.term, each.raft_id, each.peer_raft_id, *log_at_start)
 
 
 def _summarize_log(log: RaftLog, objects: Mapping[str, str] | None) -> SeenLog:
