@@ -33,13 +33,15 @@ def imported(module: str) -> set[str]:
 
 def imported_by(source: str, module: str, *, is_package: bool = False) -> set[str]:
     """Return the package's modules that the source imports, in any form of import statement."""
-    here = ["swarmdrill", *filter(None, module.split(".")), *(["__init__"] if is_package else [])]
+    module_path = ["swarmdrill", *filter(None, module.split(".")), *(["__init__"] if is_package else [])]
     names = set()
     for node in walk(parse(source)):
         if isinstance(node, ast.Import):
             names |= {alias.name for alias in node.names}
         elif isinstance(node, ast.ImportFrom):
-            base = ".".join([*(here[: -node.level] if node.level else ()), *([node.module] if node.module else ())])
+            base = ".".join(
+                [*(module_path[: -node.level] if node.level else ()), *([node.module] if node.module else ())]
+            )
             names |= {
                 name if module_key(name) in MODULES else base for name in (f"{base}.{a.name}" for a in node.names)
             }
@@ -109,11 +111,11 @@ def test_sibling_packages_have_no_import_cycles() -> None:
     imports: dict[tuple[str, ...], set[tuple[str, ...]]] = {}
     for module in MODULES:
         for other in imported(module):
-            one, another = tuple(module.split(".")[:-1]), tuple(other.split(".")[:-1])
+            importer, target = tuple(module.split(".")[:-1]), tuple(other.split(".")[:-1])
             # The depth at which the two package paths part, or None if one contains the other.
-            shared = next((at for at, (a, b) in enumerate(zip(one, another, strict=False)) if a != b), None)
-            if shared is not None:
-                imports.setdefault(one[: shared + 1], set()).add(another[: shared + 1])
+            depth = next((at for at, (a, b) in enumerate(zip(importer, target, strict=False)) if a != b), None)
+            if depth is not None:
+                imports.setdefault(importer[: depth + 1], set()).add(target[: depth + 1])
     tuple(TopologicalSorter(imports).static_order())
 
 

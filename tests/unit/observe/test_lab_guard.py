@@ -1,6 +1,6 @@
 """The lab's health check reports each accidental machine failure, but not the faults that a scenario causes on purpose.
 
-`simulation.die` causes the former. `Machine.taken` is the set of the latter, the injected faults.
+`simulation.die` causes an accidental failure. `Machine.taken` is the set of faults injected on purpose.
 """
 
 from collections.abc import Callable
@@ -80,6 +80,7 @@ def test_every_unhealthy_machine_is_reported(simulated: tuple[Simulation, Cluste
 
 def test_missing_image_is_ignored_if_the_lab_pulls_images(simulated: tuple[Simulation, Cluster]) -> None:
     simulated[0].die("manager2", MachineFailure.NO_IMAGE)
+    # The machines come without the workload image, and pull it from a registry.
     simulated[1].brings_workload = False
     assert find_lab_problems(simulated[1]) == ""
 

@@ -163,15 +163,18 @@ def test_log_is_read_again_if_the_first_read_cut_off_records(logs: Logs) -> None
     def answer(command: str) -> CommandResult:
         commands.append(command)
         (segment,) = logs["manager1"].files()
-        cut = len(commands) == 1
-        whole = logs["manager1"].listed().stdout
-        return CommandResult(0, truncated_segment(segment.name, segment.content[:300]) if cut else whole, "", 0.0)
+        is_first_read = len(commands) == 1
+        complete_output = logs["manager1"].listed().stdout
+        return CommandResult(
+            0, truncated_segment(segment.name, segment.content[:300]) if is_first_read else complete_output, "", 0.0
+        )
 
     log = raft_logs.read_raft_log(fake.machine("manager1", run=answer))
     assert (log.last_index, log.torn_write_location, len(commands)) == (20, "", 2)
 
 
 def truncated_segment(name: str, beginning: bytes) -> str:
+    """Return the output of a read that got only the `beginning` of a 64 MB log file."""
     return LogBuilder.line(name, beginning, whole=64_000_000)
 
 

@@ -87,9 +87,9 @@ class TestReading:
 
     def test_docker_info_with_an_error_is_retried(self, state: ClusterState, fake_engine: FakeEngine) -> None:
         """Without a leader, `docker info` exits with 0 and an empty cluster, which would look like a loss."""
-        whole = fake_engine.docker("info").stdout
+        healthy_info = fake_engine.docker("info").stdout
         answers = iter([json.dumps({"Error": LEADERLESS, "Cluster": LEADERLESS_CLUSTER})] * 2)
-        fake_engine.knows("info", lambda _: next(answers, whole))
+        fake_engine.knows("info", lambda _: next(answers, healthy_info))
         assert read_cluster_state(fake_engine) == state
 
     def test_persistent_error_times_out(self, state: ClusterState, fake_engine: FakeEngine) -> None:
@@ -115,8 +115,8 @@ class TestWaitForSameState:
         self, swarm: SampleSwarm, state: ClusterState, fake_engine: FakeEngine
     ) -> None:
         answers = iter(['{"Cluster": {"ID": "c2"}}'] * 2)
-        whole = fake_engine.docker("info").stdout
-        fake_engine.knows("info", lambda _: next(answers, whole))
+        original_info = fake_engine.docker("info").stdout
+        fake_engine.knows("info", lambda _: next(answers, original_info))
         assert wait_for_same_state(fake_engine, state) == state
 
     def test_returns_the_last_read_after_a_timeout(

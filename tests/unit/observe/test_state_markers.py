@@ -27,9 +27,10 @@ STATES = ReferenceLogs(OLD_LOG, NEWEST_LOG)
 
 
 def test_state_is_identified_from_each_log() -> None:
-    other = LogBuilder().entries(1, range(1, 5)).entries(3, range(5, 20)).read()
-    lost = LogBuilder().entries(1, [1]).read()
-    assert STATES.states_by_manager({"a": NEWEST_LOG, "b": OLD_LOG, "c": other, "d": lost}) == {
+    # Each log is classified by the reference log that it continues: `diverged` the old one, `truncated` neither.
+    diverged = LogBuilder().entries(1, range(1, 5)).entries(3, range(5, 20)).read()
+    truncated = LogBuilder().entries(1, [1]).read()
+    assert STATES.states_by_manager({"a": NEWEST_LOG, "b": OLD_LOG, "c": diverged, "d": truncated}) == {
         "a": ManagerState.NEWEST,
         "b": ManagerState.OLD,
         "c": ManagerState.OLD,

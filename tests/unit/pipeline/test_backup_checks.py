@@ -64,6 +64,7 @@ def test_watcher_logs_reveal_hot_copies_and_quorum_loss(
         ({name: [(110, "down"), (112, "up")] for name in MANAGERS}, []),
         ({name: [(90, "down"), (112, "up")] for name in MANAGERS}, []),
         ({name: [(110 + at, "down"), (115 + at, "up")] for at, name in enumerate(MANAGERS)}, []),
+        # The managers restart one after another: without overlap, then overlapping only with the next one.
         ({name: [(110 + 9 * at, "down"), (115 + 9 * at, "up")] for at, name in enumerate(MANAGERS)}, MANAGERS[1:]),
         ({name: [(110 + at, "down"), (111.5 + at, "up")] for at, name in enumerate(MANAGERS)}, MANAGERS[2:]),
         (
@@ -123,10 +124,10 @@ def test_failed_steps_are_reported() -> None:
 
 
 def test_interrupted_step_fails_with_its_cause() -> None:
-    (findings,) = backup_checks.check_steps(
+    (reason,) = backup_checks.check_steps(
         [replace(backup_step_run(1), result=CommandExit(1, message("the machine rebooted while it ran"), ""))]
     )
-    assert (findings.cause, findings.text) == (
+    assert (reason.cause, reason.text) == (
         Cause.STEP_FAILED,
         "backup: `./backup.sh ...`: the machine rebooted while it ran",
     )
@@ -174,8 +175,8 @@ def raft_position(last: int, commit: int) -> StartPosition:
 def test_copies_from_different_raft_positions_are_reported(
     last_and_commit: list[tuple[int, int]], ahead: Sequence[str]
 ) -> None:
-    started_on = {f"manager{number}": raft_position(*each) for number, each in enumerate(last_and_commit, 1)}
-    findings = list(backup_checks.check_log_positions(started_on))
+    positions = {f"manager{number}": raft_position(*each) for number, each in enumerate(last_and_commit, 1)}
+    findings = list(backup_checks.check_log_positions(positions))
     assert [(each.cause, each.machine) for each in findings] == [(Cause.DIFFERENT_MOMENTS, name) for name in ahead]
 
 

@@ -88,6 +88,7 @@ def test_lost_leadership_explains_a_restore_that_failed_on_it(runs: list[StepRun
 def test_unfinished_outage_below_its_target_leaves_the_target_undecided(
     ended: bool, target: int | None, undecided_count: int
 ) -> None:
+    # The arguments of Outage are: total seconds, longest seconds, and whether it ended.
     costs, targets = Costs(services=Outage(130, 130, ended)), Targets(**({"service_outage": target} if target else {}))
     assert [*measure.find_missed_targets(costs, targets)] == []
     assert len([*measure.find_undecided_targets(costs, targets)]) == undecided_count

@@ -61,6 +61,7 @@ def test_only_the_beginnings_of_the_first_errors_are_kept() -> None:
 
 
 def step_run(command: str, machine: str, *lines: str, exit_code: int = 0) -> StepRun:
+    """Return the run of a backup step in whose output these error `lines` were found."""
     return StepRun("backup", machine, Step(run=command), CommandExit(exit_code, NO_MESSAGE, "", False, lines), 0, 1)
 
 

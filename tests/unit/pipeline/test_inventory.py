@@ -51,6 +51,7 @@ def policies_for(tmp_path, monkeypatch):
         return {each.name: each.policy for each in stores}
 
     containers = [
+        # The arguments are: id, machine, service, slot, creation time and mounts.
         RunningContainer(f"{service}.{slot}", "node", service, slot, 0, tuple(ContainerMount(*each) for each in mounts))
         for (service, slot), mounts in MOUNTS_BY_TASK.items()
     ]

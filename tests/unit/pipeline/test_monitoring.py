@@ -42,11 +42,12 @@ def test_outages_outside_the_period_are_ignored() -> None:
 
 def test_combined_sample_passes_only_if_every_probe_passes_on_enough_nodes() -> None:
     results = {"page on manager1": samples("..x."), "page on manager2": samples("x..."), "date": samples("....")}
-    served = combine_samples(results, {"page": 1, "date": 1})
-    assert [each.at for each in served if not each.passed] == [0.0]  # until every probe has a sample
+    # The second argument has the number of nodes on which each probe must pass.
+    combined = combine_samples(results, {"page": 1, "date": 1})
+    assert [each.at for each in combined if not each.passed] == [0.0]  # until every probe has a sample
     # The series has one entry per input sample, so each second occurs up to three times.
-    served = combine_samples(results, {"page": 2, "date": 1})
-    assert [each.at for each in served if not each.passed] == [0, 0, 0, 1, 1, 2, 2, 3]
+    combined = combine_samples(results, {"page": 2, "date": 1})
+    assert [each.at for each in combined if not each.passed] == [0, 0, 0, 1, 1, 2, 2, 3]
     # Extra passing responses of one probe do not make up for another probe that fails.
     assert not any(
         each.passed for each in combine_samples({**results, "date": samples("xxxx")}, {"page": 1, "date": 1})
@@ -62,6 +63,7 @@ def test_recovery_ends_when_probes_pass_continuously() -> None:
 
 
 def test_missed_targets_are_reported_with_the_measured_time() -> None:
+    # The drill gave up on the recovery after 180 s. An Outage has total seconds, longest seconds and whether it ended.
     costs = Costs(more_than=180, management=Outage(30, 20, True), services=Outage(5, 5, True))
     results = [
         str(each.text) for each in find_missed_targets(costs, Targets(rto=60, management_outage=10, service_outage=10))

@@ -1,4 +1,7 @@
-"""When the drill replaces the missing tasks of its probe service, on a swarm of two nodes."""
+"""`ProbeRestarter` replaces the probe service's missing tasks, unless a user's task is joining a network.
+
+It replaces them with `docker service rollback`. The fake swarm has two nodes, with the ids "one" and "two".
+"""
 
 import json
 from types import SimpleNamespace
@@ -112,6 +115,7 @@ def test_task_that_never_gets_its_network_only_delays_the_restart(swarm):
 
 
 def test_failing_task_is_restarted_less_and_less_often_until_it_runs(swarm):
+    # The pauses are 5, 10, 20 and 20 s, and each restart takes one more poll.
     assert swarm.restart_times(62) == [1, 7, 18, 39, 60]
     swarm.probe_tasks = BOTH_RUN
     assert swarm.restart_times(20) == []

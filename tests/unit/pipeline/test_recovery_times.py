@@ -10,6 +10,7 @@ from swarmdrill._internal.judge.observation import Baseline, Observation
 from swarmdrill._internal.pipeline.recovery_times import RecoveryTimes
 
 # The volume `db` on the machine `node` is checked by one query, which printed "rows" before the backup.
+# The arguments are: store, service, machine, exit status and the digest of the output.
 QUERY = QueryResult("db", "db", "node", 0, "rows")
 DATA = DataBaseline((Store("volume", "db", "/db", "query"),), (NodeCopy("db", "node"),), {"q": QUERY}, survived={})
 

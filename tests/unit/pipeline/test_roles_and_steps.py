@@ -84,6 +84,7 @@ def test_failure_skips_later_steps_only_on_its_machine(
     allowed: bool, later_events: list[str], events: list[str]
 ) -> None:
     StepRunner({}).run("backup", [Step(run="fail", allow_failure=allowed), Step(run="b", order="one-by-one")], ROLES)
+    # The first three events are `fail` on each manager.
     assert events[3:] == later_events
 
 

@@ -19,7 +19,8 @@ REBOOTED = "the machine rebooted while it ran"
 class FlakyMachine:
     """A machine that answers with these step states in turn, repeating the last. None means unreachable.
 
-    A state has the system's and the unit's states, then `uploaded`, `started` and the exit status as far as they apply.
+    An answer such as "running inactive uploaded started 0" has systemd's overall state, the state of the step's unit,
+    whether the script was uploaded and started, and its exit status. Parts that do not apply are left out.
     """
 
     def __init__(self, *answers: str | None) -> None:

@@ -1,5 +1,5 @@
 """`expect_restored_objects` gives two verdicts: that inspecting the backups finds nothing fatal, and that the restored
-swarm's objects match them.
+swarm's objects match them. A verdict is "held" if its check passed, and "refuted" if it failed.
 
 `days` is the remaining validity of the certificate in a fake backup.
 """

@@ -76,10 +76,10 @@ def test_ci_requires_every_suite_that_it_runs() -> None:
     """The suites in `.ci/run` are the JUnit files of `make test`'s tox environments, plus those of `fresh.steps`."""
     (required,) = re.findall(r"^suites=\((.*)\)$", (ROOT / ".ci" / "run").read_text(encoding="utf-8"), re.M)
     tox, makefile = ((ROOT / name).read_text(encoding="utf-8") for name in ("tox.ini", "Makefile"))
-    (called,) = re.findall(r"^test: setup.*\n\t@\$\(TOX\w*\) -e (\S+)", makefile, re.M)
-    written = set()
-    for environment in called.split(","):
+    (environments,) = re.findall(r"^test: setup.*\n\t@\$\(TOX\w*\) -e (\S+)", makefile, re.M)
+    junit_suites = set()
+    for environment in environments.split(","):
         (section,) = re.findall(rf"^\[testenv:{environment}\]\n(.*?)(?=^\[)", tox, re.M | re.S)
-        written.update(re.findall(r"--junitxml=reports/junit/(\w+)\.xml", section))
+        junit_suites.update(re.findall(r"--junitxml=reports/junit/(\w+)\.xml", section))
     steps = (step for phase in PHASES for steps in phase.values() for step in steps)
-    assert {*written, "fresh", *(f"fresh-{step.suite}" for step in steps if step.suite)} == set(required.split())
+    assert {*junit_suites, "fresh", *(f"fresh-{step.suite}" for step in steps if step.suite)} == set(required.split())

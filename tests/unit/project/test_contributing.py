@@ -41,7 +41,7 @@ def unknown_commands(text: str) -> list[str]:
     """Return the page's commands that don't exist."""
     targets = set(re.findall(r"^([a-z-]+(?: [a-z-]+)*):", MAKEFILE, re.MULTILINE))
     targets = {word for names in targets for word in names.split()}
-    found = []
+    unknown = []
     for call in commands_in_page(text):
         program, *words = call.split()
         if program == "make":
@@ -57,8 +57,8 @@ def unknown_commands(text: str) -> list[str]:
             exists = program in {*PREINSTALLED, "swarmdrill"} or is_in_venv
             exists = exists and (not has_subcommand or words[0] in SUBCOMMANDS)
         if not exists:
-            found.append(call)
-    return found
+            unknown.append(call)
+    return unknown
 
 
 def test_every_documented_command_exists() -> None:

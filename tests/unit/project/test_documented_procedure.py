@@ -20,9 +20,9 @@ def example() -> dict[str, Any]:
     """The names that the page's code defines."""
     section = PAGE.read_text(encoding="utf-8").partition("## A procedure")[2].partition("\n## ")[0]
     (code,) = re.findall(r"```python\n(.*?)```", section, re.DOTALL)
-    made: dict[str, Any] = {}
-    exec(compile(code, str(PAGE), "exec"), made)
-    return made
+    namespace: dict[str, Any] = {}
+    exec(compile(code, str(PAGE), "exec"), namespace)
+    return namespace
 
 
 def test_example_runs_the_documented_commands(example: dict[str, Any]) -> None:

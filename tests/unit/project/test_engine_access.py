@@ -82,21 +82,21 @@ def strings_by_name(tree: ast.AST) -> Mapping[str, list[str]]:
     for node in walk(tree):
         match node:
             case ast.Assign(targets=targets, value=value):
-                named = [name for target in targets for name in names_in(target)]
+                target_names = [name for target in targets for name in names_in(target)]
             case ast.AnnAssign(target=target, value=ast.expr() as value) | ast.NamedExpr(target=target, value=value):
-                named = names_in(target)
+                target_names = names_in(target)
             case ast.AugAssign(target=target, value=value) | ast.For(target=target, iter=value):
-                named = names_in(target)
+                target_names = names_in(target)
             case _:
                 continue
-        for name in named:
+        for name in target_names:
             values_by_name.setdefault(name, []).append(value)
 
     literals_by_name = {
         name: [text for value in values for text in string_literals_in(value)]
         for name, values in values_by_name.items()
     }
-    uses = {
+    names_used_by = {
         name: {each for value in values for each in names_in(value)} & values_by_name.keys()
         for name, values in values_by_name.items()
     }
@@ -106,7 +106,7 @@ def strings_by_name(tree: ast.AST) -> Mapping[str, list[str]]:
         # The list grows during the loop, and gets each name once.
         for each in reached:
             yield from literals_by_name[each]
-            reached += sorted(uses[each].difference(reached))
+            reached += sorted(names_used_by[each].difference(reached))
 
     return {name: [*reachable_literals(name)] for name in values_by_name}
 

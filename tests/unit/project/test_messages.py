@@ -65,9 +65,9 @@ def find_message_parameters(trees: Sequence[ast.Module]) -> Mapping[str, set[int
 def constructor_positions(name: str, classes: Mapping[str, ast.ClassDef]) -> set[int]:
     """Return the positions of a class's Message constructor parameters."""
     body = classes[name].body
-    for made in body:
-        if isinstance(made, ast.FunctionDef) and made.name == "__init__":
-            return message_positions([each.annotation for each in without_self(made.args.args)])
+    for statement in body:
+        if isinstance(statement, ast.FunctionDef) and statement.name == "__init__":
+            return message_positions([each.annotation for each in without_self(statement.args.args)])
     bases = [base.id for base in classes[name].bases if isinstance(base, ast.Name) and base.id in classes]
     fields = [each.annotation for each in body if isinstance(each, ast.AnnAssign)]
     return message_positions(fields) if fields or not bases else constructor_positions(bases[0], classes)
@@ -100,6 +100,7 @@ def function_name(node: ast.Call) -> str:
 
 def creates_message(node: ast.Call) -> bool:
     """Whether a call creates a Message from a key. A Raft replica's unrelated `step` method does not."""
+    # `MAKERS` names the functions whose first argument is a key.
     if function_name(node) not in MAKERS:
         return False
     return not isinstance(node.func, ast.Attribute) or ast.unparse(node.func.value) in ("trace", "steps")
@@ -188,8 +189,8 @@ def key_problems(node: ast.Call) -> Iterator[str]:
 
 def find_key_violations_in_examples(blocks):
     """Return the violations in blocks of example code, which may have doctest prompts."""
-    typed = (re.sub(r"(?m)^( *)(?:>>>|\.\.\.) ?", r"\1", block) if ">>>" in block else block for block in blocks)
-    found = (each for block in typed for each in find_key_violations(textwrap.dedent(block), "example"))
+    sources = (re.sub(r"(?m)^( *)(?:>>>|\.\.\.) ?", r"\1", block) if ">>>" in block else block for block in blocks)
+    found = (each for block in sources for each in find_key_violations(textwrap.dedent(block), "example"))
     # A title may be plain text, which is then not translated.
     return [each for each in found if ": scenario takes" not in each]
 
@@ -214,9 +215,9 @@ class TestSources:
 
     def test_mypy_strictly_checks_all_sources(self) -> None:
         """Only mypy can tell whether a variable is a Message."""
-        known = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]["mypy"]
-        assert {"harness", "scenarios"} <= set(known["files"])
-        assert known["strict"]
+        mypy_settings = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"]["mypy"]
+        assert {"harness", "scenarios"} <= set(mypy_settings["files"])
+        assert mypy_settings["strict"]
 
     @pytest.mark.parametrize(
         "planted",

@@ -75,9 +75,9 @@ def find_quoted_own_text(source: str) -> list[str]:
     scopes = [node for node in walk(tree) if isinstance(node, ast.FunctionDef)]
     found = []
     for node in (each for each in walk(tree) if isinstance(each, ast.Call) and function_name(each) == "quoted"):
-        around = [scope for scope in scopes if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
-        given = node.args[0] if node.args else node.keywords[0].value
-        if not is_external_text(given, assigned_in(around[-1] if around else tree)):
+        enclosing_functions = [scope for scope in scopes if scope.lineno <= node.lineno <= (scope.end_lineno or 0)]
+        argument = node.args[0] if node.args else node.keywords[0].value
+        if not is_external_text(argument, assigned_in(enclosing_functions[-1] if enclosing_functions else tree)):
             found.append(f"{node.lineno}: {ast.unparse(node)}")
     return found
 

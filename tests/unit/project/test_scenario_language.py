@@ -61,8 +61,8 @@ def find_command_methods() -> set[str]:
     for kind in (Machine, Shell, Engine, SshConnection):
         for name, method in inspect.getmembers(kind, inspect.isfunction):
             parameters = inspect.signature(method).parameters.values()
-            variable = any(each.kind is each.VAR_POSITIONAL for each in parameters)
-            if not name.startswith("_") and (variable or COMMAND_PARAMETERS & {each.name for each in parameters}):
+            takes_varargs = any(each.kind is each.VAR_POSITIONAL for each in parameters)
+            if not name.startswith("_") and (takes_varargs or COMMAND_PARAMETERS & {each.name for each in parameters}):
                 found.add(name)
     return found
 

@@ -42,20 +42,20 @@ def test_every_harness_module_has_a_docstring() -> None:
 
 def test_odds_page_matches_the_stored_trials() -> None:
     odds = import_site_script("restore_odds")
-    found = odds.trials_to_plot(store.load_ledger([store.COMMITTED_RUNS]))[1]
-    assert json.loads(odds.NUMBERS.read_text(encoding="utf-8")) == odds.plot_points(found), "run: make pages"
-    shown = odds.PAGE.read_text(encoding="utf-8")
-    for point in odds.plot_points(found):
-        assert "| **{restored} of {managers}** | {newest} of {trials} |".format(**point) in shown
+    trials = odds.trials_to_plot(store.load_ledger([store.COMMITTED_RUNS]))[1]
+    assert json.loads(odds.NUMBERS.read_text(encoding="utf-8")) == odds.plot_points(trials), "run: make pages"
+    page = odds.PAGE.read_text(encoding="utf-8")
+    for point in odds.plot_points(trials):
+        assert "| **{restored} of {managers}** | {newest} of {trials} |".format(**point) in page
 
 
 def test_every_restore_trial_with_an_outcome_counts() -> None:
     odds = import_site_script("restore_odds")
-    seen = [Trial("the newest state", {}), Trial("the old state", {}), None]
+    outcomes = [Trial("the newest state", {}), Trial("the old state", {}), None]
     cases = ("restore-some[2 of 3, not the leader]", "restore-some[3 of 5]", "restore-one[leader]")
-    runs = [make_run(*(record(name=name, trial_outcome=trial) for name in cases for trial in seen))]
-    found = odds.collect_trials(runs)
-    assert odds.plot_points(found) == [
+    runs = [make_run(*(record(name=name, trial_outcome=trial) for name in cases for trial in outcomes))]
+    trials = odds.collect_trials(runs)
+    assert odds.plot_points(trials) == [
         {"managers": 3, "restored": 2, "newest": 1, "trials": 2},
         {"managers": 5, "restored": 3, "newest": 1, "trials": 2},
     ]
@@ -89,6 +89,7 @@ def test_outdated_times_are_not_pooled_with_current_ones() -> None:
     trials = [record(name=times.SCENARIO, times=(Timing(times.TITLE, {"served": s}),)) for s in (10.0, 50.0, 70.0)]
     # The three trials are current, outdated and of unknown sources, in that order.
     restores = times.page([LedgerEntry(make_run(*trials), tuple(EvidenceStatus))]).partition("## After a backup")[0]
+    # `TODAY` and `OLDER` head the current and the outdated results, each followed by its number of trials.
     today, older = restores.split(f"{OLDER}: 2.")
     for part in (f"{TODAY}: 1.", "10 s (10 to 10)", "Fewer trials"):
         assert part in today
@@ -105,9 +106,10 @@ def test_runs_with_a_random_delay_have_their_own_rows() -> None:
 
 def test_recovery_times_cover_only_restores_after_which_users_were_served() -> None:
     times = import_site_script("recovery_times")
-    found = [Timing(times.TITLE, {"served": 40.0}), Timing(times.HELPED, {"served": 200.0})]
-    found += [Timing(title, {"stop": 1.0}) for title in (times.UNSERVED, times.TITLE, "recovery after the backup")]
-    trials = [record(name=times.SCENARIO, times=(each,)) for each in found]
+    # A timing's title tells how the recovery went: normally (TITLE), after an overlay cleanup (HELPED), or UNSERVED.
+    timings = [Timing(times.TITLE, {"served": 40.0}), Timing(times.HELPED, {"served": 200.0})]
+    timings += [Timing(title, {"stop": 1.0}) for title in (times.UNSERVED, times.TITLE, "recovery after the backup")]
+    trials = [record(name=times.SCENARIO, times=(each,)) for each in timings]
     # Columns: trials, needed overlay cleanup, not served, not timed, median time (range).
     assert "| 5 | 1 | 2 | 1 | 120 s (40 to 200) |" in times.table(times.group_recoveries([make_run(*trials)]))
     assert "| 1 | 0 | 1 | 0 | \N{EN DASH} |" in times.table(times.group_recoveries([make_run(trials[2])]))
@@ -163,12 +165,14 @@ def test_election_tables_match_the_stored_runs() -> None:
 def test_a_lost_vote_request_and_a_late_start_show_in_their_row() -> None:
     odds = import_site_script("restore_odds")
     # A serialized `ElectionTimeline`: per manager, its state and then events as "milliseconds KIND term peer".
-    both = "leaders a\na old, 0 START 2, 11000 CANDIDATE 3\nb old, 0 START 2, 11010 VOTED 3 a\nc newest, "
-    whole, lost = (
-        record(name="restore-some[2 of 3]", trial_outcome=Trial("the old", {}, details=both + third))
+    first_two_managers = "leaders a\na old, 0 START 2, 11000 CANDIDATE 3\nb old, 0 START 2, 11010 VOTED 3 a\nc newest, "
+    answered, unanswered = (
+        record(name="restore-some[2 of 3]", trial_outcome=Trial("the old", {}, details=first_two_managers + third))
         for third in ("0 START 3, 11010 REFUSED 3 a", "9000 START 3")
     )
-    shown = odds.elections_table(odds.collect_trials([make_run(whole, parallel=0), make_run(lost, parallel=4)]))
+    shown = odds.elections_table(
+        odds.collect_trials([make_run(answered, parallel=0), make_run(unanswered, parallel=4)])
+    )
     # Columns: managers, trials, start skew, trials with a large skew, unanswered vote requests, three waits.
     assert "| 3, alone | 1 | 0.0 s (0.0 to 0.0) | 0 | 0 of 2 | 11.0 s (11.0 to 11.0) | 11.0 s | 12.0 s |" in shown
     assert "| 3, beside other clusters | 1 | 9.0 s (9.0 to 9.0) | 1 | 1 of 2 |" in shown

@@ -34,9 +34,13 @@ def imported_names(tree: ast.AST) -> Mapping[str, str]:
 
 def starts_process(name: str) -> bool:
     """Whether a dotted name refers to something that starts processes."""
-    module, _, last = name.rpartition(".")
-    inside = any(name == each or name.startswith(f"{each}.") for each in MODULES)
-    return inside or (module in ("os", "posix") and last.startswith(OS_PREFIXES)) or last.startswith(ANYWHERE)
+    module, _, attribute = name.rpartition(".")
+    is_in_process_module = any(name == each or name.startswith(f"{each}.") for each in MODULES)
+    return (
+        is_in_process_module
+        or (module in ("os", "posix") and attribute.startswith(OS_PREFIXES))
+        or attribute.startswith(ANYWHERE)
+    )
 
 
 def find_process_starts(source: str) -> list[str]:
@@ -51,9 +55,11 @@ def find_process_starts(source: str) -> list[str]:
                 found.append(f"{module}.{node.attr}")
         if isinstance(node, ast.Call):
             called = node.func.attr if isinstance(node.func, ast.Attribute) else getattr(node.func, "id", "")
-            first = [names.get(each.id, "") for each in node.args[:1] if isinstance(each, ast.Name)]
-            texts = [str(each.value) for each in node.args if isinstance(each, ast.Constant)]
-            if called in DYNAMIC_LOOKUPS and (first == ["os"] or any(starts_process(each) for each in texts)):
+            first_argument = [names.get(each.id, "") for each in node.args[:1] if isinstance(each, ast.Name)]
+            literals = [str(each.value) for each in node.args if isinstance(each, ast.Constant)]
+            if called in DYNAMIC_LOOKUPS and (
+                first_argument == ["os"] or any(starts_process(each) for each in literals)
+            ):
                 found.append(ast.unparse(node))
     return found
 

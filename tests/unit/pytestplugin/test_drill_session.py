@@ -135,6 +135,7 @@ def test_serial_session_stores_the_run_and_its_scenarios(serial_session: Session
 def test_wait_time_excludes_setup_and_is_less_than_the_duration(serial_session: Session) -> None:
     """The scenario runs a command for 0.05 s in its setup and one for 0.2 s in its body, then sleeps for 0.1 s."""
     leader = serial_session.scenarios()["some[leader]", None]
+    # `waited` is the time in commands of the body, `seconds` the whole body, and `lasted` includes the setup.
     assert 0.2 <= leader["waited"] < leader["seconds"] - 0.09
     assert leader["seconds"] < leader["lasted"] - 0.04, "the total includes a command in the setup"
     assert re.search(r"^  harness overhead \d+ % of [01] s$", serial_session.text, re.MULTILINE)

@@ -59,6 +59,7 @@ class TestBrokenLab:
     def test_lab_of_the_wrong_shape_for_the_next_scenario_is_checked_and_removed(
         self, log: KeeperLog, is_unreachable: bool
     ) -> None:
+        """`following` has the settings of the next scenario's lab: first the same ones, then with five managers."""
         manager = keeper()
         manager.cluster()
         manager.take_back(failed=False, last=False, since=LogMark({}), following=keeper_settings())
@@ -118,6 +119,7 @@ class TestChangedEngines:
     def change_engine(self, log: KeeperLog) -> None:
         """Record in the lab's plan that manager2 went from Docker 26.1.5 to 28.5.2."""
         nodes = (Node("manager1", "manager", "10.213.7.11"), Node("manager2", "manager", "10.213.7.12"))
+        # The arguments are: id, provider, engine, network, subnet, registry, timeout factor, provider options, nodes.
         plan = Plan("x", "docker", "26.1.5", "n", "10.213.7.0/24", False, 1.0, {}, nodes)
         log.labs[0].store(plan)
         log.labs[0].plan_engine(["manager2"], "28.5.2", "node:28.5.2")

@@ -25,6 +25,7 @@ class Scenario:
     skipped: list[str] = field(default_factory=list)
 
     def get_closest_marker(self, name: str) -> pytest.Mark | None:
+        # The arguments are: id, title, claims, needs, shape, severity, restarts and location.
         info = ScenarioInfo("x", "X", (), self.needs, self.shape, "normal", 0, "test_x.py:1")
         return getattr(pytest.mark, MARKER).with_args(info).mark if name == MARKER else None
 
@@ -49,18 +50,21 @@ class TestShape:
         assert items.describe_shape(cast(pytest.Item, scenario), SETTINGS) == f"engine={actual.engine} managers=5"
 
     def test_scenario_that_switches_engines_is_labelled_with_both(self) -> None:
-        plain, one = Scenario(), Scenario(shape=Shape(engine="20.10.5"))
-        both = Scenario(
+        default, pinned = Scenario(), Scenario(shape=Shape(engine="20.10.5"))
+        upgrading = Scenario(
             shape=Shape(
                 engine=lambda run: upgrade.upgrade_to_newest(run).before,
                 engine_after=lambda run: upgrade.upgrade_to_newest(run).after,
             )
         )
-        actual = [items.engine_label_of(cast(pytest.Item, each), SETTINGS) for each in (plain, one, both)]
+        actual = [items.engine_label_of(cast(pytest.Item, each), SETTINGS) for each in (default, pinned, upgrading)]
         assert actual == ["26.1.5", "20.10.5", "26.1.5 to 28.5.2"]
         # It is the same experiment, whichever of the two versions the run uses.
-        assert items.engine_label_of(cast(pytest.Item, both), replace(SETTINGS, engine="28.5.2")) == "26.1.5 to 28.5.2"
-        assert items.settings_for(cast(pytest.Item, both), SETTINGS) == SETTINGS
+        assert (
+            items.engine_label_of(cast(pytest.Item, upgrading), replace(SETTINGS, engine="28.5.2"))
+            == "26.1.5 to 28.5.2"
+        )
+        assert items.settings_for(cast(pytest.Item, upgrading), SETTINGS) == SETTINGS
 
     def test_unknown_engine_is_rejected(self) -> None:
         scenario = Scenario(shape=Shape(engine=lambda run: upgrade.upgrade_to_newest(run).before))

@@ -24,7 +24,10 @@ def test_time_left_is_divided_among_workers_but_is_at_least_the_longest_scenario
 
 @pytest.mark.parametrize(("status", "seconds"), [("passed", 200), ("failed", 100), ("broken", 100)])
 def test_a_slow_pass_raises_the_estimate_and_a_timeout_does_not(status, seconds):
-    """`Progress` takes the number of tests, each one's expected seconds, and the number of workers."""
+    """`Progress` takes the number of tests, each one's expected seconds, and the number of workers.
+
+    "a" takes 300 s instead of 100. Only if it passes does that raise the estimate for "b".
+    """
     clock = Clock()
     progress = Progress(2, {"a": 100, "b": 100}, 1, clock)
     progress.mark_started("a")

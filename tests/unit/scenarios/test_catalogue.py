@@ -61,11 +61,11 @@ def find_problems(found: Found) -> dict[str, str]:
     """Return the problem of each scenario that is missing, unlisted, undocumented or has a duplicate title."""
     names = {item["name"] for item in found}
     problems = dict.fromkeys(CATALOGUE - names, "lost") | dict.fromkeys(names - CATALOGUE, "not in the catalogue")
-    titles: dict[str, str] = {}
+    first_id_by_title: dict[str, str] = {}
     for item in found:
         if not item["docstring"]:
             problems[item["name"]] = "no docstring"
-        elif titles.setdefault(item["title"], scenario_id_of(item["name"])) != scenario_id_of(item["name"]):
+        elif first_id_by_title.setdefault(item["title"], scenario_id_of(item["name"])) != scenario_id_of(item["name"]):
             problems[item["name"]] = "the title of another"
     return problems
 

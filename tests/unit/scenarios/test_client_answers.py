@@ -1,7 +1,7 @@
 """The scenario for the claim "after a restore at another address, no manager can join" (E3) judges by the resulting
 swarm, not by the output of `docker swarm join`.
 
-The claim holds in the `usual` simulated swarm, and not in the `other` one.
+The claim holds in the `usual` simulated swarm, and not in the `other` one. `says` returns a claim's reported outcome.
 """
 
 from pathlib import Path
@@ -26,15 +26,15 @@ REFUSED = (1, "", "Error response from daemon: remote CA does not match fingerpr
 @pytest.fixture
 def client(monkeypatch: pytest.MonkeyPatch) -> list[tuple[int, str, str]]:
     """A list into which the test puts the client's reply to every join, regardless of the real result."""
-    says: list[tuple[int, str, str]] = []
+    replies: list[tuple[int, str, str]] = []
     join = membership.join_with_token
 
     def joined(machine: Machine, token: str, through: Machine) -> Reply:
         join(machine, token, through)
-        return classify_reply(machine.name, "swarm join", *says[0], 20.9, timeout_seconds=60)
+        return classify_reply(machine.name, "swarm join", *replies[0], 20.9, timeout_seconds=60)
 
     monkeypatch.setattr(membership, "join_with_token", joined)
-    return says
+    return replies
 
 
 @pytest.mark.parametrize("answer", [JOINED, LATE], ids=["joined", "late"])

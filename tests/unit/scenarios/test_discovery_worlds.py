@@ -6,6 +6,7 @@ The discovery claim is R10 after a restart of the managers, R11 after a restart 
 libnetwork#1765 is a known issue, stale overlay interfaces after a restart; REFUTED means that it did not occur. The
 empty key in `verdicts` is for expectations without a claim. `swarm.finds` decides which tasks resolve each other, and
 `swarm.reaches` which get answers. With `same_role`, managers and workers are cut off from each other.
+A trial's outcome is "whole at once" if every task found all others immediately.
 """
 
 from collections.abc import Callable, Iterator
@@ -156,10 +157,10 @@ def test_unresponsive_worker_is_a_lab_failure(lab: SimulatedLab) -> None:
 
 def after_the_restore(then: Callable[[], None]) -> Callable[[], None]:
     """Return a callback that does nothing after the backup's restart, and calls `then` after the restore's."""
-    left = [then, lambda: None]
+    pending_callbacks = [then, lambda: None]
 
     def restarted() -> None:
-        left.pop()()
+        pending_callbacks.pop()()
 
     return restarted
 
@@ -214,6 +215,7 @@ def test_immediate_name_resolution_after_restarting_all_nodes_confirms_the_disco
 
 def test_endless_recovery_fails_with_engine_errors_and_leaves_the_discovery_claim_unknown(lab: SimulatedLab) -> None:
     """As in docs/results/20261217T203510Z-docker-26.1.5-f3b262.json, where the scenario came to no verdict."""
+    # Removing the stale interfaces does not help.
     lab.swarm.can_be_freed = False
     with pytest.raises(ClaimRefuted, match="every node resolves and reaches each task"):
         lab.restart_all(lambda: lab.swarm.rejects_tasks("manager1", "worker1"))

@@ -71,14 +71,14 @@ def trials() -> list[str]:
 def play(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trials: list[str]) -> Play:
     """A function that runs the scenario, restoring two of three managers, and returns each claim's outcomes."""
     monkeypatch.setattr(trace, "TRACE", trace.Trace())
-    found: dict[str, list[Outcome]] = {}
+    outcomes_by_claim: dict[str, list[Outcome]] = {}
 
     def record_event(event: Event) -> None:
         if isinstance(event, TrialObserved):
             trials.append(str(event.outcome))
         if isinstance(event, VerdictGiven):
             for claim in event.claims:
-                found.setdefault(claim, []).append(event.outcome)
+                outcomes_by_claim.setdefault(claim, []).append(event.outcome)
 
     trace.TRACE.subscribe(record_event)
 
@@ -111,16 +111,16 @@ def play(scenario: ModuleType, monkeypatch: pytest.MonkeyPatch, trials: list[str
         monkeypatch.setattr(state_markers, "read_shown_states", lambda _: dict.fromkeys(NAMES, shown))
         monkeypatch.setattr(state_markers, "force_leader_change", lambda _: then)
         scenario.test_restore_some(cluster, FakeProcedure(leads=leads), "second follower")
-        return found
+        return outcomes_by_claim
 
     return run
 
 
 def test_identical_logs_confirm_both_claims(play: Play) -> None:
-    found = play(
+    outcomes = play(
         dict.fromkeys(NAMES, NEWEST), ManagerState.NEWEST, NextLeader("manager2", as_message(ManagerState.NEWEST))
     )
-    assert (found["R1"][-1], found["R2"]) == (Outcome.HELD, [Outcome.HELD])
+    assert (outcomes["R1"][-1], outcomes["R2"]) == (Outcome.HELD, [Outcome.HELD])
 
 
 DIVERGED = {"manager1": OLD_GOES_ON, "manager2": OLD_GOES_ON, "manager3": NEWEST}
@@ -128,15 +128,15 @@ DIVERGED = {"manager1": OLD_GOES_ON, "manager2": OLD_GOES_ON, "manager3": NEWEST
 
 def test_diverged_logs_refute_both_claims_even_if_every_leader_shows_the_same_state(play: Play) -> None:
     """The next leader is a restored manager too, so the visible state never changes."""
-    found = play(DIVERGED, ManagerState.OLD, NextLeader("manager2", as_message(ManagerState.OLD)))
-    assert (found["R1"][-1], found["R2"]) == (Outcome.REFUTED, [Outcome.REFUTED])
+    outcomes = play(DIVERGED, ManagerState.OLD, NextLeader("manager2", as_message(ManagerState.OLD)))
+    assert (outcomes["R1"][-1], outcomes["R2"]) == (Outcome.REFUTED, [Outcome.REFUTED])
 
 
 def test_no_leader_after_the_forced_leader_change_is_recorded_as_the_trials_outcome(
     play: Play, trials: list[str]
 ) -> None:
-    found = play(DIVERGED, ManagerState.OLD, NextLeader("", NOBODY_LEADS))
-    assert found["R2"] == [Outcome.REFUTED]
+    outcomes = play(DIVERGED, ManagerState.OLD, NextLeader("", NOBODY_LEADS))
+    assert outcomes["R2"] == [Outcome.REFUTED]
     assert trials[-2:] == ["the old state", "the old state, and nobody leads after the change of leader"]
 
 

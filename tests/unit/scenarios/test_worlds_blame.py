@@ -96,8 +96,8 @@ def test_hot_copies_must_serve_users(action: str, outcome: Outcome, run: Run, af
 
 
 def test_manager_that_only_forwards_requests_is_not_up_to_date(run: Run, after: After) -> None:
-    frozen = after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
-    drilled = run("lost log", combine_setups(with_deviations(Deviation.LEADERS_FORGET), frozen))
+    freeze_followers = after(quorum, "wait_can_manage", with_deviations(Deviation.FOLLOWERS_GET_NOTHING))
+    drilled = run("lost log", combine_setups(with_deviations(Deviation.LEADERS_FORGET), freeze_followers))
     assert drilled.says("R8") is Outcome.REFUTED, str(drilled)
 
 

@@ -1,6 +1,7 @@
 """If a simulated machine dies, a scenario reports a broken lab instead of a verdict on its claim.
 
 `MachineFailure` lists the ways to die. `VerdictHooks` calls back before each verdict and at the start of each phase.
+`says` returns a claim's reported outcome, or None if the run does not count as evidence.
 """
 
 from collections.abc import Mapping, Sequence
@@ -92,14 +93,14 @@ def test_dead_lab_gives_no_verdict(
     claim: str, deaths: Sequence[MachineFailure], fake_time: FakeClock, tmp_path: Path
 ) -> None:
     """By default each claim is tested with one kind of death. The nightly run tests all kinds."""
-    wrong = []
+    failures = []
     for way in deaths:
         drilled = run_dying_before_verdict(claim, way, fake_time, tmp_path)
-        last = [verdict for verdict in drilled.record.verdicts if verdict.claim == claim][-1:]
-        unknown = all(verdict.outcome is Outcome.UNKNOWN for verdict in last)
-        if drilled.record.status != "broken" or drilled.says(claim) is not None or not unknown:
-            wrong.append(f"{way}: {drilled}")
-    assert wrong == []
+        last_verdict = [verdict for verdict in drilled.record.verdicts if verdict.claim == claim][-1:]
+        is_unknown_or_absent = all(verdict.outcome is Outcome.UNKNOWN for verdict in last_verdict)
+        if drilled.record.status != "broken" or drilled.says(claim) is not None or not is_unknown_or_absent:
+            failures.append(f"{way}: {drilled}")
+    assert failures == []
 
 
 def run_dying_at_phase(

@@ -21,6 +21,7 @@ from swarmdrill._internal.base.events import Outcome
 
 # A verdict's module and line, and the number of earlier verdicts on that line.
 Place = tuple[tuple[str, int], int]
+# All cases by name: the paired ones (`DRILLS`) and the unpaired ones.
 NEGATED = {**DRILLS, **UNPAIRED}
 # Three hot copies that agree cannot refute a warning, so this verdict holds or is unknown. Another one can refute A11.
 ONLY_SUPPORTS = "test_hot_copy: A11: the survival of more than one change depends on which manager is elected"
@@ -65,8 +66,10 @@ def simulations_for(case_name: str) -> list[tuple[str, Setup]]:
         others = (case.other for case in cases if (case.other_drill or case.drill) == case_name)
         return [(case_name, world) for world in (*dict.fromkeys(usual), *others)]
 
-    same = [name for name, each in DRILLS.items() if name != case_name and each.scenario is DRILLS[case_name].scenario]
-    return [*own(case_name), *(trial for name in same for trial in own(name))]
+    sibling_cases = [
+        name for name, each in DRILLS.items() if name != case_name and each.scenario is DRILLS[case_name].scenario
+    ]
+    return [*own(case_name), *(trial for name in sibling_cases for trial in own(name))]
 
 
 def verdict_numbers(hooks: VerdictHooks) -> dict[Place, int]:
@@ -110,6 +113,7 @@ def test_negating_any_verdict_changes_the_reported_result(
         for place in sorted(missed & numbers.keys()):
             hooks = VerdictHooks(negated=numbers[place])
             negated = NEGATED[case].run(fake_time, tmp_path, before=world, watch=hooks)
+            # The run must have reached the negated verdict: `given` counts the verdicts so far.
             if hooks.given >= hooks.negated and status_and_outcomes(negated) != status_and_outcomes(original):
                 missed.remove(place)
                 tally.caught += 1
@@ -126,15 +130,18 @@ def test_each_verdict_can_be_refuted(fake_time: FakeClock, tmp_path: Path) -> No
     those without claims.
     """
     # The results of each verdict: True if it held, False if it was refuted, None if it was unknown.
-    came_out: dict[str, set[bool | None]] = {}
+    results_by_verdict: dict[str, set[bool | None]] = {}
     for case_name in NEGATED:
-        further = [(case_name, world) for world in EXTRA_SETUPS.get(case_name, ())]
-        for case, world in [*simulations_for(case_name), *further]:
+        extra_simulations = [(case_name, world) for world in EXTRA_SETUPS.get(case_name, ())]
+        for case, world in [*simulations_for(case_name), *extra_simulations]:
             hooks = VerdictHooks()
             before = world.begin(hooks) if isinstance(world, SetupAtVerdict) else world
             NEGATED[case].run(fake_time, tmp_path, before=before, watch=hooks)
-            where = case_name if case_name in UNPAIRED else Path(DRILLS[case].file).stem
-            for verdict, ways in (hooks.came_out | (hooks.unclaimed if case_name in UNPAIRED else {})).items():
-                came_out.setdefault(f"{where}: {verdict}", set()).update(ways)
-    never_refuted = {verdict: ways for verdict, ways in came_out.items() if True in ways and False not in ways}
-    assert never_refuted == {ONLY_SUPPORTS: {True, None}}, f"of {len(came_out)}"
+            label = case_name if case_name in UNPAIRED else Path(DRILLS[case].file).stem
+            # `came_out` has the results of the verdicts with claims, and `unclaimed` of those without.
+            for verdict, results in (hooks.came_out | (hooks.unclaimed if case_name in UNPAIRED else {})).items():
+                results_by_verdict.setdefault(f"{label}: {verdict}", set()).update(results)
+    never_refuted = {
+        verdict: results for verdict, results in results_by_verdict.items() if True in results and False not in results
+    }
+    assert never_refuted == {ONLY_SUPPORTS: {True, None}}, f"of {len(results_by_verdict)}"

@@ -30,6 +30,7 @@ def findings(cluster, monkeypatch):
 
     def replay(name, **changes):
         checkpoint = read_recordings(gzip.decompress((FIXTURES / f"{name}.json.gz").read_bytes()))[0].checkpoints[-1]
+        # The first observation is saved as the baseline, and the second is compared with it.
         observations = iter([checkpoint.baseline.seen, replace(checkpoint.observation, **changes)])
         monkeypatch.setattr(baseline, "_observe", lambda *_: next(observations))
         baseline.save_baseline(cluster, WEB_SERVICE)

@@ -24,12 +24,12 @@ class BoardViewer:
 
     def look(self) -> list[str]:
         """Poll every machine once, and return the new event lines."""
-        news: list[str] = []
+        event_lines: list[str] = []
         for each in self._pollers:
             status = each.poll()
-            news += self.board.describe_changes(status)
+            event_lines += self.board.describe_changes(status)
             self.board = self.board.with_status(status)
-        return news
+        return event_lines
 
     def role(self, machine: str) -> SwarmRole:
         return self.board.statuses[machine].role
@@ -73,6 +73,7 @@ def test_stopped_manager_is_reported_and_falls_behind(viewer: BoardViewer) -> No
     behind = viewer.row(follower.name, "swarm/")
     assert "behind" in behind.text
     assert not behind.is_newest
+    # `share` is this log's length as a fraction of the newest log's.
     assert behind.share is not None
     assert 0 < behind.share < 1
     follower.start_docker()

@@ -1,6 +1,9 @@
-"""Parallel sessions: the number of workers, and scheduling in units (scenarios that need the same kind of lab).
+"""Parallel sessions: the number of workers, and scheduling in units, which are groups of scenarios with one shape.
 
-`drill` runs pytest on the sample scenarios of fakes/drilled: `-k dies` selects one that passes here, and `-k some` two.
+A shape is the kind of lab that a scenario needs, such as one with five managers.
+
+`drill` runs pytest on the sample scenarios of fakes/drilled, without a lab. `-k some` selects two passing scenarios.
+`-k dies` selects one, which also passes: it kills its worker only if DIE is set, and no test here sets that.
 """
 
 import json
@@ -23,7 +26,8 @@ from swarmdrill._internal.pytestplugin.xdist import hooks
 from swarmdrill._internal.pytestplugin.xdist.hooks import estimate_scenarios
 from swarmdrill._internal.reports.results import scenario_durations
 
-# Estimated at 15 s each, and 215 s for the long one, so each of two workers gets about 223 s and one lab.
+# Nine scenarios. Cases 2 and 4 and the skipped one need five managers, and the others the default lab. The long one is
+# estimated at 215 s and each case at 15 s, so one of two workers starts with the long one.
 SHAPED = """
 import pytest
 from swarmdrill._internal.pytestplugin.markers import Shape, case, scenario
@@ -44,6 +48,7 @@ def test_shaped_skipped():
 def test_shaped_long():
     pass
 """
+# Scenarios that need different Docker versions, and so different node images.
 ENGINES = """
 import pytest
 from swarmdrill._internal.pytestplugin.markers import Shape, scenario
@@ -61,6 +66,10 @@ def test_engines_exchanged():
 def test_engines_skipped():
     pass
 """
+# A pytest plugin that prints three kinds of line:
+#   dealt WORKERS CHUNK_SIZE MODE   xdist's options for distributing the tests
+#   ran WORKER TEST                 the worker that ran a test
+#   by CLASS                        the scheduler of xdist's controller (`dealer`)
 LISTENER = """
 def pytest_sessionstart(session):
     option = session.config.option
@@ -89,6 +98,7 @@ def scheduling_of(directory: Path, *arguments: str) -> tuple[str, ...]:
     text = run_with_listener(directory, *arguments)
     matches = re.findall(r"^(?:dealt (\S+) (\S+) (\S+)|by (\S+))$", text, re.MULTILINE)
     assert len(matches) == 2, text
+    # The first match is the "dealt" line, with three groups. The second is the "by" line, with the fourth.
     return (*matches[0][:3], matches[1][3])
 
 
@@ -118,14 +128,14 @@ def test_unit_scheduler_is_used_unless_the_user_chooses_a_mode(
 @pytest.mark.session
 def test_scenarios_of_one_shape_go_to_one_worker(tmp_path: Path) -> None:
     text = run_with_listener(tmp_path, "-n2", "test_shaped.py", "-k", "shaped")
-    ran = defaultdict(list)
+    tests_by_worker = defaultdict(list)
     for worker, name in re.findall(r"^ran (\S+) (\S+)$", text, re.MULTILINE):
-        ran[worker].append(name)
-    assert len(ran) == 2, text
-    with_five, other = sorted(ran.values(), key=lambda names: "test_shaped_long" in names)
-    assert with_five[:2] == ["test_shaped[2]", "test_shaped[4]"], text
-    assert other[0] == "test_shaped_long"
-    assert len(with_five) + len(other) == 9
+        tests_by_worker[worker].append(name)
+    assert len(tests_by_worker) == 2, text
+    five_manager_tests, other_tests = sorted(tests_by_worker.values(), key=lambda names: "test_shaped_long" in names)
+    assert five_manager_tests[:2] == ["test_shaped[2]", "test_shaped[4]"], text
+    assert other_tests[0] == "test_shaped_long"
+    assert len(five_manager_tests) + len(other_tests) == 9
 
 
 @pytest.mark.nightly
@@ -151,6 +161,7 @@ def test_node_images_are_built_before_the_first_scenario(tmp_path: Path) -> None
     """That includes versions that a scenario switches to, but not those of skipped scenarios."""
     (tmp_path / "test_shaped.py").write_text(ENGINES)
     text = drill(tmp_path, "test_shaped.py", "-n1", "-k", "engines").text
+    # The fake image build prints "prepared" and the versions.
     assert text.index("prepared 20.10.5 26.1.5 28.5.2\n") < text.index("✓ Usual")
 
 
@@ -171,10 +182,10 @@ def test_failed_image_build_does_not_stop_the_others(
 @pytest.mark.nightly
 def test_slowest_scenario_of_the_last_run_starts_first(tmp_path: Path) -> None:
     """Their markers give equal estimates, by which the leader's case would be first."""
-    known = drill(tmp_path, "-k", "some").stored()[0]
-    for each in known["scenarios"]:
+    last_run = drill(tmp_path, "-k", "some").stored()[0]
+    for each in last_run["scenarios"]:
         each["seconds"] = 500.0 if "follower" in each["name"] else 1.0
-    next(tmp_path.glob("reports/results/*")).write_text(json.dumps(known))
+    next(tmp_path.glob("reports/results/*")).write_text(json.dumps(last_run))
     session = drill(tmp_path, "-n1", "-k", "some")
     assert [each["name"] for each in session.stored()[-1]["scenarios"]] == [
         "some[follower]",
@@ -188,6 +199,7 @@ def test_estimate_is_the_longest_known_run_or_else_comes_from_the_marker(
     """`known` has a stored run, `shipped` has a duration that comes with the package, and `unknown` has neither."""
     path = tmp_path / "collected.json"
     names = ("known", "shipped", "both", "unknown", "skipped")
+    # The arguments are: name, shape, number of machines, and the estimate in seconds from the marker.
     each = {name: CollectedScenario(name, "managers=5", 5, 35.0 if name != "skipped" else 0.0) for name in names}
     write(Collection(each), path)
     calls: list[Path] = []

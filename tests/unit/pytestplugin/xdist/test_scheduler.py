@@ -2,7 +2,8 @@
 of lab that a scenario needs, and a unit is a group of scenarios with one shape.
 
 A spare worker replaces one whose remote host was lost. `known` scenarios carry the scheduler's estimates, and `real`
-ones the simulated durations. The shape "" is the default.
+ones the simulated durations. The shape "" is the default. A simulated worker lists the indices of the scenarios that it
+`ran`, and the shapes of the labs that it `booted`. `run.labs` counts all boots.
 """
 
 import cProfile
@@ -92,14 +93,14 @@ def test_underestimated_special_shapes_hardly_delay_the_end() -> None:
 @pytest.mark.parametrize("boot", [15.0, 30.0])
 def test_overestimated_boot_time_hardly_matters(boot: float) -> None:
     items = catalogue()
-    too_much = simulate_run(unit_scheduler(10, by_node_id(items), LAB_SECONDS), items, boot)
-    assert too_much.seconds < 1.05 * simulate_unit_scheduler(items, 10, boot).seconds
+    overestimated = simulate_run(unit_scheduler(10, by_node_id(items), LAB_SECONDS), items, boot)
+    assert overestimated.seconds < 1.05 * simulate_unit_scheduler(items, 10, boot).seconds
 
 
 def test_underestimated_boot_time_delays_the_end() -> None:
     items = catalogue()
-    too_little = simulate_run(unit_scheduler(10, by_node_id(items), BOOT_SECONDS), items, 100)
-    assert too_little.seconds > 1.1 * simulate_unit_scheduler(items, 10, 100).seconds
+    underestimated = simulate_run(unit_scheduler(10, by_node_id(items), BOOT_SECONDS), items, 100)
+    assert underestimated.seconds > 1.1 * simulate_unit_scheduler(items, 10, 100).seconds
 
 
 def test_two_workers_boot_the_minimum_number_of_labs() -> None:
@@ -153,14 +154,14 @@ def test_requeued_item_goes_to_another_shape_if_its_worker_has_shut_down() -> No
     for worker in workers:
         scheduler.add_node_collection(worker, [*by_node_id(items)])
     scheduler.schedule()
-    five, usual = sorted(workers, key=lambda worker: worker.shutting_down)
+    five_manager_worker, default_worker = sorted(workers, key=lambda worker: worker.shutting_down)
     # None in a queue is the order to shut down.
-    assert [*usual.queue] == [0, None]
-    scheduler.mark_test_complete(usual, 0)
+    assert [*default_worker.queue] == [0, None]
+    scheduler.mark_test_complete(default_worker, 0)
     scheduler.mark_test_pending("0")
     for index in (1, 2):
-        scheduler.mark_test_complete(five, index)
-    assert 0 in five.queue
+        scheduler.mark_test_complete(five_manager_worker, index)
+    assert 0 in five_manager_worker.queue
 
 
 @pytest.mark.parametrize("workers", [1, 4, 10])

@@ -20,6 +20,7 @@ def test_longest_shard_is_within_10_percent_of_the_ideal_split() -> None:
     scenarios, durations = collect_in_subprocess(["scenarios"], ROOT), shipped_durations("docker")
     assert scenarios
     estimates = [
+        # Prefer the measured duration to the scenario's own estimate, which is 0 if it is skipped.
         ScenarioEstimate(each.shape, durations.get(each.name, each.seconds) if each.seconds else 0)
         for each in scenarios
     ]

@@ -81,7 +81,7 @@ def test_different_outcome_on_the_same_lab_setup_is_a_change(tmp_path: Path, run
 
 
 def test_shards_of_one_night_share_a_column(tmp_path: Path, run_index: RunIndex) -> None:
-    """The first shard's result changes in the second night. The other shard is the newer one in both nights."""
+    """Two nightly runs have two shards (parallel CI jobs) each. The result changes in the shard that starts first."""
     planned = (("a",), ("b",))
     for night, status in ((1, "passed"), (2, "failed")):
         for part, name in ((1, "a"), (2, "b")):
@@ -107,13 +107,13 @@ def test_missing_shard_alone_is_not_a_change(tmp_path: Path, run_index: RunIndex
     """In `nights`, each word is a night and each letter is one of two shards, in which D1 held or was refuted."""
     planned = (("a",), ("b",))
     for night, shards in enumerate(nights.split(), start=1):
-        for part, letter in enumerate(shards, start=1):
-            one = record(make_verdict("D1", HELD if letter == "H" else REFUTED), name=planned[part - 1][0])
+        for shard_number, letter in enumerate(shards, start=1):
+            trial = record(make_verdict("D1", HELD if letter == "H" else REFUTED), name=planned[shard_number - 1][0])
             run_fields = {
-                "shard": ShardRecord(part, partition_digest(planned), planned),
+                "shard": ShardRecord(shard_number, partition_digest(planned), planned),
                 "started": f"2025-11-0{night}T09:00:00Z",
             }
-            store_run(tmp_path, 2 * night + part, one, **run_fields)
+            store_run(tmp_path, 2 * night + shard_number, trial, **run_fields)
     grid, missing = build_grid(run_index, tmp_path), [2 - len(each) for each in reversed(nights.split())]
     assert ("D1" in [change.row.name for change in grid.changes]) == changed
     assert [run["missing"] for run in json.loads(json_report.as_json(grid))["runs"]] == missing

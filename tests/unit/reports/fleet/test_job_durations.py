@@ -1,4 +1,4 @@
-"""Batches of jobs, such as upgrades, split evenly into shards by measured duration. `-s` prints the figures."""
+"""Batches of jobs, such as upgrades, split evenly into shards (CI jobs) by duration. `-s` prints the figures."""
 
 from collections.abc import Sequence
 from itertools import permutations
@@ -41,21 +41,29 @@ def test_unmeasured_upgrade_gets_a_typical_duration_and_chained_upgrades_add_up(
 def lower_bound(seconds: Sequence[int], shards: int) -> float:
     """Return a lower bound for the duration of the longest shard, in any split.
 
-    For example, if the 12 longest jobs go to 5 shards, the 2 fullest hold at least 6 of them together. So one of the
-    two takes at least half as long as the 6 shortest of those jobs.
+    One bound is the mean over all shards. The others follow from jobs being indivisible. For example, spread the 12
+    longest jobs over 5 shards:
+
+    1. The most even split by count is 3, 3, 2, 2, 2. So in any split, the 2 fullest shards hold at least 6 of the jobs.
+    2. Those 6 jobs take at least as long as the 6 shortest of the 12.
+    3. The longer of the 2 shards takes at least half of that time.
+
+    The loop applies this to each `count` of longest jobs. If `count` divides evenly, the mean is already as high.
     """
-    longest, bounds = sorted(seconds, reverse=True), [sum(seconds) / shards]
-    for count in range(1, len(longest) + 1):
+    longest_first, bounds = sorted(seconds, reverse=True), [sum(seconds) / shards]
+    for count in range(1, len(longest_first) + 1):
         per_shard, fuller_shards = divmod(count, shards)
         if fuller_shards:
             # At best, the shards with one job more hold the shortest of these `count` jobs.
-            bounds.append(sum(longest[count - fuller_shards * (per_shard + 1) : count]) / fuller_shards)
+            bounds.append(sum(longest_first[count - fuller_shards * (per_shard + 1) : count]) / fuller_shards)
     return max(bounds)
 
 
 @pytest.mark.parametrize("seconds", BATCHES.values(), ids=list(BATCHES))
 def test_longest_shard_is_within_10_percent_of_the_ideal_split(seconds: Sequence[int]) -> None:
+    # A job is named after its index in `seconds`. Its command line and request are empty.
     jobs = [batch.BatchJob(str(number), (), each, "") for number, each in enumerate(seconds)]
+    # For each number of shards, the fraction by which the longest shard exceeds the lower bound.
     excess = {}
     for shards in range(2, min(16, len(jobs)) + 1):
         planned = batch.plan_batch(jobs, Shard(1, shards), "").shard.planned

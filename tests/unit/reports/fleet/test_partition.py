@@ -23,11 +23,11 @@ def test_each_scenario_is_in_one_shard_regardless_of_order(
     items: list[tuple[str, str, int]], shards: int, rng: random.Random
 ) -> None:
     """Scenarios with the same name get the same shape and duration, as trials do."""
-    first = {name: (shape, seconds) for name, shape, seconds in reversed(items)}
+    estimate_by_name = {name: (shape, seconds) for name, shape, seconds in reversed(items)}
     labels = [name for name, _, _ in items]
 
     def planned(names: list[str]) -> list[list[str]]:
-        estimates = [ScenarioEstimate(*first[name]) for name in names]
+        estimates = [ScenarioEstimate(*estimate_by_name[name]) for name in names]
         parts = split_scenarios(names, estimates, shards, BOOT_SECONDS)
         assert sorted(index for part in parts for index in part) == list(range(len(names)))
         assert all(parts) or len(names) < shards
@@ -51,6 +51,7 @@ def test_longest_shard_is_within_10_percent_of_the_ideal_split(shards: int) -> N
     def duration(part: list[int]) -> float:
         return sum(estimates[index].seconds for index in part) + BOOT_SECONDS * len({shapes[index] for index in part})
 
+    # No split beats an even share of the work with one boot per shard, or the longest scenario with its boot.
     ideal = max(
         (sum(each.seconds for each in estimates) + BOOT_SECONDS * shards) / shards,
         max(s for _, s in durations) + BOOT_SECONDS,

@@ -20,6 +20,7 @@ def _attempts(*starts: str) -> list[TraineeAttempt]:
     Attempts start every 1000 s, take 20 s to set up, and then log an event per minute. Now is 5000.
     """
     journal = [
+        # The arguments are: challenge, the attempt's start time, event, and the event's time.
         ScoreEntry("lost", 1000 * number, what, 1000 * number + 20 + 60 * minute)
         for number, start in enumerate(starts)
         for minute, what in enumerate(["started", *start.split()])
