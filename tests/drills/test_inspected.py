@@ -49,7 +49,8 @@ from swarmdrill._internal.pytestplugin.markers import Shape, scenario
 
 # These objects change while engines stop, so only their user-set fields are compared.
 VOLATILE = ObjectKind.NODE, ObjectKind.NETWORK
-# The inspector's details for each kind, and how to read each from the docker client's output.
+# For each kind: the details that the inspector shows, and a function that reads each from the docker client's output.
+# `KINDS` has a pair for each kind, whose second item is such a mapping.
 SHOWN: Mapping[ObjectKind, Mapping[str, Callable[[Any], object]]] = {
     **{kind: shown for kind, (_, shown) in KINDS.items()},
     ObjectKind.NODE: {
@@ -79,7 +80,10 @@ Summary = tuple[str, int, frozenset[str], tuple[object, ...]]
 def test_inspected_backup(
     cluster: Cluster, procedure: DocumentProcedure, stack: Stack, tmp_path: Path, entries: int
 ) -> None:
-    """Compare the objects in every manager's backup with the live swarm, by id, name, labels and version."""
+    """Compare the objects in every manager's backup with the live swarm, by id, name, labels and version.
+
+    Raft takes a snapshot every `entries` log entries. This scenario writes more than 5, and far fewer than 10000.
+    """
     formation.configure_raft_snapshots(cluster.managers[0], interval_entries=entries, keep_old_snapshots=1)
     stack.deploy(cluster)
     create_network(cluster.client, "backbone", "10.214.0.0/24")
@@ -172,10 +176,10 @@ def leave_and_rejoin(cluster: Cluster) -> None:
     """Make a manager leave and rejoin, with a new id and certificate."""
     leader = cluster.leader()
     member = next(machine for machine in cluster.managers if machine != leader)
-    (old,) = (node.id for node in membership.read_members(leader) if node.hostname == member.name)
+    (old_id,) = (node.id for node in membership.read_members(leader) if node.hostname == member.name)
     membership.leave(member).or_raise()
-    leader.engine.typed(f"node demote {old}").or_raise()
-    membership.remove(old, through=leader, force=True).or_raise()
+    leader.engine.typed(f"node demote {old_id}").or_raise()
+    membership.remove(old_id, through=leader, force=True).or_raise()
     membership.join_with_token(member, membership.read_join_tokens(leader).manager, leader).or_raise()
 
 
@@ -221,7 +225,7 @@ def test_inspected_life(
 
 def expect_same(cluster: Cluster, procedure: DocumentProcedure, scratch: Path) -> tuple[Inspection, ...]:
     """Back up every manager, and check that each backup is good and matches the live objects."""
-    reported = read_live_objects(cluster.client)
+    live = read_live_objects(cluster.client)
     reply = autolock.request_unlock_key(cluster.leader())
     is_locked = reply.done and reply.text.startswith(autolock.KEY_PREFIX)
     key = decode_unlock_key(reply.text) if is_locked else b""
@@ -239,11 +243,12 @@ def expect_same(cluster: Cluster, procedure: DocumentProcedure, scratch: Path) -
         compared = (each for each in objects if each.kind in SHOWN and not each.is_predefined)
         in_backup = {(each.kind, each.id): summarize(each) for each in compared}
         differences = [
-            f"{key}: {reported.get(key)}, it has {in_backup.get(key)}" for key in differing_keys(reported, in_backup)
+            f"{key}: {live.get(key)}, it has {in_backup.get(key)}" for key in differing_keys(live, in_backup)
         ]
         expect(
             (),
             message("{name}'s backup is good, cold, and holds what the managers said", name=name),
+            # `hot` means copied while the engine ran.
             holds=inspection.is_good and not inspection.hot and not differences,
             observed=join_messages(
                 map(quoted, [*differences, *(each.what for each in inspection.findings)]), if_empty=message("all")
@@ -283,8 +288,8 @@ def differing_keys(reported: Mapping[Key, Summary], in_backup: Mapping[Key, Summ
 def summarize(each: StoredObject) -> Summary:
     """Return the compared fields of a stored object."""
     volatile = each.kind in (*VOLATILE, ObjectKind.CLUSTER)
-    reported = tuple(each.details.get(name) for name in SHOWN[each.kind])
-    return each.name, 0 if volatile else each.version, frozenset(each.labels), reported
+    details = tuple(each.details.get(name) for name in SHOWN[each.kind])
+    return each.name, 0 if volatile else each.version, frozenset(each.labels), details
 
 
 def read_live_objects(engine: Engine) -> dict[Key, Summary]:
@@ -297,8 +302,8 @@ def read_live_objects(engine: Engine) -> dict[Key, Summary]:
             spec = each.get("Spec", each)
             name = each["Description"]["Hostname"] if kind is ObjectKind.NODE else spec["Name"]
             version = 0 if kind in (*VOLATILE, ObjectKind.CLUSTER) else each["Version"]["Index"]
-            reported = tuple(read(each) for read in shown.values())
-            objects[kind, each.get("ID") or each["Id"]] = name, version, frozenset(spec["Labels"] or ()), reported
+            details = tuple(read(each) for read in shown.values())
+            objects[kind, each.get("ID") or each["Id"]] = name, version, frozenset(spec["Labels"] or ()), details
     return objects
 
 

@@ -1,4 +1,7 @@
-"""Listing objects through the Docker API gives the same results as the docker client."""
+"""Listing objects through the Docker API gives the same results as the docker client.
+
+`expect((), ...)` records a verdict that belongs to no claim of docs/claims.md.
+"""
 
 import json
 from collections.abc import Sequence
@@ -27,8 +30,8 @@ def test_lists(cluster: Cluster) -> None:
     # One cluster (CSI) volume, whose driver need not exist, and one local volume.
     for volume in ("--driver=absent --type=mount of-the-swarm", "of-the-machine"):
         cluster.managers[0].engine.docker("volume", "create", *volume.split()).or_raise()
-    listed = [each for each in vars(lists).values() if isinstance(each, lists.ListEndpoint)]
-    kinds = [each for each in listed if each is not lists.CLUSTER_VOLUMES]
+    endpoints = [each for each in vars(lists).values() if isinstance(each, lists.ListEndpoint)]
+    kinds = [each for each in endpoints if each is not lists.CLUSTER_VOLUMES]
     for engine in (machine.engine for machine in cluster.managers):
         differences = [compare_rows(engine, kind) for kind in kinds] + [
             compare_documents(engine, kind) for kind in WHOLE
@@ -55,11 +58,16 @@ def compare_rows(engine: Engine, kind: lists.ListEndpoint) -> Message:
     no_trunc = ["--no-trunc"] if kind in SHORTENED else []
     client_rows = engine.docker(*command.split(), *ids, *no_trunc, "--format", "{{json .}}").rows()
     api_rows = engine.listed(kind).rows()
-    pairs = [(row, other) for row in api_rows for other in client_rows if row["ID"].startswith(other["ID"])]
+    pairs = [
+        (api_row, client_row)
+        for api_row in api_rows
+        for client_row in client_rows
+        if api_row["ID"].startswith(client_row["ID"])
+    ]
     same = all(
-        str(other[name]).startswith(row[name])
-        for row, other in pairs
-        for name in row.keys() & other.keys()
+        str(client_row[name]).startswith(api_row[name])
+        for api_row, client_row in pairs
+        for name in api_row.keys() & client_row.keys()
         if name != "ID"
     )
     return (

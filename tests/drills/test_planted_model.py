@@ -25,8 +25,9 @@ SHORTEST = ["back up", "change", "stop all", "restore", "start all"]
 def newest_wins(logs: Mapping[str, LogPosition]) -> Prediction:
     """Predict that the newest state always wins (claim D6), which is wrong if most managers are restored."""
     newest = max(logs.values(), key=lambda log: log.recency_key)
+    # `ALIKE` means that all managers end with the same log.
     outcomes = frozenset({StartOutcome(newest.state_name, ReplicaFate.ALIKE)})
-    return Prediction(outcomes, outcomes, "the newest always wins")
+    return Prediction(outcomes, outcomes, "the newest always wins")  # the usual and the possible outcomes
 
 
 @scenario(id="wrong-model", title="A wrong model is found out")
@@ -36,6 +37,7 @@ def test_wrong_model(cluster: Cluster, drill_settings: Settings, tmp_path: Path)
     write_index(tmp_path)
     subject_factory = SubjectFactory(cluster, DocumentProcedure(), write_compose_file(tmp_path))
 
+    # Elections are random, so a shortened sequence counts as harmless only after six passes.
     result = search(subject_factory, names, examples=drill_settings.examples, model=newest_wins, required_passes=6)
 
     trace.observe(message("results of the sequences"), result.describe())

@@ -20,19 +20,19 @@ Renames = Mapping[str, Mapping[str, str]]
 @cache
 def with_released_keywords(function: Callable[..., Any], renamed: tuple[tuple[str, str], ...]) -> Callable[..., Any]:
     """Wrap a function so that it accepts its old parameter names and shows them in its signature."""
-    current, released = dict(renamed), {new: old for old, new in renamed}
+    new_by_old, old_by_new = dict(renamed), {new: old for old, new in renamed}
     if not isfunction(unwrap(function)) or hasattr(function, "_released_keywords"):
         return function  # a test has patched it, or has put the wrapper back
 
     @wraps(function)
     def wrapper(*args: object, **kwargs: object) -> Any:
         # Old names come last and win, because `dataclasses.replace` also passes the current name's old value.
-        arguments = sorted(kwargs.items(), key=lambda each: each[0] in current)
-        return function(*args, **{current.get(name, name): value for name, value in arguments})
+        arguments = sorted(kwargs.items(), key=lambda each: each[0] in new_by_old)
+        return function(*args, **{new_by_old.get(name, name): value for name, value in arguments})
 
-    own = signature(function)
-    parameters = [each.replace(name=released.get(each.name, each.name)) for each in own.parameters.values()]
-    vars(wrapper).update(__signature__=own.replace(parameters=parameters), _released_keywords=renamed)
+    new_signature = signature(function)
+    parameters = [each.replace(name=old_by_new.get(each.name, each.name)) for each in new_signature.parameters.values()]
+    vars(wrapper).update(__signature__=new_signature.replace(parameters=parameters), _released_keywords=renamed)
     vars(wrapper).update({name: getattr(function, name) for name in ("cache_clear",) if hasattr(function, name)})
     return wrapper
 

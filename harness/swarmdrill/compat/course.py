@@ -92,22 +92,23 @@ class _CourseRoles(CurrentRoles):
 
 @dataclass
 class Course:
-    """The mutable state of one drill, under legacy field names. `order` is the request, `cast` the machines and their
-    roles, and `pulse` the monitor. `watched` is the engines' activity, `expected` the number of responses that each
-    probe requires, and `struck` whether the disaster has happened. `way_back` has the recovery times, `found` the
-    findings, `doubts` the causes of an unknown verdict, and `aside` the object fields that comparisons ignore.
-
-    It also holds the deployed workload and the backups.
-    It combines a `DrillContext`, its `Journal` and a `Deployment`.
+    """The mutable state of one drill, under legacy field names: a `DrillContext`, `Journal` and `Deployment` in one.
 
     Args:
+        order: the request to run the drill.
         client: the machine outside the swarm.
+        cast: the machines and their roles.
         pulse: the monitor that runs the probes.
         service: swarmdrill's own service, which tests service discovery.
         canaries: a secret and a config with known content; None if the procedure recreates objects.
         images: the image ids of the user's services, by image name.
         watched: the engines' activity, as read by `check_backups`.
+        expected: the number of responses that each probe requires.
+        struck: whether the disaster has happened.
         way_back: the timings of the recovery phases after the latest restore.
+        found: the findings so far.
+        doubts: the causes of an unknown verdict.
+        aside: the object fields that comparisons ignore.
         baseline: the observation of the swarm after the deployment.
         assumptions: anything that the lab supplied for a restore and a real disaster would not.
     """
@@ -176,9 +177,9 @@ def deploy_stacks(course: Course) -> None:
     """Deploy the user's stacks. Store in `course` the baseline (an observation of the healthy swarm), the required
     probe responses, the image ids, and the canaries (a secret and a config with known content).
     """
-    new = deploy_workload(course.context)
-    course.baseline, course.expected = new.baseline, new.required_responses
-    course.images, course.canaries = new.image_ids, new.canaries
+    deployment = deploy_workload(course.context)
+    course.baseline, course.expected = deployment.baseline, deployment.required_responses
+    course.images, course.canaries = deployment.image_ids, deployment.canaries
 
 
 def back_up(course: Course, number: int, *, restored: bool) -> bool:

@@ -109,7 +109,7 @@ class Judge:
             return
         if problems := checkpoint.assess().problems:
             raise LabBroken(join_messages(problems))
-        if not way_back.run():
+        if not way_back.run():  # waits until every service runs
             self.reasons.append(Reason(Cause.NOT_SERVING, way_back.problems["services run"]))
         mismatches = before.canaries.find_mismatches(active(cluster), service) if before.canaries else ()
         self.reasons += [Reason(Cause.OBJECTS_CHANGED, text, name) for name, text in mismatches]
@@ -131,22 +131,25 @@ def restore_and_judge(course: Course, before: RestorePoint, *, state_goes_on: bo
 
 def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
     """Return a digest of each mounted secret of `state`, by name."""
-    running = [
+    containers = [
         each
         for machine in cluster.machines
         if dockerd_pids(machine)
         for each in TaskReader().read_running_containers(machine, 0)
     ]
-    contents = hash_mounted_files(
-        cluster, running, working_manager(cluster).engine.listed(TASKS.full_documents).documents()
+    digests = hash_mounted_files(
+        cluster, containers, working_manager(cluster).engine.listed(TASKS.full_documents).documents()
     )
-    return {each.name: contents[str(each)][0] for each in state.beginning("secret/") if str(each) in contents}
+    return {each.name: digests[str(each)][0] for each in state.beginning("secret/") if str(each) in digests}
 
 
 def lost_nodes(
     before: ClusterState, nodes: Sequence[NodeView], members: Sequence[Machine], former: Mapping[str, str]
 ) -> Iterator[Reason]:
-    """Yield a failure for each machine whose swarm membership differs from the state `before`."""
+    """Yield a failure for each machine whose swarm membership differs from the state `before`.
+
+    `nodes` is the current node list. `former` has the old name of each replaced machine, by its new name.
+    """
     members_before = (
         Member(n.id, n.name, "ready", n.fields["Spec"].get("Availability"), "") for n in before.beginning("node/")
     )

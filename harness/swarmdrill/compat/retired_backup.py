@@ -24,7 +24,8 @@ def simulate(
 ) -> SimulatedRun:
     """Simulate one restart after `restored` of the `managers` were restored.
 
-    In `RestoreCase`, `wasted` is called `failed_elections`, and `uneven` is `backup_length_step`.
+    `elections` leaders were elected between backup and restore, after `wasted` failed elections. Each backup is
+    `uneven` entries longer than the previous one.
     """
     case = RestoreCase(managers, restored, elections, wasted, uneven)
     return simulate_restart(case.newest_entries(), case.log_positions(), rng, conditions)
@@ -44,7 +45,7 @@ def count_outcomes(
 ) -> Counter[StartOutcome]:
     """Simulate `trials` restarts after a restore and count their outcomes. The same `seed` gives the same counts.
 
-    `ahead` is `RestoreCase.head_start_seconds`. The other arguments are those of `simulate`.
+    The other managers start `ahead` seconds before the restored ones. The other arguments are those of `simulate`.
     """
     case = RestoreCase(managers, restored, elections, wasted, uneven, head_start_seconds=ahead)
     entries, logs = case.newest_entries(), case.log_positions()

@@ -27,7 +27,7 @@ class SimulatedSubject:
         # By manager name, `_copies` holds the backups and `_directories` the state that the next `start` uses.
         self._copies: dict[str, Replica] = {}
         self._marks: set[str] = set()
-        log = [Entry(1)]
+        log = [Entry(1)]  # every manager starts in term 1, with one committed entry
         self._directories = {name: Replica(name, self._names, ReplicatedLog(log, 1), 1, rng) for name in names}
         self.start()
 

@@ -26,10 +26,10 @@ TIMETABLE_SECONDS = 60
 
 def all_run(cluster: Cluster) -> Answer[RunningContainers]:
     """Check once that every service has a task, and every task that should run has a container on its node."""
-    found = _read_running_and_idle(cluster)
-    if not isinstance(found, Done):
-        return found
-    running, idle = found.value
+    answer = _read_running_and_idle(cluster)
+    if not isinstance(answer, Done):
+        return answer
+    running, idle = answer.value
     missing = running.desired_task_ids - {each.task_id for each in running.containers}
     if not missing and not idle:
         return Done(running)
@@ -43,10 +43,10 @@ def all_run(cluster: Cluster) -> Answer[RunningContainers]:
 
 def none_idle(cluster: Cluster) -> Answer[None]:
     """Check once that each of the user's long-running services has a running task."""
-    found = _read_running_and_idle(cluster)
-    if not isinstance(found, Done):
-        return found
-    _, all_idle = found.value
+    answer = _read_running_and_idle(cluster)
+    if not isinstance(answer, Done):
+        return answer
+    _, all_idle = answer.value
     idle = [name for name in all_idle if not name.startswith(OWN_PREFIX)]
     return NotYet(join_messages(_explain_idle_service(cluster, name) for name in idle)) if idle else Done(None)
 
@@ -67,7 +67,7 @@ def _read_running_and_idle(cluster: Cluster) -> Answer[tuple[RunningContainers, 
 def _long_running_services(cluster: Cluster) -> list[str]:
     """Return the services that should always have a task."""
     why = message("list the services")
-    found = []
+    names = []
     with trace.hiding_command_output():
         services = cluster.client.listed(SERVICES.full_documents, why=why).documents()
     for each in services:
@@ -76,8 +76,8 @@ def _long_running_services(cluster: Cluster) -> list[str]:
         always_restarts = policy.get("Condition", "any") == "any" and policy.get("Delay", 0) < TIMETABLE_SECONDS * 10**9
         wants_tasks = "Global" in spec["Mode"] or spec["Mode"].get("Replicated", {}).get("Replicas", 0)
         if wants_tasks and always_restarts:
-            found.append(spec["Name"])
-    return found
+            names.append(spec["Name"])
+    return names
 
 
 def _explain_idle_service(cluster: Cluster, service: str) -> Message:

@@ -81,10 +81,7 @@ def _grouped(group: type, **released: str) -> Any:
 
 @dataclass
 class _ReleasedFields:
-    """The results of an upgrade rehearsal, under the field names of earlier releases. `roster` is the swarm's size,
-    `pace` the lab's slowdown factor, and `way_back` the rollbacks' results. `refused`, `broke` and `cut_short` say why
-    the rehearsal ended early. `silent` lists the targets whose monitoring stopped, and `crowded` the services that run
-    on fewer nodes than before.
+    """The results of an upgrade rehearsal, under the field names of earlier releases.
 
     Args:
         roster: the size of the swarm.

@@ -39,7 +39,6 @@ class WayBack:
     `found` (service discovery).
 
     Args:
-        pulse: the monitor that runs the probes.
         began: the restore's start time, in seconds since the epoch.
         problems: the cause of each failed phase, by phase name.
     """
@@ -65,8 +64,8 @@ class WayBack:
 
     def managers(self) -> tuple[Machine, ...]:
         """Return the managers whose engines are running."""
-        runs = self.cluster.on_each(dockerd_pids, self.cluster.managers)
-        return tuple(machine for machine in self.cluster.managers if runs[machine.name])
+        pids = self.cluster.on_each(dockerd_pids, self.cluster.managers)
+        return tuple(machine for machine in self.cluster.managers if pids[machine.name])
 
     def led(self) -> bool:
         """Wait until a manager names a leader. Give up if no engine is in a swarm."""
@@ -83,10 +82,10 @@ class WayBack:
     def _nodes_ready(self, problems: Callable[[Sequence[NodeView]], Sequence[Message]]) -> Answer[None]:
         """Poll for a node list without problems. Give up if no engine is still joining."""
         nodes = next((view.nodes for view in read_manager_views(self.cluster) if view.leader), ())
-        wrong = problems(nodes)
-        if not wrong:
+        node_problems = problems(nodes)
+        if not node_problems:
             return Done(None)
-        return NotYet(join_messages(wrong)) if self._may_heal(nodes) else Never(join_messages(wrong))
+        return NotYet(join_messages(node_problems)) if self._may_heal(nodes) else Never(join_messages(node_problems))
 
     def _may_heal(self, nodes: Sequence[NodeView]) -> bool:
         """Whether a running engine is still joining the swarm, or is not listed as ready yet."""
@@ -143,10 +142,10 @@ class _LeaderPoll:
     inactive_since: float | None = None
 
     def __call__(self) -> Answer[str]:
-        seen = read_manager_views(self.cluster)
-        if leader := next((view.leader for view in seen if view.leader), None):
+        views = read_manager_views(self.cluster)
+        if leader := next((view.leader for view in views if view.leader), None):
             return Done(leader)
-        why = join_messages(view.describe() for view in seen)
+        why = join_messages(view.describe() for view in views)
         states = self.cluster.on_each(lambda machine: swarm_state(machine.engine), self.cluster.managers)
         # An engine that is running but reports no swarm state may still be starting.
         starting = (dockerd_pids(each) for each in self.cluster.managers if not states[each.name].state)

@@ -89,9 +89,11 @@ def test_setup_transfers_the_image_only_once(product: Product, fleet: Fleet) -> 
     for name in fleet.machines:
         # Each host has some images, and all of them are copies of this host's.
         assert set() < set(fleet.says(name, "docker images -q").split()) <= local_images
-    again = product.swarmdrill("hosts", "setup", fleet.option())
+    second_setup = product.swarmdrill("hosts", "setup", fleet.option())
     # A second setup transfers and installs nothing.
-    assert (again.returncode, re.findall("bring|install", again.stdout)) == (0, []), again.stdout + again.stderr
+    assert (second_setup.returncode, re.findall("bring|install", second_setup.stdout)) == (0, []), (
+        second_setup.stdout + second_setup.stderr
+    )
     assert product.swarmdrill("hosts", "doctor", fleet.option()).stdout.count(": ready") == 3
 
 
@@ -158,7 +160,7 @@ def test_hung_host_is_dropped_and_its_work_rescheduled(product: Product, fleet: 
 def test_drill_survives_a_slow_host_a_lost_network_and_a_full_disk(product: Product, fleet: Fleet) -> None:
     """The disconnected host gets no notice that the run is over. It cleans up when its lease expires."""
     docker, scenarios = this_host().docker, SCENARIOS[:5]
-    network_and_container = (LABEL.replace("=", "-"), fleet.machines[PULLED_OUT].id)
+    network_and_container = (LABEL.replace("=", "-"), fleet.machines[PULLED_OUT].id)  # each host is a container
     docker("update", f"--cpus={SLOW_CPUS}", fleet.machines[SLOW].id)
     readiness = fleet.says(
         SLOW, "cd swarmdrill-host; venv/bin/python -m swarmdrill._internal.pytestplugin.xdist.ready {}"

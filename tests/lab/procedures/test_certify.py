@@ -58,13 +58,14 @@ def save_sleeper(to: Path) -> str:
 
 def test_drill_with_every_key_passes_and_leaks_no_password(product: Product) -> None:
     directory = Path(shutil.copytree(Path(__file__).with_name("whole-format"), product.tmp_path / "drill"))
-    sleeper = save_sleeper(directory / "sleeper.tar")
+    sleeper_id = save_sleeper(directory / "sleeper.tar")
     reports = product.tmp_path / "reports"
     argv = ("certify", str(directory / "drill.yaml"), "--publish-as-host", f"--reports-dir={reports}")
     process = product.swarmdrill(*argv, seconds=SECONDS, SHOP_PASSWORD=PASSWORD)
     assert process.returncode == 0, process.stdout + process.stderr
 
     certificate = read_certificate(product)
+    # These are only warnings: the drill allows its two steps on worker1 to fail.
     assert {(each["id"], each["machine"]) for each in certificate["reasons"]} == {
         ("step-failed", "worker1"),
         ("step-timed-out", "worker1"),
@@ -72,15 +73,21 @@ def test_drill_with_every_key_passes_and_leaks_no_password(product: Product) -> 
     }
     (disaster,) = certificate["disasters"]
     assert disaster["each_trial"][0]["images"].keys() == {"sleeper:1", "client:5000/shop:latest"}
-    assert disaster["each_trial"][0]["images"]["sleeper:1"] == sleeper
+    assert disaster["each_trial"][0]["images"]["sleeper:1"] == sleeper_id
     assert "--publish-as-host" in certificate["lab"]["ports"]
     # The first nine step runs of the backup show which machines each kind of `on:` selects.
-    first = [each["machine"] for each in disaster["steps"] if each["phase"] == "backup"][:9]
-    leader, followers, any_follower, workers, everybody = first[0], first[1:3], first[3], first[4], first[5:]
+    step_machines = [each["machine"] for each in disaster["steps"] if each["phase"] == "backup"][:9]
+    leader, followers, any_follower, workers, everybody = (
+        step_machines[0],
+        step_machines[1:3],
+        step_machines[3],
+        step_machines[4],
+        step_machines[5:],
+    )
     assert everybody == ["manager1", "manager2", "manager3", "worker1"]
     assert (sorted([leader, *followers]), any_follower in followers, workers) == (everybody[:3], True, "worker1")
-    written = [(process.stdout + process.stderr).encode(), *(f.read_bytes() for f in reports.rglob("*") if f.is_file())]
-    assert not [each for each in written if PASSWORD.encode() in each or b"hunter2" in each]
+    outputs = [(process.stdout + process.stderr).encode(), *(f.read_bytes() for f in reports.rglob("*") if f.is_file())]
+    assert not [each for each in outputs if PASSWORD.encode() in each or b"hunter2" in each]
 
 
 def init_drill(product: Product, service: str) -> Path:

@@ -57,7 +57,7 @@ class Reporting:
         self._profile = read_profile(settings.profile) if settings.profile else None
         self._run_file = RunFile(config, settings, self._profile)
         self._has_summary = self._has_started = False
-        self.notes = ResultCollector()
+        self.notes = ResultCollector()  # collects each scenario's results from its events
         # The reports of running scenarios, by phase. The key includes the worker, since two may run the same node id.
         self._phases: dict[tuple[Any, str], dict[str, Any]] = defaultdict(dict)
         self.records: list[ScenarioRecord] = []
@@ -224,7 +224,7 @@ class Reporting:
         last_junit.drop_test_case(self._config, node, nodeid)
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        """Fail a run that ran nothing, or less than its profile requires, even though no scenario failed."""
+        """Fail a run that ran nothing, or less than its profile (a list of scenarios) requires, even if none failed."""
         if self._worker:
             return
         self._record_interrupted_scenarios()
@@ -232,7 +232,7 @@ class Reporting:
             session.exitstatus = pytest.ExitCode.NO_TESTS_COLLECTED
 
     def _describe_shortfalls(self) -> list[Message]:
-        """Describe what should have run but did not. In a shard, `swarmdrill merge` checks the profile instead."""
+        """Describe selected or required scenarios that did not run. For shards, `merge` checks the required ones."""
         ran = Counter(trial_label(record.name, record.trial) for record in self.records)
         if self._has_started and (not_run := Counter(selected_labels(self._config)) - ran):
             count, first = not_run.total(), next(iter(not_run))

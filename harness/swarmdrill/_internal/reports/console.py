@@ -54,11 +54,11 @@ class Console:
 
     def __init__(self, stream: TextIO, *, prefix: str = "", environ: Mapping[str, str] | None = None) -> None:
         environ = process_environment() if environ is None else environ
-        terminal = can_redraw(stream, environ)
+        is_terminal = can_redraw(stream, environ)
         self._stream = stream
         self._prefix = prefix
-        self._can_redraw = terminal and not prefix
-        self._use_colour = terminal and not environ.get("NO_COLOR")
+        self._can_redraw = is_terminal and not prefix
+        self._use_colour = is_terminal and not environ.get("NO_COLOR")
         self._language = current_language(environ)
         # The width of these symbols is unpredictable in Japanese terminals.
         use_unicode = _can_encode(stream, "✓✗…") and self._language == "en"
@@ -103,8 +103,8 @@ class Console:
         error = f": {self._render(event.error)}" if event.error and event.error != self._last_error else ""
         self._last_error = event.error
         indent = "  " * self._depth(event.step)
-        word = f" {self._render(_STATUS_NOTES[event.status])}" if event.status in _STATUS_NOTES else ""
-        self._print_line(f"{indent}{symbol} {self._render(event.title)}  {event.duration:.1f} s{word}{error}")
+        status_note = f" {self._render(_STATUS_NOTES[event.status])}" if event.status in _STATUS_NOTES else ""
+        self._print_line(f"{indent}{symbol} {self._render(event.title)}  {event.duration:.1f} s{status_note}{error}")
 
     def _on_verdict(self, event: events.VerdictGiven) -> None:
         text = event.observed

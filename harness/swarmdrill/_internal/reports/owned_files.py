@@ -120,7 +120,7 @@ def _require_signature(path: Path, signature: re.Pattern[str], option: str, dire
 def remove_last_run(reports: Path, results: Path | None) -> None:
     """Remove the last run's event streams, transcripts and Allure results. Files of other programs stay.
 
-    The arguments are those of `require_no_foreign_files`.
+    `results` is the Allure results directory, or None if the user chose it.
     """
     for path, start in _find_streams(reports):
         if _starts_with(path, start):
@@ -194,8 +194,8 @@ def _is_own_results_dir(results: Path) -> bool:
     if not any(results.iterdir()):
         return True
     try:
-        table = json.loads((results / _CATEGORIES_FILE).read_text(encoding="utf-8"))
-        return any(_OWN_CATEGORY_WORD in row["messageRegex"] for row in table)
+        categories = json.loads((results / _CATEGORIES_FILE).read_text(encoding="utf-8"))
+        return any(_OWN_CATEGORY_WORD in category["messageRegex"] for category in categories)
     except (OSError, ValueError, TypeError, KeyError):
         return False
 

@@ -78,10 +78,10 @@ def scenario_line(record: ScenarioRecord, status_words: Mapping[ScenarioStatus, 
     """Return the one-line result of a finished scenario, printed while others are still running."""
     title = translatable_title(record.title, record.name)
     title = message("{title}, trial {trial}", title=title, trial=record.trial) if record.trial else title
-    word = f"  {localized(status_words[record.status])}" if record.status in ("broken", "skipped") else ""
+    note = f"  {localized(status_words[record.status])}" if record.status in ("broken", "skipped") else ""
     if record.status == "skipped" and record.reason:
-        word += f": {collapse_whitespace(record.reason)}"
-    return f"{_MARKS[record.status]} {localized(title)}  {_format_seconds(record.lasted):>8}{word}"
+        note += f": {collapse_whitespace(record.reason)}"
+    return f"{_MARKS[record.status]} {localized(title)}  {_format_seconds(record.lasted):>8}{note}"
 
 
 def as_markdown(records: Sequence[ScenarioRecord], report: Path | str | None, problems: Sequence[str] = ()) -> str:
@@ -125,8 +125,8 @@ def _trials_line(scenario: ScenarioTrials, width: int) -> str:
     start = f"{_MARKS[scenario.status]} {pad_to_width(_title(scenario), width)}"
     if scenario.is_repeated:
         return f"{start}  {scenario.describe_trials()}"
-    word = f"  {localized(STATUS_WORDS[scenario.status])}" if scenario.status in ("broken", "skipped") else ""
-    return f"{start}  {_format_seconds(scenario.mean_seconds):>8}{word}"
+    note = f"  {localized(STATUS_WORDS[scenario.status])}" if scenario.status in ("broken", "skipped") else ""
+    return f"{start}  {_format_seconds(scenario.mean_seconds):>8}{note}"
 
 
 def _title(scenario: ScenarioTrials) -> str:
@@ -144,7 +144,7 @@ def _totals_line(records: Sequence[ScenarioRecord]) -> str:
 
 
 def _overhead_line(records: Sequence[ScenarioRecord]) -> str:
-    """Describe the time that the harness adds to Docker's own; see `swarmdrill._internal.reports.results.overhead`."""
+    """Describe the share of the scenarios' time that was spent neither in commands on the nodes nor in waits."""
     share, seconds = compute_overhead(records)
     line = message("harness overhead {share} of {seconds:.0f} s", share=f"{100 * share:.0f} %", seconds=seconds)
     return localized(line) if seconds else ""

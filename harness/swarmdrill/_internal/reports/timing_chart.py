@@ -70,7 +70,7 @@ def render_timing_svg(event: Timed, language: str = "en") -> str:
     return load_picture_template("timeline.svg", language).render(
         title=message("{title}: {seconds:.1f} s", title=event.title, seconds=event.seconds),
         lanes=lanes,
-        ticks=[(round(LABEL_WIDTH + at * step * scale, 1), at * step) for at in range(int(seconds / step) + 1)],
+        ticks=[(round(LABEL_WIDTH + tick * step * scale, 1), tick * step) for tick in range(int(seconds / step) + 1)],
         colours=colours,
         width=WIDTH,
         bar=BAR_HEIGHT,
@@ -93,14 +93,14 @@ def layout_lanes(event: Timed, pixels_per_second: float) -> tuple[Lane, ...]:
             tooltip=message("{what}: {seconds:.1f} s", what=span.what, seconds=span.seconds),
         )
 
-    names = dict.fromkeys(["", *sorted(span.machine for span in event.spans)])
+    names = dict.fromkeys(["", *sorted(span.machine for span in event.spans)])  # "" is the whole swarm
     return tuple(
         Lane(
             name or message("swarm"),
-            TITLE_HEIGHT + LANE_HEIGHT * at,
+            TITLE_HEIGHT + LANE_HEIGHT * row,
             tuple(bar(span) for span in event.spans if span.machine == name),
         )
-        for at, name in enumerate(names)
+        for row, name in enumerate(names)
     )
 
 

@@ -22,8 +22,8 @@ and the fields of its type, under their own names:
     VerdictGiven     claims (list), expected, observed, outcome (held, refuted, varied, unknown), engine
     TrialObserved    outcome (free text), factors (object: text by name), details (text)
     Timed            title, spans (list of objects: what, began and ended in seconds since the epoch, machine or "")
-    LooksBegan       machines (list)
-    Looked           machine, runs, log, copies, tasks, probes, moments, after_step; used only for pictures
+    LooksBegan       machines (list); the periodic sampling of these machines has begun
+    Looked           machine, runs, log, copies, tasks, probes, moments, after_step: one sample, for pictures
 
 Text fields (title, error, why, what, expected, observed, outcome) are in English. `key` and `args` usually represent
 the title. For a failed step, a wait and a verdict they hold both texts. For a command they hold its `why`, or else

@@ -53,8 +53,8 @@ def set_up(cluster: Cluster, challenge: Challenge) -> ClusterState:
             cluster.on_each(partial(setup_actions.copy_packages, packages), cluster.machines)
         with trace.phase("deploy a global service, and a service with a secret and a config"):
             service = ProbeService.create(cluster, WEB_SERVICE.name, WEB_SERVICE.network, published=False)
-            Canaries().create(cluster, networks=[WEB_SERVICE.network])
-            service.wait_whole(cluster)
+            Canaries().create(cluster, networks=[WEB_SERVICE.network])  # the secret and the config, with their service
+            service.wait_whole(cluster)  # until every machine runs a task, and resolves and reaches all tasks
         if challenge.prepare:
             with trace.phase("prepare the challenge"):
                 run_scripts(cluster, challenge.prepare)
@@ -144,8 +144,8 @@ def resolve_target(cluster: Cluster, target: str) -> tuple[Machine, ...]:
         case "all":
             return cluster.machines
         case "leader":
-            is_elected = partial(_poll_leader, cluster)
-            return (cluster.wait(message("a leader is elected"), is_elected, seconds=ELECTION_SECONDS),)
+            poll_leader = partial(_poll_leader, cluster)
+            return (cluster.wait(message("a leader is elected"), poll_leader, seconds=ELECTION_SECONDS),)
         case "followers":
             (leader,) = resolve_target(cluster, "leader")
             return tuple(each for each in cluster.managers if each != leader)
@@ -162,10 +162,10 @@ def _run_script(
     cluster: Cluster, script: Script, why: Message, extra_variables: Mapping[str, str]
 ) -> Mapping[str, CommandResult | None]:
     """Run a script on its machines with `extra_variables` set. Return each result, or None after a timeout."""
-    shared = _manager_variables(cluster, script.run)
+    manager_variables = _manager_variables(cluster, script.run)
 
     def run_on(machine: Machine) -> CommandResult | None:
-        variables = {"NODE": machine.name, "ADDRESS": machine.address, **shared, **extra_variables}
+        variables = {"NODE": machine.name, "ADDRESS": machine.address, **manager_variables, **extra_variables}
         if "EXPIRED_CERTIFICATE" in script.run:
             variables["EXPIRED_CERTIFICATE"] = setup_actions.make_expired_certificate(cluster.managers[0], machine)
         line = " ".join(f"{name}={shlex.quote(value)}" for name, value in variables.items())

@@ -62,11 +62,11 @@ class SwarmCheck:
         """
         min_uptime_seconds = min((each.uptime_seconds for each in self._facts.values() if each.is_running), default=0)
         with ThreadPoolExecutor(1) as pool:
-            swarm = submit_traced(pool, lambda: list(self._check_swarm()))
-            machines = [finding for each in self._cluster.machines for finding in self._first_problem(each)]
+            swarm_future = submit_traced(pool, lambda: list(self._check_swarm()))
+            machine_findings = [finding for each in self._cluster.machines for finding in self._first_problem(each)]
             # Traffic cannot recover while a machine or an object is missing, so report those first.
-            traffic = [] if machines or self._leader is None else list(self._check_traffic())
-        findings = (*machines, *(swarm.result() or traffic))
+            traffic = [] if machine_findings or self._leader is None else list(self._check_traffic())
+        findings = (*machine_findings, *(swarm_future.result() or traffic))
         return RepairCheckResult(findings, min_uptime_seconds, self._unresponsive_machines)
 
     @cached_property
@@ -132,34 +132,34 @@ class SwarmCheck:
 
     def _check_membership(self, machine: Machine) -> Iterator[_Problem]:
         """Yield a problem if others cannot reach the machine, or the leader does not list it as a healthy member."""
-        listed = [node for node in self._nodes if node.hostname == machine.name]
-        blocked = [
+        entries = [node for node in self._nodes if node.hostname == machine.name]
+        blocked_peers = [
             name
             for name, facts in self._facts.items()
             if name != machine.name and machine.address in facts.unreachable_addresses and facts.is_running
         ]
-        if blocked:
-            what = message("{others} cannot reach its port {port}", others=blocked, port=GOSSIP_PORT)
+        if blocked_peers:
+            what = message("{others} cannot reach its port {port}", others=blocked_peers, port=GOSSIP_PORT)
             # A newly started engine opens the port once it has received its keys.
             is_transient = not self._facts[machine.name].listens_for_gossip
             yield what, message("service discovery uses that port"), is_transient
         if self._leader is None:
             return
-        if not listed:
+        if not entries:
             yield message("the leader does not list it"), message("it cannot vote or receive tasks"), False
-        elif len(listed) > 1:
+        elif len(entries) > 1:
             why = message("a stale entry counts as a node that is down, and may count towards the quorum")
-            yield message("it is listed {number} times", number=len(listed)), why, False
-        elif listed[0].state != "ready" or listed[0].reachability == "unreachable":
-            what = message("it is listed as {state}", state=listed[0].describe())
+            yield message("it is listed {number} times", number=len(entries)), why, False
+        elif entries[0].state != "ready" or entries[0].reachability == "unreachable":
+            what = message("it is listed as {state}", state=entries[0].describe())
             yield what, message("the leader gets no heartbeat from it"), True
-        elif listed[0].availability != "active":
-            what = message("its availability is set to {availability}", availability=listed[0].availability)
+        elif entries[0].availability != "active":
+            what = message("its availability is set to {availability}", availability=entries[0].availability)
             yield what, message("no tasks are scheduled on it"), False
         # Only managers have a reachability.
-        elif machine in self._cluster.managers and not listed[0].reachability:
+        elif machine in self._cluster.managers and not entries[0].reachability:
             why = message("the swarm tolerates fewer failures than before")
-            if self._may_be_in_promotion(listed[0]):
+            if self._may_be_in_promotion(entries[0]):
                 yield message("it is becoming a manager"), why, True
             else:
                 yield message("it is no longer a manager"), why, False
@@ -176,6 +176,7 @@ class SwarmCheck:
         return reply.text.strip() != "worker"
 
     def _check_log(self, machine: Machine) -> Iterator[_Problem]:
+        """Yield a problem if the manager's Raft log differs from the leader's. `ReplicaFate` says how it differs."""
         fate = self._log_comparisons.get(machine.name, ReplicaFate.ALIKE)
         if fate is not ReplicaFate.ALIKE:
             why = message("the swarm's state will change if it becomes the leader")
@@ -271,7 +272,7 @@ class SwarmCheck:
             yield RepairFinding("", what, why)
 
     def _check_traffic(self) -> Iterator[RepairFinding]:
-        """Probe the service once, and report the machines that cannot resolve or reach its tasks."""
+        """Probe the service once, and report the machines that cannot resolve or reach its tasks ("blind" ones)."""
         try:
             failure = self._service.blind(self._cluster, QUERY_TIMEOUT_SECONDS)
         except LabBroken as problem:

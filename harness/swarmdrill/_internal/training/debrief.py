@@ -107,20 +107,20 @@ class GameDay:
 
     def describe_user_impact(self) -> Iterator[Message]:
         """Describe the impact on users and when service returned. Gaps in the measurement are reported as unknown."""
-        users, broke = self.user_requests, self.fault_at or self.started_at
-        yield message("{failed} of {sent} requests failed", failed=users.failed_count, sent=users.sent_count)
-        gaps = users.unmeasured_seconds(self.started_at, self.ended_at)
+        requests, fault_time = self.user_requests, self.fault_at or self.started_at
+        yield message("{failed} of {sent} requests failed", failed=requests.failed_count, sent=requests.sent_count)
+        gaps = requests.unmeasured_seconds(self.started_at, self.ended_at)
         for name, seconds in gaps.items():
             yield message("{seconds:.0f} s were not measured on {machine}", seconds=seconds, machine=name)
-        if users.failed_count:
-            yield message("users were not served for {seconds:.0f} s", seconds=users.outage_seconds)
-        outages = [each for each in users.all_outages if each.until >= broke]
+        if requests.failed_count:
+            yield message("users were not served for {seconds:.0f} s", seconds=requests.outage_seconds)
+        outages = [each for each in requests.all_outages if each.until >= fault_time]
         if still_failing := [each.machine for each in outages if not each.has_ended]:
             yield message("the last request failed on {machines}", machines=sorted(still_failing))
         elif gaps:
             yield message("it is unknown when service was fully restored")
         elif outages:
-            seconds = max(each.until for each in outages) - broke
+            seconds = max(each.until for each in outages) - fault_time
             yield message("all users were served again after {seconds:.0f} s", seconds=seconds)
         else:
             yield message("no request failed after the fault")

@@ -48,7 +48,7 @@ def _require_working_host(cluster: Cluster) -> None:
     machines = read_health(cluster, frozenset(MachineFault)).machines
     # Ignore the exit of an engine that was restarted since, so that the trainee can carry on in the same lab.
     health = (replace(each, exits=tuple(one for one in each.exits if not one.restarted)) for each in machines)
-    # With no causes to attribute, an explanation can only be a failure of the lab.
+    # `find_culprit` gets no failures of the swarm to explain, so anything that it reports is a failure of the lab.
     if why := find_culprit((), LabHealth(tuple(health))).explanation:
         raise LabBroken(join_messages(why))
 

@@ -113,20 +113,20 @@ def read_node_facts(machines: Sequence[Machine], machine: Machine) -> NodeFacts:
     script = _FACTS_SCRIPT % " ".join(each.address for each in machines)
     result = machine.run(script, why=message("check the node's Docker service, certificate and connectivity"))
     *lines, certificate_pem = result.stdout.split("\n", 11)
-    unit, uptime, started_by, listens, closed, missing, half_installed = lines[:7]
+    unit, uptime, started_by, listens, unreachable, missing, half_installed = lines[:7]
     daemon_json, validation_error, last_raft_event, now = lines[7:]
     try:
         certificate = identity.read_identity(certificate_pem.encode())
-        swarm, expired = certificate.cluster_id, certificate.valid_until.timestamp() < int(now)
+        swarm_id, expired = certificate.cluster_id, certificate.valid_until.timestamp() < int(now)
     except identity.PARSE_ERRORS:
-        swarm, expired = "", False
+        swarm_id, expired = "", False
     return NodeFacts(
         tuple(unit.split()),
         int(uptime),
         started_by == "hand",
         listens == "listens",
-        tuple(closed.split()),
-        swarm,
+        tuple(unreachable.split()),
+        swarm_id,
         expired,
         tuple(missing.split()),
         tuple(half_installed.split()),

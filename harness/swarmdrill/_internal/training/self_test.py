@@ -45,7 +45,7 @@ def run_self_test(cluster: Cluster, state: ChallengeState) -> Iterator[SelfTestR
         yield from _try_steps(cluster, challenge)
     else:
         yield _expect(cluster, state, message("the fault is detected"), RepairStatus.WRONG)
-        for script in challenge.not_enough:
+        for script in challenge.not_enough:  # tempting but insufficient fixes
             challenge_setup.run_scripts(cluster, [script])
             what = message("a partial repair is rejected: {deed}", deed=script.run.strip())
             yield _expect(cluster, state, what, RepairStatus.WRONG)
@@ -117,10 +117,10 @@ def _try_steps(cluster: Cluster, challenge: Challenge) -> Iterator[SelfTestResul
     for number, (step, script) in enumerate(zip(challenge.steps, challenge.solve, strict=True), 1):
         challenge_setup.run_scripts(cluster, [script])
         poll = partial(_poll_failing_machines, cluster, step)
-        undone = cluster.wait(message("the checker reaches a verdict"), poll, seconds=SETTLE_TIMEOUT_SECONDS)
+        failing_machines = cluster.wait(message("the checker reaches a verdict"), poll, seconds=SETTLE_TIMEOUT_SECONDS)
         note_failing_steps()
-        outcome = message("not done on {machines}", machines=undone) if undone else message("done")
-        yield SelfTestResult(message("step {number} passes its check", number=number), not undone, outcome)
+        outcome = message("not done on {machines}", machines=failing_machines) if failing_machines else message("done")
+        yield SelfTestResult(message("step {number} passes its check", number=number), not failing_machines, outcome)
     for number in range(1, len(challenge.steps) + 1):
         has_failed = number in failed_steps
         outcome = message("it failed at least once") if has_failed else message("never")

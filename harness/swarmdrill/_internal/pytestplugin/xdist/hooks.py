@@ -96,7 +96,7 @@ def pytest_collection_finish(session: pytest.Session) -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_node_collection_finished(node: Any, ids: Sequence[str]) -> None:
-    """In the controller, handle an empty selection and print the shard's partition."""
+    """In the controller, handle an empty selection and print how the run is split into shards (CI jobs)."""
     if not ids:
         last_junit.preserve_if_drill_requested(node.config)
     if node.gateway.id == "gw0" and (shard := shard_of(node.config)):
@@ -105,7 +105,7 @@ def pytest_xdist_node_collection_finished(node: Any, ids: Sequence[str]) -> None
 
 @pytest.hookimpl(optionalhook=True, tryfirst=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Any) -> "UnitScheduling | None":
-    """Schedule scenarios by lab shape and duration, unless the user chose a distribution mode."""
+    """Schedule scenarios by lab shape (the machines needed) and duration, unless the user chose a distribution mode."""
     if _COLLECTION_PATH not in config.stash or config.stash.get(_USER_CHOSE_DIST, True):
         return None
     from swarmdrill._internal.pytestplugin.xdist.scheduler import UnitScheduling  # noqa: PLC0415  (it loads xdist)

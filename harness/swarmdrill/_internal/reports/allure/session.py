@@ -48,15 +48,15 @@ def build_categories(table: tuple[Category, ...] = CATEGORIES) -> list[dict[str,
     whole message. So the expressions are anchored, mutually exclusive, and equivalent in Java and JavaScript. A message
     starts with the exception's qualified name (pytest's `ExceptionInfo.exconly`).
     """
-    rows = []
+    categories = []
     for category in table:
         if category.errors:
             expression = f"^(?:{_error_pattern(category.errors)})(?::|\\s|$)[\\s\\S]*"
         else:
             other_errors = [error for other in table if other.status == category.status for error in other.errors]
             expression = f"^(?!(?:{_error_pattern(other_errors)})(?::|\\s|$))[\\s\\S]*"
-        rows.append({"name": category.name, "matchedStatuses": [category.status], "messageRegex": expression})
-    return rows
+        categories.append({"name": category.name, "matchedStatuses": [category.status], "messageRegex": expression})
+    return categories
 
 
 def _error_pattern(errors: tuple[type[BaseException], ...] | list[type[BaseException]]) -> str:
@@ -74,21 +74,21 @@ def _qualified_names(error: type[BaseException]) -> Iterator[str]:
 def detect_executor(environ: Mapping[str, str]) -> dict[str, Any]:
     """Return the content of Allure's `executor.json`: GitHub Actions or GitLab CI if detected, otherwise "local"."""
     if environ.get("GITHUB_ACTIONS"):
-        run = environ.get("GITHUB_RUN_NUMBER", "")
+        run_number = environ.get("GITHUB_RUN_NUMBER", "")
         server, repository = environ.get("GITHUB_SERVER_URL", ""), environ.get("GITHUB_REPOSITORY", "")
         url = f"{server}/{repository}/actions/runs/{environ.get('GITHUB_RUN_ID', '')}" if server else ""
-        ci = ("GitHub Actions", "github", environ.get("GITHUB_WORKFLOW", ""), run, url)
+        ci = ("GitHub Actions", "github", environ.get("GITHUB_WORKFLOW", ""), run_number, url)
     elif environ.get("GITLAB_CI"):
-        run = environ.get("CI_PIPELINE_IID", "")
-        ci = ("GitLab CI", "gitlab", environ.get("CI_JOB_NAME", ""), run, environ.get("CI_JOB_URL", ""))
+        run_number = environ.get("CI_PIPELINE_IID", "")
+        ci = ("GitLab CI", "gitlab", environ.get("CI_JOB_NAME", ""), run_number, environ.get("CI_JOB_URL", ""))
     else:
         ci = ("local", "local", "", "", "")
-    name, kind, build, run, url = ci
+    name, kind, job_name, run_number, url = ci
     executor: dict[str, Any] = {"name": name, "type": kind}
-    if build or run:
-        executor["buildName"] = f"{build} #{run}".strip() if run else build
-    if run.isdigit():
-        executor["buildOrder"] = int(run)
+    if job_name or run_number:
+        executor["buildName"] = f"{job_name} #{run_number}".strip() if run_number else job_name
+    if run_number.isdigit():
+        executor["buildOrder"] = int(run_number)
     if url:
         executor["buildUrl"] = url
     return executor

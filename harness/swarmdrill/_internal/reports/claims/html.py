@@ -1,4 +1,7 @@
-"""Render the claims matrix (each claim's results by engine version) as one HTML page that works without scripts."""
+"""Render the claims matrix (each claim's results by engine version) as one HTML page that works without scripts.
+
+A claim is a statement about Swarm, a trial is one run that tests it, and a finding is the combined result of trials.
+"""
 
 import base64
 import hashlib
@@ -140,7 +143,7 @@ def cells_for_engine(row: ClaimRow, engine: str) -> list[Cell]:
 
 
 def group_by_finding(cells: list[Cell]) -> list[list[Cell]]:
-    """Group one engine version's cells by finding. If none has any evidence, only the first cell is returned."""
+    """Group one engine's cells by finding. Use the current evidence, else the outdated, else the first cell."""
     checked = [cell for cell in cells if cell.counts.seen] or [cell for cell in cells if cell.outdated.seen]
     groups: dict[tuple[CellFinding, bool], list[Cell]] = {}
     for cell in checked or cells[:1]:

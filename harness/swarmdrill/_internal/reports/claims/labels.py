@@ -137,12 +137,12 @@ def failures(matrix: Matrix) -> str:
 
     A failure often leads to a change that outdates it, so the current trials alone would look too good.
     """
-    trials, ended = _count_trials(matrix.runs), _count_failures(matrix.runs)
-    current = message("Current evidence: {trials}, of which {ended}", trials=trials, ended=ended)
+    trials, tally = _count_trials(matrix.runs), _count_failures(matrix.runs)
+    current = message("Current evidence: {trials}, of which {ended}", trials=trials, ended=tally)
     if not matrix.outdated_runs:
         return current
-    trials, ended = _count_trials(matrix.outdated_runs), _count_failures(matrix.outdated_runs)
-    return message("{today}; outdated evidence: {trials}, of which {ended}", today=current, trials=trials, ended=ended)
+    trials, tally = _count_trials(matrix.outdated_runs), _count_failures(matrix.outdated_runs)
+    return message("{today}; outdated evidence: {trials}, of which {ended}", today=current, trials=trials, ended=tally)
 
 
 def _count_trials(runs: Iterable[StoredRun]) -> Message:

@@ -51,7 +51,7 @@ def as_markdown(matrix: Matrix, snapshot: changes.ClaimsSnapshot | None = None) 
 
 
 def _summary(matrix: Matrix) -> list[str]:
-    hint = "" if matrix.procedure != PROCEDURES[0] else " Select another with: `--procedure`."
+    hint = "" if matrix.procedure != PROCEDURES[0] else " Select another with: `--procedure`."  # 0 is the default
     lines = [f"- **Procedure: {escape_text(matrix.procedure)}.** Only its results are shown.{hint}"]
     left_out = runs.describe_other_procedures(matrix.ledger, matrix.procedure)
     if left_out:
@@ -126,8 +126,8 @@ def _describe_cell(row: ClaimRow, cell: Cell) -> str:
         text += f", {labels.format_counts(row.claim.kind, cell.counts)}"
     elif not cell.outdated.seen and (reason := labels.short_reason(cell)):
         text += f" ({escape_text(reason)})"
-    if spread := labels.describe_interval(cell):
-        text += f" ({spread})"
+    if interval := labels.describe_interval(cell):
+        text += f" ({interval})"
     notes = labels.workarounds(cell.workarounds), labels.describe_unknown(cell.counts)
     for note in filter(None, (*notes, labels.outdated(row.claim.kind, cell))):
         text += f"; {escape_text(note)}"
@@ -141,8 +141,8 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
     source = escaping.link(claim.source, claim.url)
     because = f" {escape_prose(claim.because)}" if claim.because else ""
     lines.append(f"Source: {source}. Expected: {labels.describe_expectation(row, matrix.engines)}.{because}")
-    if written := labels.describe_provenance(row):
-        lines += ["", escape_text(written)]
+    if provenance := labels.describe_provenance(row):
+        lines += ["", escape_text(provenance)]
     if claim.out_of_reach:
         lines += ["", f"Out of reach: {escape_prose(claim.out_of_reach)}"]
     if uncompared := [labels.column_name(cell.column) for cell in row.cells if cell.has_too_few_to_compare]:
@@ -159,11 +159,11 @@ def _evidence_section(matrix: Matrix, row: ClaimRow) -> list[str]:
     outdated = ((cell, scenario) for cell in row.cells for scenario in cell.outdated_scenarios)
     if rows := [_evidence_row(row, cell, scenario) for cell, scenario in outdated if scenario.counts.seen]:
         lines += ["", "Outdated, from an earlier revision:", "", *table(head, rows)]
-    reasons: dict[str, list[str]] = {}
+    columns_by_reason: dict[str, list[str]] = {}
     for cell in row.cells:
         if cell.reason and not claim.out_of_reach and not cell.column.is_version_change and not cell.outdated.seen:
-            reasons.setdefault(cell.reason, []).append(labels.column_name(cell.column))
-    for reason, columns in reasons.items():
+            columns_by_reason.setdefault(cell.reason, []).append(labels.column_name(cell.column))
+    for reason, columns in columns_by_reason.items():
         lines += ["", f"Not checked on {escape_text('; '.join(columns))}: {escape_prose(reason)}."]
     return lines
 

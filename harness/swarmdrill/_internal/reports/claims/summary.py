@@ -1,4 +1,4 @@
-"""Render the one-page summary of all claims that is committed as `docs/claims.md`."""
+"""Render the one-page summary of all claims (tested statements about Swarm) that is committed as `docs/claims.md`."""
 
 from swarmdrill._internal.reports.claims import labels
 from swarmdrill._internal.reports.claims.escaping import GENERATED_NOTICE, escape_prose, escape_text, link, table
@@ -28,13 +28,13 @@ def as_markdown(matrix: Matrix) -> str:
 
 
 def _cells(row: ClaimRow) -> list[str]:
-    claim = row.claim
+    claim = row.claim  # `claim.written` says when and how its expected outcome was registered
     held, trials = sum(cell.counts.held for cell in row.cells), sum(cell.counts.seen for cell in row.cells)
-    narrowed = f" (Exceptions: {escape_text(', '.join(claim.written.narrowed))}.)" if claim.written.narrowed else ""
+    exceptions = f" (Exceptions: {escape_text(', '.join(claim.written.narrowed))}.)" if claim.written.narrowed else ""
     result = str(labels.finding_sign(claim.kind, row.finding)) + (" †" if claim.written.hindsight else "")
     return [
         f'<a id="{labels.slug(claim.id)}"></a>{link(claim.id, claim.url)}',
-        escape_prose(claim.text) + narrowed,
+        escape_prose(claim.text) + exceptions,
         result + (" **unexpected**" if row.unexpected else ""),
         f"{held} of {trials}" if trials else "",
     ]

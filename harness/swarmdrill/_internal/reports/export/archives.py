@@ -60,9 +60,9 @@ class ScenarioEvents:
 
 
 def read_scenario_events(reports: Path, run_id: str, scenarios: Collection[Scenario]) -> Iterator[ScenarioEvents]:
-    """Yield the events of each of `scenarios` from the event files of run `run_id`. Only merged files name their run.
+    """Yield the events of each of `scenarios`. Event files whose names have a run id other than `run_id` are skipped.
 
-    A truncated last line, as a killed process leaves it, is ignored.
+    Only `swarmdrill merge` puts ids into the names. A truncated last line, as a killed process leaves it, is ignored.
     """
     for stream in owned_files.list_streams(reports):
         if stream.suffix != ".jsonl" or owned_files.stream_run_id(stream) not in ("", run_id):
@@ -99,9 +99,9 @@ def read_last_runs(reports: Path, results: Path) -> list[records.StoredRun]:
 
     Raises UsageProblem if there is none.
     """
-    merged = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(reports)} - {""}
-    if merged:
-        return [records.read_run(results / f"{id_}.json") for id_ in sorted(merged)]
+    merged_run_ids = {owned_files.stream_run_id(stream) for stream in owned_files.list_streams(reports)} - {""}
+    if merged_run_ids:
+        return [records.read_run(results / f"{id_}.json") for id_ in sorted(merged_run_ids)]
     if files := sorted(results.glob("*.json")):
         return [records.read_run(files[-1])]
     raise UsageProblem(message("{directory}: no stored run found; run `swarmdrill drill` first", directory=results))

@@ -49,11 +49,11 @@ def as_html(
         title=translatable_title(record.title, record.name),
         run=run,
         sentence=lambda text: messages.get(text) or from_stored_text(text),
-        again=run.command or shlex.join(build_rerun_command(record, run)),
+        again=run.command or shlex.join(build_rerun_command(record, run)),  # the command that reruns it
         phases=list_phases(events),
         pictures=map(Markup, pictures),
         machines={name: [event for event in observations if event.machine == name] for name in machines},
-        seen=[event for event in observations if not event.machine],
+        seen=[event for event in observations if not event.machine],  # observations of no particular machine
         longest=max_text_length,
     )
 

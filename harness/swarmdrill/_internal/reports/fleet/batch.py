@@ -150,8 +150,8 @@ def record_expected_drills(record: BatchRecord, jobs: Iterable[str], reports: Pa
     A job whose drill name is unknown is expected under its own name. A batch of only upgrades records nothing.
     """
     if record.drills:
-        known = {**read_expected_drills(reports), **dict(record.drills)}
-        drills = {job: known.get(job, job) for job in (*jobs, *sorted(set(record.profile) - set(record.requests)))}
+        by_job = {**read_expected_drills(reports), **dict(record.drills)}
+        drills = {job: by_job.get(job, job) for job in (*jobs, *sorted(set(record.profile) - set(record.requests)))}
         expected = _ExpectedDrills("swarmdrill.expected-drills/1", drills)
         _store(reports / _EXPECTED_DRILLS_FILE, _DRILLS_ADAPTER.dump_json(expected))
 

@@ -125,8 +125,8 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     merging.require_same("version", [(path, each.version) for path, each in shards])
     merging.require_same("partition", [(path, each.shard.partition) for path, each in shards])
     merging.require_same("profile", [(path, ", ".join(each.profile) or "none") for path, each in shards])
-    first = shards[0][1]
-    for name in first.requests:
+    plan = shards[0][1]
+    for name in plan.requests:
         merging.require_same(name, [(path, each.requests.get(name, "")[:12]) for path, each in shards])
     merging.require_no_duplicates([(path, list(each.ended)) for path, each in shards])
     jobs = {path / batch.JOBS_DIR / name: job for path, each in shards for name, job in each.ended.items()}
@@ -135,8 +135,8 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     missing += [*shard_problems, *find_damaged_junit(jobs)]
     job_names = {path.name for path in jobs}
     missing += [
-        message("missing: {name}, from shard {number}/{of}", name=name, number=number, of=first.shard.shard_count)
-        for number, planned in enumerate(first.shard.planned, start=1)
+        message("missing: {name}, from shard {number}/{of}", name=name, number=number, of=plan.shard.shard_count)
+        for number, planned in enumerate(plan.shard.planned, start=1)
         for name in planned
         if name not in job_names
     ]
@@ -148,7 +148,7 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
             jobs[path] = batch.JobRecord(batch.worst_exit_status([job.status, ExitStatus.LAB_BROKE]), job.documents, ())
     for path in changed:
         jobs[path] = batch.JobRecord(batch.worst_exit_status([jobs[path].status, ExitStatus.LAB_BROKE]), {}, ())
-    return MergedBatch(jobs, missing, first.unmet_requirements, first)
+    return MergedBatch(jobs, missing, plan.unmet_requirements, plan)
 
 
 def write(merged: MergedBatch, reports: Path) -> Path:
@@ -165,7 +165,7 @@ def write(merged: MergedBatch, reports: Path) -> Path:
 
 def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
     """Copy the jobs' results for `history`, `export` and `certificates`. Returns the Allure results directory."""
-    parts = [
+    job_runs = [
         ShardRun(job_dir, read_run(job_dir / "results" / run))
         for job_dir, job in merged.jobs.items()
         for run in job.runs
@@ -175,11 +175,11 @@ def collect_job_results(merged: MergedBatch, reports: Path) -> Path:
         for job_dir, job in merged.jobs.items()
         if job.status not in (ExitStatus.GOOD, ExitStatus.FAILED)
     ]
-    run = merging.MergedRun(tuple(parts), (*merged.missing_jobs, *undecided), tuple(merged.unmet_requirements))
+    run = merging.MergedRun(tuple(job_runs), (*merged.missing_jobs, *undecided), tuple(merged.unmet_requirements))
     results = merged_files.write(run, reports)
-    for part in parts:
-        for path in (part.directory / merged_files.ALLURE_RESULTS_DIR).glob("*-result.json"):
-            _prefix_with_job(results / path.name, part.directory.name)
+    for job_run in job_runs:
+        for path in (job_run.directory / merged_files.ALLURE_RESULTS_DIR).glob("*-result.json"):
+            _prefix_with_job(results / path.name, job_run.directory.name)
     for job_dir, job in merged.jobs.items():
         if job.documents and not job.runs and (job_dir / "certificates").is_dir():
             # A damaged run must not remove its job's verdict from the certificate history.

@@ -32,7 +32,7 @@ def write(merged: MergedRun, reports: Path) -> Path:
     swarmdrill did not write would be overwritten.
     """
     results = reports / ALLURE_RESULTS_DIR
-    require_separate_target([part.directory for part in merged.shards], reports)
+    require_separate_target([shard.directory for shard in merged.shards], reports)
     owned_files.require_no_foreign_files(reports, results)
     for path in sorted((reports / "junit").glob("*.xml")):
         if not read_junit_suites(path):
@@ -45,12 +45,12 @@ def write(merged: MergedRun, reports: Path) -> Path:
             path.unlink()  # left by the previous merge
     session.mark_results_dir(results)
     (reports / "results").mkdir(exist_ok=True)
-    for part in merged.shards:
-        _copy_streams(part, reports)
-        _copy(owned_files.existing_results(part.directory / ALLURE_RESULTS_DIR), results)
-        _copy(sorted((part.directory / "results").glob(f"{part.stored.run.id}.json")), reports / "results")
-        _copy(sorted((part.directory / "certificates").glob("*")), reports / "certificates")
-    _merge_junit([*dict.fromkeys(part.directory / "junit" for part in merged.shards)], reports / "junit")
+    for shard in merged.shards:
+        _copy_streams(shard, reports)
+        _copy(owned_files.existing_results(shard.directory / ALLURE_RESULTS_DIR), results)
+        _copy(sorted((shard.directory / "results").glob(f"{shard.stored.run.id}.json")), reports / "results")
+        _copy(sorted((shard.directory / "certificates").glob("*")), reports / "certificates")
+    _merge_junit([*dict.fromkeys(shard.directory / "junit" for shard in merged.shards)], reports / "junit")
     _write_missing_verdicts((*merged.missing_results, *merged.unmet_requirements), reports)
     for failure in merged.failures:
         add_failure(failure, reports)

@@ -58,7 +58,7 @@ def merge(directories: Sequence[Path], max_age: timedelta = timedelta.max) -> Me
     """Merge the runs in reports directories. A run that started more than `max_age` ago counts as missing.
 
     Raises UsageProblem if no directory has a run or a failure, or if the shards are not from one run: they differ in
-    commit or partition, or a scenario appears twice.
+    commit or partition (the assignment of scenarios to shards), or a scenario appears twice.
     """
     # Each entry is a run, or a message that explains why a shard has no usable run.
     entries = [each for directory in directories for each in shard_files.read_shard_runs(directory)]

@@ -7,7 +7,7 @@ from itertools import combinations, product
 
 from swarmdrill._internal.reports.fleet.grouping import ScenarioEstimate, group_into_units
 
-# Enough to tell partitions apart, and short enough for a line on the terminal.
+# Enough to tell two assignments apart, and short enough for a line on the terminal.
 _DIGEST_DIGITS = 12
 
 
@@ -16,29 +16,30 @@ def split_scenarios(
 ) -> list[list[int]]:
     """Return the indices of each shard's scenarios, in the order of `labels`.
 
-    A shard needs `boot_seconds` for each lab shape (set of machines) that it boots. The split is deterministic and
-    independent of the input order, so that every shard computes its own part without contacting the others.
+    A shard needs `boot_seconds` for each lab shape (set of machines) that it boots. A unit is a group of scenarios
+    that stay together. The split is deterministic and independent of the input order, so that every shard computes its
+    own part without contacting the others.
     """
     order = sorted(range(len(labels)), key=lambda index: (labels[index], index))
     units = [
         [order[position] for position in unit]
         for unit in group_into_units([estimates[index] for index in order], shard_count, boot_seconds)
     ]
-    seconds = [0.0] * shard_count
-    shapes: list[set[str]] = [set() for _ in range(shard_count)]
+    shard_seconds = [0.0] * shard_count
+    shard_shapes: list[set[str]] = [set() for _ in range(shard_count)]
     parts: list[list[int]] = [[] for _ in range(shard_count)]
 
     def seconds_with(shard: int, unit: Sequence[int]) -> float:
-        new_shapes = {estimates[index].shape for index in unit} - shapes[shard]
-        return seconds[shard] + sum(estimates[index].seconds for index in unit) + boot_seconds * len(new_shapes)
+        new_shapes = {estimates[index].shape for index in unit} - shard_shapes[shard]
+        return shard_seconds[shard] + sum(estimates[index].seconds for index in unit) + boot_seconds * len(new_shapes)
 
     for unit in sorted(units, key=lambda unit: -sum(estimates[index].seconds for index in unit)):
         shard = min(range(shard_count), key=lambda each: seconds_with(each, unit))
-        seconds[shard] = seconds_with(shard, unit)
-        shapes[shard] |= {estimates[index].shape for index in unit}
+        shard_seconds[shard] = seconds_with(shard, unit)
+        shard_shapes[shard] |= {estimates[index].shape for index in unit}
         parts[shard] += unit
     for part in parts:
-        # Split a group if a shard would otherwise stay empty.
+        # Split a unit if a shard would otherwise stay empty.
         if not part and len(labels) >= shard_count:
             part.append(max(parts, key=len).pop())
     return [sorted(part) for part in parts]

@@ -130,8 +130,8 @@ def _all_claims(user_file: Path | None) -> dict[str, Claim]:
         return built_in
     user_path = str(user_file)
     user_sources, user_entries = _load_tables(user_file)
-    taken = {"source": sources.keys() & user_sources.keys(), "claim": built_in.keys() & user_entries.keys()}
-    for kind, duplicates in taken.items():
+    clashes = {"source": sources.keys() & user_sources.keys(), "claim": built_in.keys() & user_entries.keys()}
+    for kind, duplicates in clashes.items():
         if duplicates:
             problem = message(
                 "{kind} {taken:,} in {registry}: that name is built in; choose another",

@@ -105,11 +105,11 @@ def share_differs(claim: str, current: Records, stored: Records, reference_ids: 
     `stored` has the outdated records as well as the `current` ones. Many expectations are based on few trials, so
     trials after the first campaign (see `REFERENCE_FROM`) are also compared with that campaign.
     """
-    before = [(run, record) for run, record in stored if run.id in reference_ids]
+    reference = [(run, record) for run, record in stored if run.id in reference_ids]
     others = [(run, record) for run, record in current if run.id not in reference_ids]
     campaign = [(run, record) for run, record in stored if REFERENCE_FROM <= run.started < REFERENCE_UNTIL]
     later = [(run, record) for run, record in current if run.started >= REFERENCE_UNTIL]
-    results = {_compare_shares(claim, before, others), _compare_shares(claim, campaign, later)} - {None}
+    results = {_compare_shares(claim, reference, others), _compare_shares(claim, campaign, later)} - {None}
     return any(results) if results else None
 
 

@@ -1,7 +1,7 @@
 """Build the matrix of results from stored runs: a row per claim (a public statement about Swarm), and a column per
 engine version and provider. Only current trials are evidence: those whose scenario and claim are unchanged.
 
-The other trials are counted apart (`ledger`).
+The other trials are outdated and counted separately. A `LedgerEntry` is a stored run with each trial so classified.
 """
 
 from collections import defaultdict
@@ -140,7 +140,7 @@ def _build_cell(claim: Claim, column: Column, current: Mapping[str, Records], ou
         column,
         tuple(collect_evidence(claim.id, records) for records in current.values()),
         claim.expected_outcome(column.engine),
-        "",
+        "",  # the reason for "not checked", which the caller fills in
         tuple(collect_evidence(claim.id, records) for records in outdated.values()),
         deviating_scenarios=tuple(name for name, is_different in differs.items() if is_different),
         compared_scenarios=tuple(name for name, is_different in differs.items() if is_different is not None),

@@ -269,7 +269,7 @@ def read_run(path: Path) -> StoredRun:
             entry["name"] = current_name(entry["name"])
             # The earliest records omit set-up and tear-down times, and name a version change only in their verdicts.
             entry.setdefault("lasted", entry["seconds"])
-            # A claim that held unexpectedly ended its scenario at once, so that verdict was the last.
+            # `through`: all verdicts were reached. A claim that held unexpectedly was its scenario's last verdict.
             entry.setdefault("through", True if " held. Expected: " in entry["reason"] else None)
             entry.setdefault("engine", find_version_change(verdict["observed"] for verdict in entry["verdicts"]))
         # Validate as JSON: strict models accept a JSON array for a tuple, but not a Python list.

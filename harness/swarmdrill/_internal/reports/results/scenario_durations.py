@@ -38,14 +38,14 @@ def longest_seconds(directories: Iterable[Path], provider: str, max_trials: int 
     """
     seconds: dict[str, float] = {}
     for directory in directories:
-        times: Counter[str] = Counter()
+        trial_counts: Counter[str] = Counter()
         for path in sorted(directory.glob(f"*Z-{provider}-*.json"), reverse=True):
             try:
                 stored = read_run(path)
             except UsageProblem:
                 continue
             for each in reversed(stored.scenarios):
-                if each.status in ("passed", "failed") and times[each.name] < max_trials:
-                    times[each.name] += 1
+                if each.status in ("passed", "failed") and trial_counts[each.name] < max_trials:
+                    trial_counts[each.name] += 1
                     seconds[each.name] = max(each.seconds, seconds.get(each.name, 0.0))
     return seconds

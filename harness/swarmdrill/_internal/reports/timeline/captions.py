@@ -52,14 +52,14 @@ def _describe_state_change(scene: RunScene) -> Message | None:
 
 
 def _describe_raft_event(scene: RunScene) -> Message | None:
-    term, other, log = scene.after.term, scene.peer, scene.after.log
+    term, peer, log = scene.after.term, scene.peer, scene.after.log
     match scene.kind:
         case "start" if log:
             last_term, entries = scenes.last_log_position(log)
             return message("starts with {entries} entries, the last in term {term}", entries=entries, term=last_term)
         case "ignored":
-            return message("ignores {other}'s vote request", other=other)
-    return describe_election_event(scene.kind, term, other)
+            return message("ignores {other}'s vote request", other=peer)
+    return describe_election_event(scene.kind, term, peer)
 
 
 def describe_election_event(kind: str, term: int, peer: str) -> Message | None:

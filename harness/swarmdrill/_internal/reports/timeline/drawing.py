@@ -31,4 +31,4 @@ def text_width(text: str) -> float:
 
 def state_colour(state: str) -> str:
     """Return the colour for the letter that labels a swarm state. Colours repeat, so the letter is shown too."""
-    return COLOURS[(ord(state[0]) - ord("B")) % len(COLOURS)]
+    return COLOURS[(ord(state[0]) - ord("B")) % len(COLOURS)]  # B gets the first colour

@@ -24,7 +24,7 @@ RIGHT_X = timing_chart.WIDTH - 10 - END_WIDTH
 _MARK_LABELS = {"backup": message("backup"), "restore": message("restore"), "candidate": message("stands for election")}
 _CAPTIONED_KINDS = ("backup", "restore", "leader", "panic", "killed", "conflict", scenes.SAMPLE_KIND)
 _FAILURE_TITLES = {"failed": message("THE DRILL FAILED"), "broken": message("THE LAB BROKE")}
-# The label of each row, by the name of the timed recovery phase at whose end its bar stops.
+# Row labels by recovery phase. A row's bar stops when its phase ends: all tasks resolve, or users are served.
 _RECOVERY_ROWS = {message("discovery whole"): message("discovery"), message("served"): message("users")}
 
 
@@ -97,7 +97,7 @@ class _Canvas:
             self._end_row(message("steps"), THIN_HEIGHT)
 
     def add_leader_row(self) -> None:
-        """Add a row of the version of the leader's data, which is what API calls to any manager return."""
+        """Add a row with the leader's state, which is what API calls to any manager return."""
 
         def leader_state(machines: Machines) -> str:
             states = {machines[name].state_letter for name in scenes.find_raft_leaders(machines)}
@@ -108,7 +108,7 @@ class _Canvas:
         self._end_row(message("leader's state"), ROW_HEIGHT)
 
     def add_machine_lane(self, name: str) -> None:
-        """Add a machine's lane: event marks, the version of its data, and its Raft role."""
+        """Add a machine's lane: event marks, its state, and its Raft role."""
 
         def entries_at_startup(machines: Machines) -> int:
             """Return the log length that the engine reported at startup, until the first sample; otherwise 0."""
@@ -171,9 +171,9 @@ class _Canvas:
         """Add a key to the roles that occur and to the marks, then a line for each state letter."""
         self.top += 30
         styles = {each.style for each in self.boxes}
-        keys = {role.name.lower(): as_message(role) for role in reversed(EngineRole) if role.name.lower() in styles}
+        roles = {role.name.lower(): as_message(role) for role in reversed(EngineRole) if role.name.lower() in styles}
         left = 10.0
-        for style, meaning in {**keys, **_MARK_LABELS}.items():
+        for style, meaning in {**roles, **_MARK_LABELS}.items():
             if left + text_width(self.translate(meaning)) + 24 > timing_chart.WIDTH:
                 left, self.top = 10, self.top + ROW_HEIGHT
             if style in _MARK_LABELS:

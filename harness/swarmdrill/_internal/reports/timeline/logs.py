@@ -67,7 +67,7 @@ def _term_boxes(log: SeenLog, top: int, scale: float, translate: Callable[[Messa
     """Yield a box for each term's entries. `scale` is in pixels per entry."""
     # `log.terms` has (first index, term) pairs. The index is 0 if only the engine's startup line is known.
     for (first, term), (next_first, _) in pairwise([*log.terms, (log.last_index + 1, 0)]):
-        last, before = next_first - 1, max(first - 1, 0)
+        last, offset = next_first - 1, max(first - 1, 0)
         full_label = message("term {term}: {first} to {last}", term=term, first=first, last=last)
         labels = [full_label, message("term {term}", term=term)]
         if not first:
@@ -75,7 +75,7 @@ def _term_boxes(log: SeenLog, top: int, scale: float, translate: Callable[[Messa
         # Borrow two role styles only for their colours, so that consecutive terms alternate.
         style = "follower" if term % 2 else "runs"
         texts = (*map(translate, labels), str(term))
-        yield SvgBox(LOG_X + before * scale, top, (last - before) * scale, BOX_HEIGHT, style, texts)
+        yield SvgBox(LOG_X + offset * scale, top, (last - offset) * scale, BOX_HEIGHT, style, texts)
 
 
 def _arrows(scene: RunScene) -> list[tuple[str, str]]:

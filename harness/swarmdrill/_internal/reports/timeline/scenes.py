@@ -74,7 +74,7 @@ class MachineState:
 
     @property
     def role(self) -> EngineRole:
-        """The engine's role, or UNKNOWN if the machine is unreachable."""
+        """The engine's role, or UNKNOWN if the machine is unreachable (`sample.runs` is None)."""
         is_lost = self.sample is not None and self.sample.runs is None and self.engine_role not in DOWN_ROLES
         return EngineRole.UNKNOWN if is_lost else self.engine_role
 
@@ -111,7 +111,7 @@ class ScenarioTimeline:
     """Collects a scenario's samples, phases and timings, and derives its scenes from them."""
 
     def __init__(self, events: Iterable[Event] = ()) -> None:
-        self.start_event = LooksBegan(at=0, step=0, machines=())
+        self.start_event = LooksBegan(at=0, step=0, machines=())  # marks the start of sampling
         self.samples: list[Looked] = []
         self.steps: list[Span] = []
         # passed, failed, broken or skipped; empty if unknown.
@@ -194,16 +194,16 @@ class ScenarioTimeline:
 
     def _apply_sample(self, before: MachineState, sample: Looked) -> MachineState:
         """Return the machine's state after a sample. Raft roles come only from engine events, not from samples."""
-        engine = before.engine_role
-        was_down = before.sample is not None and not before.sample.runs and engine is EngineRole.STOPPED
-        if sample.runs is False and engine not in DOWN_ROLES:
-            engine = EngineRole.STOPPED
-        elif sample.runs and (engine is EngineRole.UNKNOWN or was_down):
-            engine = EngineRole.RUNS
+        role = before.engine_role
+        was_down = before.sample is not None and not before.sample.runs and role is EngineRole.STOPPED
+        if sample.runs is False and role not in DOWN_ROLES:
+            role = EngineRole.STOPPED
+        elif sample.runs and (role is EngineRole.UNKNOWN or was_down):
+            role = EngineRole.RUNS
         copies = tuple(map(self._state_letter, sample.copies))
         letter = self._state_letter(sample.log)
         return replace(
-            before, engine_role=engine, log=sample.log, state_letter=letter, backup_letters=copies, sample=sample
+            before, engine_role=role, log=sample.log, state_letter=letter, backup_letters=copies, sample=sample
         )
 
     def _state_letter(self, log: SeenLog | None) -> str:

@@ -41,14 +41,14 @@ class Board:
 
     @property
     def newest_log(self) -> RaftLog | None:
-        """The newest of the managers' live logs, not counting backups."""
+        """The newest of the managers' live logs, not counting backups. `newness` is (last term, last index)."""
         logs = [status.log for status in self.statuses.values() if status.log]
         return max(logs, key=lambda log: log.newness, default=None)
 
     def name_of_raft_id(self, raft_id: str) -> str:
         """Return the name of the machine with this hex Raft id, or the id itself if no machine has it."""
-        ids = {status.log.raft_id: name for name, status in self.statuses.items() if status.log}
-        return ids.get(int(raft_id or "0", 16), raft_id)
+        name_by_id = {status.log.raft_id: name for name, status in self.statuses.items() if status.log}
+        return name_by_id.get(int(raft_id or "0", 16), raft_id)
 
     def rows_for(self, status: NodeStatus) -> Iterator[BoardRow]:
         """Yield a machine's display rows: role, term, logs, containers and probes."""
@@ -84,8 +84,8 @@ class Board:
         if not extends_log(newest, _committed_entries(log)):
             return BoardRow(name, message("{entries} entries, diverged", entries=entries), share)
         # Count from the last entry on which both logs agree, because an uncommitted tail may differ.
-        shared = max((one.index for one, other in common_entries(log, newest) if one == other), default=entries)
-        missing = newest.last_index - shared
+        last_shared = max((one.index for one, other in common_entries(log, newest) if one == other), default=entries)
+        missing = newest.last_index - last_shared
         is_growing = directory == NAME and status.role in ACTIVE_ROLES
         if missing <= (MAX_LAG_ENTRIES if is_growing else 0):
             return BoardRow(name, message("{entries} entries, the newest", entries=entries), share, is_newest=True)
@@ -146,10 +146,10 @@ class Board:
     def _model_log(self, log: RaftLog, members: frozenset[str]) -> LogPosition:
         """Convert a log to the Raft model's `LogPosition`.
 
-        Logs with the same end get the same state name. That name lists their managers.
+        The model names each log's state. Here the name lists the managers whose logs end at the same term and index.
         """
-        same = [name for name, each in self.statuses.items() if each.log and each.log.newness == log.newness]
-        state = message("the state of {names}", names=same)
+        holders = [name for name, each in self.statuses.items() if each.log and each.log.newness == log.newness]
+        state = message("the state of {names}", names=holders)
         return LogPosition(log.state.term, *log.newness, log.state.commit, state, members)
 
 

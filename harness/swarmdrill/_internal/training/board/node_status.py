@@ -141,7 +141,7 @@ class NodePoller:
         self._is_manager = machine.node.role == "manager"
         self._bytes_read: int | None = None
         self._raft_status = _RaftStatus()
-        self._logs: dict[str, tuple[str, RaftLog | None]] = {}
+        self._logs: dict[str, tuple[str, RaftLog | None]] = {}  # (digest of mtimes, log) by directory name
         self._objects: dict[str, Mapping[str, str] | None] = {}
         self._pending: Future[NodeStatus] | None = None
 
@@ -168,17 +168,17 @@ class NodePoller:
         """Poll the machine now. If it does not answer, its status is UNREACHABLE and nothing is raised."""
         try:
             output = self.machine.shell.quietly(_STATUS_SCRIPT % (self._bytes_read or 0), timeout=POLL_TIMEOUT_SECONDS)
-            state, tasks, log_paths, end, *lines = output.splitlines()
+            engine_state, container_line, log_paths, size_and_time, *lines = output.splitlines()
             logs = dict(self._read_log(*each.split("=")) for each in log_paths.split())
         except LabBroken:
             return NodeStatus(self.machine.name, SwarmRole.UNREACHABLE, self._is_manager)
-        containers, *answers = tasks.split()
-        log_size, clock = end.split()
+        containers, *probe_results = container_line.split()
+        log_size, clock = size_and_time.split()
         is_first_poll = self._bytes_read is None
         self._bytes_read = int(log_size)
         events = list(self._parse_events(lines))
         role, leader, term = self._raft_status
-        if state != "runs":
+        if engine_state != "runs":
             role, leader = SwarmRole.STOPPED, ""
         elif NAME not in logs:
             role, leader = SwarmRole.WORKS, ""
@@ -194,7 +194,7 @@ class NodePoller:
             int(containers),
             new_events,
             objects={directory: self._objects[directory] for directory, log in logs.items() if log},
-            probe_counts=(answers.count("good"), len(answers)),
+            probe_counts=(probe_results.count("good"), len(probe_results)),
             new_log_lines=lines,
             machine_time=float(clock),
         )
@@ -212,13 +212,13 @@ class NodePoller:
 
     def _read_log(self, path: str, mtimes_digest: str) -> tuple[str, RaftLog | None]:
         """Return the directory's name and its Raft log, reread only if it changed. Raises LabBroken."""
-        place = PurePosixPath(path).parents[1]
-        directory = place.name
+        state_dir = PurePosixPath(path).parents[1]
+        directory = state_dir.name
         cached_digest, log = self._logs.get(directory, ("", None))
         if log is None or cached_digest != mtimes_digest:
             try:
-                log = read_raft_log(self.machine, str(place))
-                self._objects[directory] = digest_objects(log, self.machine, str(place))
+                log = read_raft_log(self.machine, str(state_dir))
+                self._objects[directory] = digest_objects(log, self.machine, str(state_dir))
             except (MachineUnreachable, CommandTimeout):
                 raise
             except LabBroken:  # the log is damaged, half copied, or was just removed

@@ -85,7 +85,7 @@ def remove_class() -> int:
     Raises UsageProblem if another process uses a lab, and LabBroken if a lab cannot be removed.
     """
     with suppress(UsageProblem):
-        mark = roster.load_roster().mark
+        mark = roster.load_roster().mark  # a random value in the environment of the trainees' processes
         roster.roster_file().unlink()
         terminate_marked_processes(mark)
     labs = [lab for lab in list_labs() if lab.of_trainee]

@@ -66,15 +66,15 @@ def _lines(columns: Sequence[Sequence[str]]) -> list[str]:
 
 def _column(seats: Sequence[str], attempts: Sequence[TraineeAttempt]) -> list[Message | str]:
     """Return a challenge's cells: each seat's first successful attempt or else its last, then the totals."""
-    counted: dict[str, TraineeAttempt] = {}
+    attempt_by_seat: dict[str, TraineeAttempt] = {}
     for each in attempts:
-        if each.seat not in counted or counted[each.seat].state != "solved":
-            counted[each.seat] = each
-    solved = [each.seconds or 0 for each in counted.values() if each.state == "solved"]
+        if each.seat not in attempt_by_seat or attempt_by_seat[each.seat].state != "solved":
+            attempt_by_seat[each.seat] = each
+    solve_seconds = [each.seconds or 0 for each in attempt_by_seat.values() if each.state == "solved"]
     return [
-        *(_cell(counted[seat]) if seat in counted else "-" for seat in seats),
-        f"{len(solved)}/{len(seats)}",
-        _format_duration(statistics.median(solved)) if solved else "-",
+        *(_cell(attempt_by_seat[seat]) if seat in attempt_by_seat else "-" for seat in seats),
+        f"{len(solve_seconds)}/{len(seats)}",
+        _format_duration(statistics.median(solve_seconds)) if solve_seconds else "-",
     ]
 
 

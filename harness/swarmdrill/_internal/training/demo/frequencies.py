@@ -33,11 +33,11 @@ def frequencies_as_json(records: "Iterable[ScenarioRecord]") -> str:
         if record.procedure in ("", PROCEDURES[0]):
             for expected in {current_wording(each.expected) for each in decided}:
                 outcomes[record.name, expected].append(expected not in refuted)
-    shares: dict[str, dict[str, list[int]]] = defaultdict(dict)
-    for (name, expected), held in sorted(outcomes.items()):
-        if any(held) and not all(held):
-            shares[name][expected] = [sum(held), len(held)]
-    lines = [f" {json.dumps(name)}: {json.dumps(each)}" for name, each in shares.items()]
+    frequencies: dict[str, dict[str, list[int]]] = defaultdict(dict)
+    for (name, expected), held_by_run in sorted(outcomes.items()):
+        if any(held_by_run) and not all(held_by_run):
+            frequencies[name][expected] = [sum(held_by_run), len(held_by_run)]
+    lines = [f" {json.dumps(name)}: {json.dumps(each)}" for name, each in frequencies.items()]
     return "{\n" + ",\n".join(lines) + "\n}\n"
 
 

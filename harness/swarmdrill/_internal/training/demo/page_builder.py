@@ -237,13 +237,13 @@ class _PageBuilder:
             first, *rest = command.splitlines() or [""]
             yield f"{', '.join(sorted(runs))} $ {first}"
             yield from (f"  > {line}" for line in rest)
-            answers = {name: runs[name].stdout + runs[name].stderr for name in sorted(runs)}
-            all_equal, longest = len(set(answers.values())) == 1, max(answers, key=lambda name: len(answers[name]))
-            for name, answer in answers.items():
+            outputs = {name: runs[name].stdout + runs[name].stderr for name in sorted(runs)}
+            all_equal, longest = len(set(outputs.values())) == 1, max(outputs, key=lambda name: len(outputs[name]))
+            for name, output in outputs.items():
                 if name == longest or (runs[name].exit_status != 0 and not all_equal):
                     if not all_equal:
                         yield f"  ({name})"
-                    yield from self._output_excerpt(answer)
+                    yield from self._output_excerpt(output)
                     if status := runs[name].exit_status:
                         yield f"  ({self._translate(message('exit {status}', status=status))})"
 
@@ -263,12 +263,12 @@ class _PageBuilder:
         machines, raft_scenes = self._timeline.machines, caption_scenes(self._timeline, _RAFT_SCENE_KINDS)
         news = [f"* {self._translate(caption)}" for scene, caption in raft_scenes if self._is_new((scene.at, caption))]
         page = replace(page, lines=(*page.lines, *news))
-        table = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
-        if table == self._last_table:
+        table_key = [(each.role, each.state_letter, each.backup_letters) for each in machines.values()]
+        if table_key == self._last_table:
             return page
-        self._last_table = table
-        facts = {name: status_cells(each) for name, each in machines.items()}
-        rows = [("", *next(iter(facts.values()))), *((name, *each.values()) for name, each in facts.items())]
+        self._last_table = table_key
+        cells = {name: status_cells(each) for name, each in machines.items()}
+        rows = [("", *next(iter(cells.values()))), *((name, *each.values()) for name, each in cells.items())]
         legend = [
             self._translate(message("state {letter}: {objects}", letter=letter, objects=objects))
             for letter, objects in self._timeline.state_descriptions.items()
@@ -315,7 +315,7 @@ def _strip_suffixes(command: str) -> str:
 def is_worth_showing(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
     """Return whether to show a verdict that answers no question.
 
-    Passing consistency checks are skipped, as are known issues that the drill works around.
+    Passing consistency checks are skipped, as are known issues that the drill works around (`mended` ones).
     """
     if verdict.claims and all(id_ in claims and claims[id_].mended for id_ in verdict.claims):
         return False
@@ -328,8 +328,8 @@ def explain_election(leader: str, before: Machines, after: Machines) -> Message:
     """Explain the election's result from the logs that the managers had before the step."""
     if before[leader].role is EngineRole.LEADER and before[leader].term == after[leader].term:
         return message("There was no election: a manager that starts does not unseat a leader.")
-    ends = {name: last_log_position(each.log) for name, each in before.items() if each.log}
-    if newer := [name for name, end in ends.items() if end > ends.get(leader, (0, 0))]:
+    log_ends = {name: last_log_position(each.log) for name, each in before.items() if each.log}
+    if newer := [name for name, end in log_ends.items() if end > log_ends.get(leader, (0, 0))]:
         return message("The log on {names} was newer, but the other managers formed a majority.", names=newer)
     return message("No manager had a newer log, so all of them could vote for the winner.")
 

@@ -133,11 +133,11 @@ class DemoScreen(App[None]):
 
     def _draw(self) -> None:
         story, cursor = Text(), self.cursor
-        for place in range(max(cursor.position - SHOWN_PAGES, 0), cursor.position + 1):
-            style = "bold #f0e442" if cursor.pages[place].kind is PageKind.QUESTION else "bold"
+        for index in range(max(cursor.position - SHOWN_PAGES, 0), cursor.position + 1):
+            style = "bold #f0e442" if cursor.pages[index].kind is PageKind.QUESTION else "bold"
             # The machine table has its own widget.
-            lines = [line for line in cursor.text(place, self.size.width) if not line.startswith(TABLE_PREFIX)]
-            story.append("".join(f"{line}\n" for line in lines), style if place == cursor.position else "")
+            lines = [line for line in cursor.text(index, self.size.width) if not line.startswith(TABLE_PREFIX)]
+            story.append("".join(f"{line}\n" for line in lines), style if index == cursor.position else "")
         story.append(localized(self._note), _ALERT_STYLE)
         explained = Text("\n".join(map(localized, self._explanation())))
         self.query_one("#story", Static).update(explained if self._explaining else story)
@@ -149,8 +149,8 @@ class DemoScreen(App[None]):
 
     def _explanation(self) -> list[Message]:
         states = self.cursor.page.state_descriptions if self.cursor.position >= 0 else {}
-        ends = {name: last_log_position(each.log) for name, each in self._machines_to_show().items() if each.log}
-        newest = [name for name, end in ends.items() if end == max(ends.values())]
+        log_ends = {name: last_log_position(each.log) for name, each in self._machines_to_show().items() if each.log}
+        newest = [name for name, end in log_ends.items() if end == max(log_ends.values())]
         return [
             *(message("state {letter}: {objects}", letter=letter, objects=states[letter]) for letter in states),
             NO_MESSAGE,

@@ -31,7 +31,7 @@ class IndexedRun:
     """A stored run in the index. `commit` is empty if unknown.
 
     `lab_setup` identifies the lab setup and procedure; runs that differ in it are different experiments. For a shard,
-    `partition` is the digest that all shards share. `scenario_count` counts this run's scenarios, and
+    `partition` is a digest of how the run was split. `scenario_count` counts this run's scenarios, and
     `planned_count` those of all shards.
     """
 
