@@ -32,6 +32,7 @@ def verdicts(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Verdicts:
 
 def test_each_stack_gets_a_certificate_whose_signature_survives_the_merge(capsys: Printed) -> None:
     assert (shard(1), shard(2), main(["merge", "1", "2"])) == (0, 0, 0)
+    # Each shard prints the partition: the assignment of jobs to shards, with its id.
     partition = f"partition {batch.read(Path('1')).shard.partition}\n  1/2: shop\n  2/2: blog, wiki\n"
     assert capsys.readouterr().out.count(partition) == 2
     assert [main(["verify-certificate", f"reports/jobs/{name}"]) for name in ("blog", "shop", "wiki")] == [0, 0, 0]

@@ -18,7 +18,7 @@ OFFLINE_CHECK = ["upgrade", "--to=27.3.1", "--stack=compose.yaml"]
 
 @pytest.fixture(autouse=True)
 def sessions(tmp_path, monkeypatch):
-    """Replace the lab with one that prints progress and fails. Return the settings of each session."""
+    """Replace the lab with one that prints progress and reports "does not restore". Return each session's settings."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "summary.md")
     Path("pytest.toml").write_text("[pytest]\n")
@@ -31,6 +31,7 @@ def sessions(tmp_path, monkeypatch):
         return finding(DrillVerdict.DOES_NOT)(arguments, plugins)
 
     monkeypatch.setattr(pytest, "main", run)
+    # The settings are the third argument.
     monkeypatch.setattr("swarmdrill._internal.cli.launcher.pytest_arguments", lambda *each: settings.append(each[2]))
     return settings
 

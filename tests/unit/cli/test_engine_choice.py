@@ -31,6 +31,7 @@ def project(repository_error, tmp_path, monkeypatch):
 
 @CASES
 def test_certify_states_a_substitute_build_once(engine, count, monkeypatch, capsys):
+    # Replace the lab session with one that gives this verdict.
     monkeypatch.setattr(pytest, "main", finding(DrillVerdict.RESTORES))
     assert main(["certify", DRILLS[0], f"--engine={engine}"]) == ExitStatus.GOOD
     printed = capsys.readouterr()

@@ -55,6 +55,7 @@ def test_japanese_help_fits_the_terminal(
     assert "このヘルプを表示して終了する" in text
     assert "--lang" in text
     assert [line for line in text.splitlines() if display_width(line) > 80] == []
+    # No characters of ambiguous width.
     assert {each for each in text if unicodedata.east_asian_width(each) == "A"} == set()
 
 

@@ -2,6 +2,9 @@
 
 In a `Course`, `found` has the findings, `aside` the fields ignored in comparisons, `expected` the required responses
 per probe, and `way_back` the recovery times. `struck` is whether the disaster has started. `said` is now `message`.
+
+`taking.back_up` returns whether the swarm has a leader afterwards; `restored=True` keeps that backup for the restore.
+`state_goes_on` means that the managers still run on newer state when the restore starts.
 """
 
 import time
@@ -66,7 +69,7 @@ def test_backup_stores_its_results_in_the_course(course):
     assert taking.back_up(course, 1, restored=True) is False
     assert (len(course.backups), len(course.checkpoints)) == (1, 1)
     assert Cause.ENGINE_LEFT_STOPPED in {each.cause for each in course.found}
-    taking.look_at_backups(course)
+    taking.look_at_backups(course)  # reads the engines' starts and stops into `watched`
     assert course.watched == {"manager1": [(0.0, "up")]}
     assert "the last backup began" in Evidence(course, {}).of(Reason(Cause.STALE_BACKUP, said("restore")))[0]
 
@@ -74,15 +77,16 @@ def test_backup_stores_its_results_in_the_course(course):
 @pytest.mark.usefixtures("leaderless")
 def test_restore_stores_its_results_and_legacy_restore_returns_a_judge_that_can_recheck(course):
     taking.back_up(course, 1, restored=True)
+    # `known` reads the swarm state that the restore is compared with.
     course.found, course.struck, before = [], True, restoring.known(course)
     assert restore.restore(course, before, state_goes_on=False).reasons == course.found != []
     assert isinstance(course.way_back, RecoveryTimes)
-    assert course.way_back.led()
+    assert course.way_back.led()  # waits for a leader
     judge = restoring.restore(course, before, state_goes_on=False)
     assert isinstance(judge, Judge)
     assert Cause.NO_LEADER in {each.cause for each in judge.reasons}
     judge.reasons = []
-    judge.look(course.service)
+    judge.look(course.service)  # runs the checks again
     assert Cause.NO_LEADER in {each.cause for each in judge.reasons}
 
 

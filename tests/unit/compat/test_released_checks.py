@@ -2,6 +2,9 @@
 
 Old names: `said` is now `message`, and `doubts` are the causes of an unknown verdict. The fixture `course` is a drill's
 shared state, with its machines (`cast`), request (`order`), monitor (`pulse`) and findings (`found`).
+
+Each `WayBack` method waits for one phase, and returns whether it was reached: `led` (a leader), `complete` (all nodes
+ready), `served` (probes pass), `run` (services run) and `found` (service discovery works).
 """
 
 import json
@@ -34,20 +37,24 @@ def cluster(course):
 
 
 def test_way_back_records_each_phase_that_it_reaches(course, cluster):
-    way = WayBack(cluster, course.pulse, time.time())
-    assert way.managers() == cluster.managers
-    assert all((way.led(), way.complete(lambda _: []), way.served({}, lost=False), way.run(), way.found(None)))
+    waits = WayBack(cluster, course.pulse, time.time())
+    assert waits.managers() == cluster.managers
+    # `complete` takes a function that lists the problems of the nodes. `found(None)` creates its own probe service.
+    assert all(
+        (waits.led(), waits.complete(lambda _: []), waits.served({}, lost=False), waits.run(), waits.found(None))
+    )
     phases = ["leader", "nodes ready", "users served", "services run", "discovery whole"]
-    assert ([span.what for span in way.spans], way.problems) == (phases, {})
+    assert ([span.what for span in waits.spans], waits.problems) == (phases, {})
 
 
 def test_way_back_records_why_a_phase_was_not_reached(course, cluster):
-    way = WayBack(cluster, course.pulse, time.time())
-    assert not way.complete(lambda _: [said("no leader")])
-    assert not way.served({"page": 1}, lost=True)
+    waits = WayBack(cluster, course.pulse, time.time())
+    assert not waits.complete(lambda _: [said("no leader")])
+    # The probe "page" never passes. `lost` means that a service is gone, which shortens the wait.
+    assert not waits.served({"page": 1}, lost=True)
     cluster.stop_docker(cluster.managers)
-    assert not way.led()
-    assert (way.spans, [*way.problems]) == ([], ["nodes ready", "users served", "leader"])
+    assert not waits.led()
+    assert (waits.spans, [*waits.problems]) == ([], ["nodes ready", "users served", "leader"])
 
 
 def test_machine_list_helpers_omit_a_down_node_and_put_the_leader_first(cluster, fake_time):
@@ -68,6 +75,7 @@ def test_service_without_a_task_is_idle(cluster, monkeypatch):
 
 @pytest.mark.parametrize(("service", "error"), [({}, "has no image"), ({"image": "redis"}, "registry access is off")])
 def test_unavailable_image_is_rejected(course, service, error):
+    # `filled` interpolates the stack's variables; `str` leaves values unchanged. The nodes have only the image nginx.
     stack = Mock(services={"web": service}, filled=str, file=course.order.drill.file)
     with pytest.raises(UsageProblem, match=error):
         serving.require_images(course.order.drill, {"app": stack}, ["nginx"])
@@ -77,6 +85,7 @@ def test_unavailable_image_is_rejected(course, service, error):
 
 def test_probe_of_an_unpublished_port_is_rejected(course):
     drill = course.order.drill
+    # `{}` means that no stack publishes a port. `mesh` is the reason why the lab has no ingress mesh: "" if it has one.
     serving.require_reachable(drill, {}, mesh="")
     probed = ReadDrill(drill.file, drill.drill.model_copy(update={"probes": [Probe(http="http://{node}:81/")]}))
     with pytest.raises(UsageProblem, match="port 81"):
@@ -100,6 +109,7 @@ def test_secret_digests_has_only_mounted_secrets(cluster, monkeypatch):
 def test_unreachable_machine_makes_the_verdict_unknown(course, monkeypatch):
     monkeypatch.setattr("swarmdrill.compat.judging.read_drill_health", lambda *_, **__: LabHealth(()))
     course.found = [Reason(Cause.NO_LEADER, said("no leader"))]
+    # The last argument lists the machines that still answer.
     assert [*doubts(course, Costs(), (), ["manager1", "manager2"])] == ["manager3 cannot be reached"]
 
 
@@ -112,6 +122,7 @@ def test_outcomes_are_collected_from_reports():
 
 def test_preflight_facts_come_from_the_newest_backup():
     def backup(index, volume):
+        """Return a backup with one volume. A higher Raft `index` means a newer backup."""
         volumes = [SimpleNamespace(name=volume)]
         return SimpleNamespace(state=SimpleNamespace(index=index, of_kind=lambda kind: volumes * (kind == "volume")))
 

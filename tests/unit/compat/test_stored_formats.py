@@ -1,4 +1,8 @@
-"""Files that an earlier release wrote are read without loss. The imports use that release's paths on purpose."""
+"""Files that an earlier release wrote are read without loss. The imports use that release's paths on purpose.
+
+`STORED` is a module's pydantic adapter for its file format. `kept.begun` reads the challenge in progress in a lab.
+`signature.opened` and `contents.checked` verify and read a signed document and an offline bundle.
+"""
 
 import gzip
 import json

@@ -39,6 +39,7 @@ def test_regression_knows_whether_it_is_a_timeout():
 @pytest.mark.parametrize(("changes", "verdict"), [([], Decision.GO), ([Regression(LOST.text)], Decision.NO_GO)])
 def test_decision_accepts_an_upgrade_run(changes, verdict):
     rollback = RollbackResult(RollbackMethod.BACKUP, 1, True, "")
+    # `crowded` lists the services whose tasks are unbalanced after the upgrade.
     fields = {"steps": [step()], "requests": REQUESTS, "way_back": [rollback], "crowded": ["web"], "changes": changes}
     done = run.UpgradeRun(UpgradeRequest(VERSIONS, MOVES), Roster(1, 0), compared=True, **fields)
     stored = decided(pickle.loads(pickle.dumps(done)))
@@ -61,11 +62,14 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
     done = carry_out.DrilledUpgrade(UpgradeRequest(VERSIONS, MOVES), Roster(3, 0))
     with pytest.raises(LabBroken):
         done.carry_out(course.order, cluster, course.client)
+    # `broke` is the lab's failure, `pace` its slowdown factor, `docker` the notes on Docker bugs, and `limit` the
+    # time allowed for an election.
     assert (done.broke, done.is_over, done.pace, done.docker) == ("no route", False, 2.0, ["a workaround"])
     assert (done.limit > 0, done.changes) == (True, [Regression(LOST.text)])
 
 
 def test_state_is_read_through_the_course(course, monkeypatch):
+    # `held` reads the swarm's objects, and `beginning` selects them by a prefix.
     assert {each.name for each in comparing.held(course).beginning("node/")} == {"manager1", "manager2", "manager3"}
     assert comparing.placements(course) == {}
     monkeypatch.setattr(comparison, "cluster_volumes", lambda _: ["kept"])
@@ -76,18 +80,19 @@ def test_state_is_read_through_the_course(course, monkeypatch):
 def test_comparisons_report_a_missing_leader(course):
     assert {type(each) for each in comparing.changes(course, comparing.held(course), seconds=1)} == {Regression}
     assert "no-leader" in comparison.workload_failures(course, said("restore"), 0)
+    # These wait for the services and for service discovery, and return "" only on success.
     assert "" not in (comparing.unserved(course), comparing.undiscovered(course))
     with pytest.raises(ConditionNotMet):
         comparing.settle(course)
-    assert len(course.checkpoints) == 5
+    assert len(course.checkpoints) == 5  # one for each wait above
 
 
 @pytest.mark.usefixtures("leaderless")
 def test_backup_replaces_the_earlier_findings(course):
     course.found = [LOST]
     with pytest.raises(ConditionNotMet, match="cannot be managed after the backup"):
-        ways_back.backed_up(course)
-    texts = [each.text for each in fairness.blamed(course)]
+        ways_back.backed_up(course)  # takes a backup
+    texts = [each.text for each in fairness.blamed(course)]  # `blamed` lists the procedure's failures
     assert (LOST.text in texts, "Docker is not running after backup 1" in texts) == (False, True)
 
 
@@ -95,9 +100,11 @@ def test_guards_raise_if_the_lab_is_at_fault(course, monkeypatch):
     broken = LabHealth((MachineHealth("manager1", unreachable="no route"),))
     monkeypatch.setattr(attribution, "drill_health", lambda *_: broken)
     monkeypatch.setattr(attribution, "require_healthy_lab", lambda *_: None)
+    # The lab has the normal pace (1), but the load generator lags by 5 s, so the host counts as overloaded.
     course.found, guard = [DOWN], fairness.Fairness(course, 1, late=5)
     with pytest.raises(LabBroken, match="no route"):
         fairness.require_sound_docker(course, [])
+    # `words`, later named `confirm`, returns the failures as text, or raises if overload explains them all.
     assert guard.words([Regression(LOST.text)], 0) == LOST.text
     with pytest.raises(LabBroken, match="overloaded"):
         guard.confirm([Regression(DOWN.text, waited=True)], 0)

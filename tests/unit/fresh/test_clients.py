@@ -172,12 +172,12 @@ def test_locally_added_certificate_is_copied_with_the_whole_bundle(tmp_path: Pat
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).write_text(f"content of {name}\n")
     given = package_sources.collect_configuration(SourceHost({}, tmp_path, lambda _: ""))
-    there = "/etc/swarmdrill-fresh/certificates/etc/ssl/certs/ca-certificates.crt"
+    copied_bundle = "/etc/swarmdrill-fresh/certificates/etc/ssl/certs/ca-certificates.crt"
     assert given.files == {
-        there: b"content of etc/ssl/certs/ca-certificates.crt\n",
-        "/etc/apt/apt.conf.d/90this-host": f'Acquire::https::CaInfo "{there}";\n'.encode(),
+        copied_bundle: b"content of etc/ssl/certs/ca-certificates.crt\n",
+        "/etc/apt/apt.conf.d/90this-host": f'Acquire::https::CaInfo "{copied_bundle}";\n'.encode(),
     }
-    assert given.environment == dict.fromkeys(package_sources.CERTIFICATE_VARIABLES, there)
+    assert given.environment == dict.fromkeys(package_sources.CERTIFICATE_VARIABLES, copied_bundle)
 
 
 def test_unconfigured_host_gives_an_empty_configuration(tmp_path: Path) -> None:

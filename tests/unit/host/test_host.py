@@ -23,7 +23,7 @@ def test_every_call_passes_the_engine_address(shim: Shim, monkeypatch: pytest.Mo
     host = this_host(ADDRESS)
     monkeypatch.setenv("DOCKER_HOST", "unix:///nowhere")
     assert host.docker("ps", "--all") == f"--host {ADDRESS} ps --all"
-    assert not host.is_usual
+    assert not host.is_usual  # only an engine at the default socket is usual
     assert this_host(DEFAULT_SOCKET).is_usual
 
 

@@ -61,7 +61,7 @@ def blames_the_lab(cluster):
 def end_engine(simulation, line, restarted=False):
     """Append `line` to the log of manager2's engine and kill the engine, then optionally restart it."""
     daemon = simulation.daemons["manager2"]
-    daemon.log += line and f"{line}\n"
+    daemon.log += line and f"{line}\n"  # an empty `line` adds nothing
     daemon.kill(simulation.now)
     if restarted:
         daemon.start(simulation.now)

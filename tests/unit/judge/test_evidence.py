@@ -21,6 +21,7 @@ VOLUME = Store("volume", "db", "/path", "files")
 ANONYMOUS = Store("volume", "db:/data", "", service="db", slot="1", target="/data")
 # Both are unchanged. `inherited` files existed before the tasks that mount them were created.
 MARKER, FILES = FileGroup("marker", "same"), FileGroup("file", "same", inherited=True)
+# The store, service, machine, exit code, digest of the output, key in drill.yaml, and replica number.
 QUERY = QueryResult("db", "db", "node", 0, "rows", "data.queries.0", "1")
 
 
@@ -162,8 +163,8 @@ def test_suspected_backup_flaw_becomes_a_warning_if_the_restore_disproves_it(che
     A restore never disproves stale-backup.
     """
     flaws = [Reason(cause, message("flaw")) for cause in BACKUP_FLAWS]
-    weighed = downgrade_disproved_findings(flaws, [replace(checkpoint, state_source=state)])
-    assert [each.cause for each in weighed if each.severity is not Severity.WARNING] == [*failing, "stale-backup"]
+    reasons = downgrade_disproved_findings(flaws, [replace(checkpoint, state_source=state)])
+    assert [each.cause for each in reasons if each.severity is not Severity.WARNING] == [*failing, "stale-backup"]
 
 
 def test_backup_that_restored_one_volume_is_not_called_empty():
@@ -172,8 +173,8 @@ def test_backup_that_restored_one_volume_is_not_called_empty():
     with_unanswered_query = replace(checkpoint.baseline.data, queries={"data.queries.0": replace(QUERY, store="")})
     checkpoint = replace(checkpoint, baseline=replace(checkpoint.baseline, data=with_unanswered_query))
     assert checkpoint.assess().problems
-    weighed = downgrade_disproved_findings([Reason(cause, message("flaw")) for cause in BACKUP_FLAWS], [checkpoint])
-    assert [each.cause for each in weighed if each.severity is Severity.WARNING] == ["nothing-backed-up"]
+    reasons = downgrade_disproved_findings([Reason(cause, message("flaw")) for cause in BACKUP_FLAWS], [checkpoint])
+    assert [each.cause for each in reasons if each.severity is Severity.WARNING] == ["nothing-backed-up"]
 
 
 @pytest.mark.parametrize(

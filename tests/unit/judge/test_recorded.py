@@ -110,8 +110,8 @@ def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots, delay, 
     long to wait for, so nothing fails in that case.
     """
     runs = healthy.observation.services["app_web"].running
-    was = with_web_service(healthy.observation, running=(), completed=runs, restart_delay=delay)
-    assessment = assess(Baseline(was), with_web_service(was, rerun=runs[:slots]))
+    before = with_web_service(healthy.observation, running=(), completed=runs, restart_delay=delay)
+    assessment = assess(Baseline(before), with_web_service(before, rerun=runs[:slots]))
     assert [each.cause for each in assessment.failures] == causes
     assert ("service/app_web" in [each.what for each in assessment.not_checked]) == (delay > 60)
 
@@ -119,8 +119,8 @@ def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots, delay, 
 @pytest.mark.parametrize(("target", "causes"), [("manager1", ["network-broken"]), ("worker1", [])])
 def test_traffic_that_worked_only_within_a_node_is_not_required_between_nodes(healthy, target, causes):
     path = NetworkPath("back", "ping", "manager1", "manager1", "app_web", works=True)
-    was = replace(healthy.observation, paths=(path,))
-    assessment = assess(Baseline(was), replace(was, paths=(replace(path, target=target, works=False),)))
+    before = replace(healthy.observation, paths=(path,))
+    assessment = assess(Baseline(before), replace(before, paths=(replace(path, target=target, works=False),)))
     assert [each.cause for each in assessment.failures] == causes
 
 
@@ -183,6 +183,7 @@ def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, fake_t
 
     observer.observe_basics = observe_basics
     assert wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess().problems == []
+    # The wait ends within about half a second of the moment at which the tasks have run for `stable_seconds`.
     assert 0 <= fake_time.now - started_at - healthy.baseline.stable_seconds <= 0.51  # simulated seconds
 
 
@@ -220,6 +221,7 @@ def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_fo
     deployment, began = Deployment(context, healthy.baseline.seen), fake_time.now
     for step in range(3):
         assert [*comparison.check_workload(deployment, NO_MESSAGE, 0, after_failure=step > 0)] == ["network-broken"]
+    # Only the first of the three steps waits until the deadline.
     assert RECOVERY_SECONDS <= fake_time.now - began < 2 * RECOVERY_SECONDS  # simulated seconds
 
 

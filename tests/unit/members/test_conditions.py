@@ -35,8 +35,8 @@ def test_only_manager_condition_requires_other_nodes_to_be_absent_and_not_manage
     [("Leader", "Reachable", False), ("Reachable", "Leader", True), ("Reachable", "Reachable", False)],
 )
 def test_leader_change_requires_a_different_leader(first: str, second: str, has_changed: bool) -> None:
-    through = manager_listing(manager1=f"Ready {first}", manager2=f"Ready {second}")
-    assert isinstance(conditions.poll_new_leader(through, machine("manager1")), Done) is has_changed
+    manager = manager_listing(manager1=f"Ready {first}", manager2=f"Ready {second}")
+    assert isinstance(conditions.poll_new_leader(manager, machine("manager1")), Done) is has_changed
 
 
 @pytest.mark.parametrize(
@@ -53,6 +53,6 @@ def test_a_manager_that_names_another_leader_has_a_swarm_of_its_own(status: str,
 def test_conditions_are_not_met_without_a_leader() -> None:
     engine = FakeEngine("manager1")
     engine.fails("Error response from daemon: The swarm does not have a leader.")
-    through = machine("manager1", engine)
-    assert isinstance(conditions.poll_only_manager(through), NotYet)
-    assert isinstance(conditions.poll_new_leader(through, machine("manager2")), NotYet)
+    manager = machine("manager1", engine)
+    assert isinstance(conditions.poll_only_manager(manager), NotYet)
+    assert isinstance(conditions.poll_new_leader(manager, machine("manager2")), NotYet)

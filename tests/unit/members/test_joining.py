@@ -36,6 +36,7 @@ def check_join(*answers: CannedReply) -> tuple[bool, str]:
     engine = FakeEngine("manager2")
     engine.knows("node ls", lambda _: next(replies))
     log = "raft.node: 5d8f is starting a new election at term 3"
+    # In its shell, `wc -c` reports an empty log at first, and any other command prints `log` as the new lines.
     restored = machine(
         "manager2", engine, lambda line: CommandResult(0, "0" if line.endswith("wc -c") else log, "", 0.0)
     )

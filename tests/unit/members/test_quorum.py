@@ -28,6 +28,7 @@ def manager(name: str, *answers: CannedReply, log: str = "") -> Machine:
     replies: Iterator[CannedReply] = chain(answers, repeat(answers[-1]))
     engine = FakeEngine(name)
     engine.knows("node ls", lambda _: next(replies))
+    # In its shell, `wc -c` reports an empty log at first, and any other command prints `log` as the new lines.
     return machine(name, engine, lambda line: CommandResult(0, "0" if line.endswith("wc -c") else log, "", 0.0))
 
 

@@ -104,6 +104,7 @@ class FakeMachine:
     name: str
     engine: str = "28.5.2"
     log: str = ""
+    # The injected faults. ENGINE means that Docker was stopped on purpose.
     taken: set[InjectedFault] = field(default_factory=lambda: {InjectedFault.ENGINE})
 
     def saved_log(self) -> str:
@@ -141,6 +142,7 @@ class TestEngineChange:
         assert fake_cluster.calls == ["stop manager2", "disconnect", "recreate manager2 with manager2 28.5.2", "wait"]
         assert machine.log == "log of manager2"
         assert machine.taken == set(), "the new engine is subject to health checks again"
+        # Each node's new image.
         assert [node.made_from for node in fake_cluster.lab.plan().nodes] == [None, "node:28.5.2", None]
 
     def test_wrong_version_after_the_change_is_a_lab_failure(self, fake_cluster: FakeCluster) -> None:

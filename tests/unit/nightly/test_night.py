@@ -78,9 +78,10 @@ def run_night(host: FakeHost, **steps: Step) -> NightlyRun:
 
 
 def test_step_with_passed_tests_succeeds(host: FakeHost) -> None:
-    found = run_night(host)
-    assert [(each.status, each.reason, each.found) for each in found.steps] == [("as expected", "", Counts(2, 0, 1))]
-    assert (found.has_failed, found.is_complete) == (False, True)
+    night = run_night(host)
+    # `Counts` has the passed, failed and skipped tests.
+    assert [(each.status, each.reason, each.found) for each in night.steps] == [("as expected", "", Counts(2, 0, 1))]
+    assert (night.has_failed, night.is_complete) == (False, True)
 
 
 @pytest.mark.parametrize(
@@ -99,10 +100,10 @@ def test_step_fails_if_it_errors_hangs_or_runs_no_test(
     host: FakeHost, cases: list[str] | None, status: int | None, reason: str
 ) -> None:
     host.cases, host.status = cases, status
-    found = run_night(host)
-    assert found.steps[0].status == "red"
-    assert found.steps[0].reason.startswith(reason)
-    assert found.has_failed
+    night = run_night(host)
+    assert night.steps[0].status == "red"
+    assert night.steps[0].reason.startswith(reason)
+    assert night.has_failed
 
 
 def test_the_report_of_an_earlier_run_is_not_counted(host: FakeHost) -> None:
@@ -113,17 +114,17 @@ def test_the_report_of_an_earlier_run_is_not_counted(host: FakeHost) -> None:
 
 def test_unsupported_steps_report_setups_error_and_others_still_run(host: FakeHost) -> None:
     host.without = ("libvirt",)
-    found = run_night(host, vm=step("libvirt", name="vm"), other=step("libvirt", name="other"), containers=step())
-    assert [each.status for each in found.steps] == ["not possible", "not possible", "as expected"]
-    assert found.steps[0].reason == "`make setup PROVIDER=libvirt`: libvirtd cannot be had here: no root"
-    assert (found.has_failed, found.is_complete) == (False, False)
+    night = run_night(host, vm=step("libvirt", name="vm"), other=step("libvirt", name="other"), containers=step())
+    assert [each.status for each in night.steps] == ["not possible", "not possible", "as expected"]
+    assert night.steps[0].reason == "`make setup PROVIDER=libvirt`: libvirtd cannot be had here: no root"
+    assert (night.has_failed, night.is_complete) == (False, False)
     assert [command[-1] for command in host.asked] == ["PROVIDER=libvirt", "PROVIDER=docker", "step"]
 
 
 def test_failed_step_does_not_stop_the_run(host: FakeHost) -> None:
     host.status = 1
-    found = run_night(host, one=step(name="one"), two=step(name="two"))
-    assert [each.status for each in found.steps] == ["red", "red"]
+    night = run_night(host, one=step(name="one"), two=step(name="two"))
+    assert [each.status for each in night.steps] == ["red", "red"]
 
 
 def test_interrupted_run_has_a_record(host: FakeHost, tmp_path: Path) -> None:
@@ -182,8 +183,8 @@ class TestProfile:
         ]
 
     def test_the_scenarios_named_for_virtual_machines_exist(self) -> None:
-        found = profile.steps()
-        named = {word.rpartition("=")[2] for word in found["vm-scenarios"].command[-1].split()} - {""}
+        steps = profile.steps()
+        named = {word.rpartition("=")[2] for word in steps["vm-scenarios"].command[-1].split()} - {""}
         catalogue = (ROOT / "tests/unit/scenarios/catalogue.txt").read_text(encoding="utf-8").splitlines()
         assert set() < named <= {item.split("[")[0] for item in catalogue}
 

@@ -36,6 +36,7 @@ def test_cases_cover_every_disaster_and_cause() -> None:
     good = [case for case in ALL if not case.change]
     assert len({case.of for case in good}) >= 12
     assert {case.disaster for case in good} == {each.value for each in Disaster}
+    # A shape is the kind of published procedure, such as a blog recipe, that has the mistake.
     assert len({case.shape for case in ALL if case.shape}) == 8
     assert len({case.name for case in ALL}) == len(ALL)
     assert sum(bool(case.change) for case in ALL) >= 50

@@ -139,6 +139,7 @@ def test_only_drills_without_a_decision_are_repeated() -> None:
 def test_nightly_fails_on_an_undecided_drill_but_not_on_a_no_go(tmp_path: Path) -> None:
     records = [pair(upgrade_outcome()), pair(WITH_BUG["moby#35941"]), pair("the lab broke")]
     junit.write(tmp_path / "upgrades.xml", [*map(as_junit_case, records)])
+    # Two passed, one failed, none skipped.
     assert runner.count_tests(tmp_path / "upgrades.xml") == Counts(2, 1, 0)
 
 
@@ -148,6 +149,7 @@ def test_three_trials_cover_every_order_of_every_pair(tmp_path: Path) -> None:
     bug_drills = [*plans.plan_bug_drills(FOUR)]
     assert {each.variant for each in bug_drills} == {*Variant} - {*plans.ORDERS}
     for each in bug_drills:
+        # `words` are the command's arguments.
         assert read_drill(Path(each.words(tmp_path)[-1].removeprefix("--drill="))).drill.prepare
 
 

@@ -42,6 +42,7 @@ class TestProcesses:
 
 def test_signs_of_divergence_are_found_per_machine() -> None:
     machines = {name: machine(name, run=lambda _, text=text: completed(0, text)) for name, text in LOGS.items()}
+    # A `LogMark` has the byte offset from which each log is read.
     signs = find_divergence_signs(LogMark(dict.fromkeys(machines.values(), 0)))
     assert signs == {"manager1": (PANIC,), "manager2": ("unrecognized member",), "manager3": ()}
 

@@ -3,7 +3,7 @@ in one command; it can be split into shards, whose results are then merged.
 
 There are three drills (`DRILLS`): blog, shop and wiki. `shard(n)` runs shard n of 2 into the directory `n`, and returns
 its exit status. Shard 1 has shop, and shard 2 the others. Exit statuses: 0 passed, 1 failed, 2 bad request, 3 no
-verdict, 130 interrupted.
+verdict, 130 interrupted. `finding(verdict)` makes a fake lab session that gives this verdict.
 """
 
 import json

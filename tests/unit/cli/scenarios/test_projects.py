@@ -86,6 +86,7 @@ def test_it(mine):
 @pytest.mark.parametrize("workers", [[], ["-n2"]], ids=["one process", "two workers"])
 def test_same_named_files_in_two_directories_stay_distinct(project: Path, workers: list[str]) -> None:
     """Both define `test_it`, and each must get the fixture of its own conftest.py. Only one passes."""
+    # Each test expects its own name from the fixture `mine`, so "good" passes and "bad" fails.
     elsewhere = project.parent / "elsewhere"
     for directory, mine in ((elsewhere, "of another"), (project, "good")):
         (directory / "drills").mkdir(parents=True)

@@ -1,4 +1,8 @@
-"""The fault `backup-damaged` truncates more files until the restore notices."""
+"""The fault `backup-damaged` truncates more of a backup's files until the restore notices.
+
+A generation is a backup that the restored state is compared with: "attempt" is the damaged one, and "last-good" the one
+before it. A trial has `doubts` if its fault did not take effect.
+"""
 
 from unittest.mock import MagicMock
 
@@ -10,10 +14,12 @@ from swarmdrill._internal.judge.faults.observation import RestoreObservation
 from swarmdrill._internal.pipeline.faults.destinations import StoredFile
 from swarmdrill._internal.pipeline.request.drill_file import Disaster
 
+# Two files of the backup. The larger one is truncated first.
 UNUSED, USED = (StoredFile("client", name, size, name, 1, "0:0:600") for name, size in [("a", 9000), ("b", 8000)])
 
 
 @pytest.mark.parametrize(
+    # `matching` has the generations that the restored state matches, and `truncated` the files damaged in each round.
     ("matching", "truncated", "took_effect"),
     [
         pytest.param(
@@ -30,6 +36,7 @@ def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncat
 
     good, deployment = MagicMock(new_files=[UNUSED, USED]), MagicMock()
     good.files.listing = frozenset(good.new_files)
+    # The fault applies only to a procedure made of steps, on machines that were not replaced (no `predecessors`).
     deployment.context.drill.procedure = deployment.context.roles.predecessors = None
     destinations = MagicMock(why_unknown="", **{"truncate.return_value": [4500]})
     restores = MagicMock(restore_after_disaster=restore_after_disaster)

@@ -34,7 +34,7 @@ class OneMachine:
     log: str = ""
     watched: str = ""
     is_unreachable: bool = False
-    outside = None
+    outside = None  # a cluster's optional client machine, which is not a swarm node
     health: Mapping[str, Any] = field(default_factory=dict)
 
     @property
@@ -43,6 +43,7 @@ class OneMachine:
 
     @property
     def shell(self) -> Any:
+        # Every command prints `watched`. `run` is called only so that an unreachable machine raises.
         return SimpleNamespace(quietly=lambda line: self.run(line) and self.watched)
 
     def machine(self, name):
@@ -60,7 +61,7 @@ class OneMachine:
         return SimpleNamespace(stdout=str(MACHINE_TIME), exit_status=0)
 
     def engine_log(self, since: int) -> str:
-        return self.run("cat") and self.log
+        return self.run("cat") and self.log  # `run` raises if the machine is unreachable
 
 
 def context_of(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) -> Any:
@@ -77,7 +78,7 @@ def context_of(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = 
 
 
 def outcome_of(machine: OneMachine, cause: Cause) -> DrillOutcome:
-    """Return the outcome of a drill on `machine` that has one finding, with `cause`."""
+    """Return the outcome of a drill on `machine` whose only finding has this `cause`."""
     return run._build_outcome(Deployment(context_of(machine, cause)), Disaster.STACK_REMOVED, Costs(), {}, 1)
 
 

@@ -36,6 +36,7 @@ from swarmdrill._internal.pipeline.request.drill_file import Probe, Targets
 # `seconds` is how long successive commands on the machine take; the last value repeats.
 @pytest.mark.parametrize(("seconds", "slow"), [([0.3], False), ([4.0, 0.3], False), ([4.0], True)])
 def test_machine_is_overloaded_only_if_two_commands_in_a_row_are_slow(seconds, slow, fake_time, monkeypatch):
+    # The check times `dockerd_pids`. The fake sleeps for the next duration, then returns one process id.
     durations = chain(seconds, repeat(seconds[-1]))
     monkeypatch.setattr(
         "swarmdrill._internal.pipeline.health.dockerd_pids", lambda _: fake_time.sleep(next(durations)) or [1]

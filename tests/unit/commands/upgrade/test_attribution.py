@@ -42,10 +42,11 @@ def test_busy_host_explains_only_timeouts(
     monkeypatch.setattr(attribution, "require_healthy_lab", lambda *_: None)
     monkeypatch.setattr(attribution, "find_overloaded_machines", lambda _: slow)
     monkeypatch.setattr(load, "summarize_requests", lambda *_: Requests(9, late=meanwhile))
-    busy = attribution.OverloadGuard(DEPLOYMENT, pace=1, late=before)
+    guard = attribution.OverloadGuard(DEPLOYMENT, pace=1, late=before)
+    # `confirm_failures` returns the failures as text, or raises if the busy host explains them all.
     with pytest.raises(LabBroken, match=f"{doubt}.*no leader"):
-        busy.confirm_failures([TIMEOUT], 0)
-    assert (busy.confirm_failures([TIMEOUT, LOST], 0), busy.confirm_failures([], 0)) == (
+        guard.confirm_failures([TIMEOUT], 0)
+    assert (guard.confirm_failures([TIMEOUT, LOST], 0), guard.confirm_failures([], 0)) == (
         "no leader; secret/token is lost",
         "",
     )

@@ -4,6 +4,7 @@
 By default, 12 of 900 requests failed and the longest outage was 0.4 s. Times are in seconds.
 
 - `done`: `roster` is the swarm's size, `way_back` the rollback results, and `pace` the lab's slowdown factor.
+  `cut_short` is why the run ended early, `silent` lists unmonitored targets, and `untried` the cases not tested.
 - `step`: `problem`, `discovery`, `serving`, `members` and `ingress` hold failures. `unmanaged` is the management
   outage, and `led` is whether the step included the leader.
 - `Requests(sent, failed, outages)`: `late` is the load generator's lag (99th percentile), and `latest` its maximum.

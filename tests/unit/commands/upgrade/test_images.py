@@ -24,6 +24,7 @@ from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN
 
 NODE = machine("manager1")
 BOTH_IMAGES = frozenset({"nginx:latest", "shop:1"})
+# The Docker version, image store, data root and image names.
 OLD = NodeImages("26.1.5", "containerd", "/var/lib/docker", BOTH_IMAGES)
 NEW = replace(OLD, version="28.5.2")
 SWITCHED, EMPTY = replace(NEW, image_store="overlay2"), frozenset[str]()

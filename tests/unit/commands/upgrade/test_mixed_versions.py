@@ -21,8 +21,8 @@ def run_with_failing_update(status, stderr):
     """Run the commands on a fake manager whose service update ends with `status` and `stderr`. Return the calls."""
 
     def docker(*argv, **_):
-        ending = (status, "", stderr) if "--env-add=MIXED=yes" in argv else (0, "", "")
-        return classify_reply("manager1", " ".join(argv), *ending, 1, timeout_seconds=60)
+        status_and_output = (status, "", stderr) if "--env-add=MIXED=yes" in argv else (0, "", "")
+        return classify_reply("manager1", " ".join(argv), *status_and_output, 1, timeout_seconds=60)
 
     tasks = SimpleNamespace(documents=lambda: [{"Status": {"Err": BUSY}}, {"Status": {}}])
     manager = SimpleNamespace(name="manager1", engine=SimpleNamespace(docker=docker, listed=lambda *_, **__: tasks))

@@ -26,7 +26,11 @@ VOLUMES = {
 
 
 def result(directory, rule, *layers):
-    """Return the results of `rule` for one Compose service, built by merging `layers` as in rule_cases.yaml."""
+    """Return the results of `rule` for one Compose service, built by merging the mappings `layers` in order.
+
+    Besides the service's own keys, a layer may set `to` (the target version), `nodes` (their versions), `daemon`
+    (daemon.json), `info` (`docker info`), `network`, `architecture` and `state_bytes`.
+    """
     keys = {key: value for layer in layers for key, value in layer.items()}
     file = directory / "compose.yaml"
     file.write_text(json.dumps({"services": {"app": keys}, "volumes": VOLUMES}))
@@ -75,7 +79,7 @@ def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
     ],
 )
 def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
-    assert result(tmp_path, rule, CASES[rule][1], parse(change)) == ["warning"]
+    assert result(tmp_path, rule, CASES[rule][1], parse(change)) == ["warning"]  # [1] is the rule's trigger
 
 
 @pytest.mark.parametrize(

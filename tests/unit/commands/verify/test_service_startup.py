@@ -34,7 +34,7 @@ def node(name: str, role: str, address: str, availability: str = "active", **lab
     return StoredObject(ObjectKind.NODE, f"id-{name}", name, 1, labels=labels, details=details)
 
 
-# Only m1 and m2 are restored in the lab.
+# Only m1 and m2 are restored in the lab. w1's engine runs on Windows, and has the label zone=b.
 NODES = BackedUpNodes(
     [
         node("m1", "manager", "10.0.0.1"),
@@ -47,7 +47,10 @@ NODES = BackedUpNodes(
 
 
 def lacks(task: dict[str, Any]) -> list[tuple[str, str]]:
-    """Return the kind and subject of each requirement of a task template that the lab does not meet."""
+    """Return the kind and subject of each requirement of a task template that the lab does not meet.
+
+    The network "o" has the overlay driver, and "w" a plugin that the lab lacks.
+    """
     unmet = unmet_requirements(
         service_needs({"Spec": {"TaskTemplate": task}}), LAB_RESOURCES, NODES, {"o": "overlay", "w": "weave"}
     )
@@ -91,6 +94,8 @@ def test_each_unmet_requirement_gets_its_own_kind(kind: str, fits: dict[str, Any
 
 
 @pytest.mark.parametrize(
+    # No lab node meets the constraints of a row with a `kind`. "constraint-here": a node in the backup does, or might.
+    # "constraint-in-backup": none in the backup does either. "availability": only a drained node does.
     ("constraints", "kind", "expected"),
     [
         (["Node.Role == Manager", "node.labels.disk != ssd", "node.ip==10.0.0.0/24", "node.id==id-m1"], "", ""),
@@ -192,18 +197,21 @@ def test_only_a_missing_image_is_replaced_by_a_stand_in_image() -> None:
     engine.knows("image inspect", lambda line: "id" if line.split()[-1] in present else (1, "No such image"))
     services = [*map(service, ("exact@sha256:1", "named@sha256:2", "gone@sha256:3", "sha256:4"))]
     images = load_images(managers({"manager1": engine}), services, [])
+    # In order: the images that match by digest, the names given to the stand-in, and missing ones that cannot be tags.
     assert images == LabImages({"exact@sha256:1"}, {"gone"}, {"sha256:4"})
     assert [argv[-1] for argv in engine.asked if argv[0] == "tag"] == ["gone"]
 
 
 def test_stand_in_is_recognized_under_each_of_its_names() -> None:
     engine = FakeEngine("manager1")
+    # Image commands fail until the stand-in has been tagged.
     engine.knows("image", lambda _: "id" if any("tag" in argv for argv in engine.asked) else (1, "No such image"))
     images = load_images(managers({"manager1": engine}), [service("shop"), service("shop:latest")], [])
     assert images.stand_ins == {"shop", "shop:latest"}
 
 
 @pytest.mark.parametrize(
+    # `answer` is the reply to `docker service update`: its output, or its exit status and error.
     ("image", "images", "answer", "note"),
     [
         ("shop", LabImages(stand_ins=["shop"]), "", ""),
@@ -234,4 +242,4 @@ def test_digest_is_removed_only_if_no_image_has_it(
     engine = FakeEngine("manager1")
     engine.knows("service update", answer)
     assert unpin_image_digest(managers({"manager1": engine}).managers[0], service(image), images) == note
-    assert bool(engine.lines) == bool(note)
+    assert bool(engine.lines) == bool(note)  # the service is updated only if there is a note

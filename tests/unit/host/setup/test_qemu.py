@@ -193,13 +193,13 @@ def test_emulation_installs_from_backports_without_changing_apt(
     output = capsys.readouterr().out
     assert "missing: QEMU, which runs machines (QEMU 7.2.18 is installed, but 10.0 or later is needed" in output
     assert "✓ install qemu-system-x86, qemu-utils from bookworm-backports" in output
-    plain, update, installed = fake_apt.calls()
-    assert plain == "update --quiet"
+    ordinary_update, update, installed = fake_apt.calls()
+    assert ordinary_update == "update --quiet"
     for line in (update, installed):
-        private = line.split("Dir::State::Lists=")[1].split()[0]
-        assert Path(private) != fake_apt.lists
+        private_lists = line.split("Dir::State::Lists=")[1].split()[0]
+        assert Path(private_lists) != fake_apt.lists
         assert "APT::Get::List-Cleanup=false" in line
-        assert not Path(private).exists(), "the private package lists were left behind"
+        assert not Path(private_lists).exists(), "the private package lists were left behind"
     assert "-t bookworm-backports" in installed
     after = {
         path: path.stat().st_mtime_ns for top in (fake_apt.parts, fake_apt.lists) for path in (top, *top.iterdir())

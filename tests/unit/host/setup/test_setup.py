@@ -126,15 +126,15 @@ def test_an_unavailable_package_is_reported(apt_log: Path) -> None:
 def test_missing_requirement_is_installed_once(
     apt_log: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    table = (met_requirement("Python"), tool_requirement(tmp_path))
-    install.set_up(table)
+    required = (met_requirement("Python"), tool_requirement(tmp_path))
+    install.set_up(required)
     output = capsys.readouterr().out
     assert "missing: the tool, which does it (tool is missing)" in output
     assert "✓ install tool (" in output
     calls = apt_log.read_text().splitlines()
     assert [line.split()[0] for line in calls] == ["update", "install"]
 
-    install.set_up(table)
+    install.set_up(required)
     output = capsys.readouterr().out
     assert output == "nothing to set up: Python 1.0\n"
     assert apt_log.read_text().splitlines() == calls, "the second run must not call apt"
@@ -237,11 +237,11 @@ def test_check_needs_only_the_standard_library_and_changes_nothing(tmp_path: Pat
     ("provider", "service"), [("docker", "Docker Engine"), ("libvirt", "libvirt"), ("virtualbox", "VirtualBox")]
 )
 def test_requirements_are_unique_complete_and_ordered(provider: str, service: str) -> None:
-    table = requirements.list_requirements(provider)
-    names = [each.name for each in table]
+    required = requirements.list_requirements(provider)
+    names = [each.name for each in required]
     assert len(set(names)) == len(names)
-    assert all(each.purpose and (each.packages or each.custom_installer) for each in table)
-    for each in table:
+    assert all(each.purpose and (each.packages or each.custom_installer) for each in required)
+    for each in required:
         assert not each.depends_on or names.index(each.depends_on) < names.index(each.name)
     assert names[-1] == service, "the service must come last, so that a failure leaves nothing running"
 

@@ -3,6 +3,9 @@ properties is found, and similar but harmless behaviour passes.
 
 By default, `trial()` is a backup that fails under a fault and changes nothing, followed by a good one. `recording` is a
 whole drill around such trials. Each key of `CASES` says what the backup or restore does.
+
+A restored volume is the "same" as in a backup, "earlier", otherwise changed ("other") or "absent". `doubts` are reasons
+to distrust a trial: a lab failure, or a fault that had no effect.
 """
 
 from dataclasses import replace
@@ -50,6 +53,7 @@ NO_DATA = restored({"db": "absent"}, {"db": "absent"})
 
 
 def damaged(live, after_disaster=None):
+    """Return a trial that restores a damaged backup on the `live` swarm, and optionally again after a disaster."""
     return FaultTrial(Fault.BACKUP_DAMAGED, "truncated", live_restore=live, restore=after_disaster)
 
 

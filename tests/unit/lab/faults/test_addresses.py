@@ -26,7 +26,7 @@ class TestTemporaryAddresses:
     def test_readdressed_machine_equals_the_original_and_is_joined_at_the_new_address(self, cluster: Cluster) -> None:
         """Commands still reach the same machine; only the address that other nodes use differs."""
         (original,) = cluster.managers
-        moved = cluster.at({"manager1": "10.213.0.111"})
+        moved = cluster.at({"manager1": "10.213.0.111"})  # the same cluster with this new address
         (readdressed,) = moved.managers
         assert original == readdressed
         assert len({original, readdressed}) == 1

@@ -16,7 +16,7 @@ from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 
 def powered_off(victim: Machine) -> Cluster:
     """Return a cluster in which `victim` is powered off."""
-    victim.taken.add(InjectedFault.POWER)
+    victim.taken.add(InjectedFault.POWER)  # `taken` holds the injected faults
     result = cluster(victim)
     result.hypervisor = cast(Any, SimpleNamespace(power_on=lambda _: None))
     return result

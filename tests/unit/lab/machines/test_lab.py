@@ -219,6 +219,7 @@ class TestPlan:
         assert planned.plan_file.read_bytes() == before
 
     def test_lab_with_changed_engines_is_not_reused(self, planned: Lab, settings: Settings) -> None:
+        # `other_engines` lists the nodes whose Docker version was changed, and `made_from` is such a node's image.
         assert planned.other_engines == ()
         planned.plan_engine(["manager2"], "28.5.2", "node:28.5.2")
         assert planned.other_engines == ("manager2 28.5.2",)

@@ -38,6 +38,7 @@ def test_error_includes_the_last_output_of_an_exited_machine(
         'case "$*" in *status=exited*) echo swarmdrill-run-7-c0ffee-manager2 ;;\n'
         '*" logs --tail=10 swarmdrill-run-7-c0ffee-manager2") echo mount: bad superblock >&2 ;; esac',
     )
+    # `last_words` returns the last output of each exited machine.
     assert Containers(host()).last_words(lab.id) == {"swarmdrill-run-7-c0ffee-manager2": "mount: bad superblock"}
     monkeypatch.setattr(vagrant, "environment", lambda _: {})
 

@@ -54,12 +54,13 @@ def test_mark_can_cover_a_subset_of_machines(cluster: Cluster, logs: dict[str, L
 
 
 def test_unmarked_machine_is_read_from_the_start(cluster: Cluster) -> None:
-    assert cluster.mark(cluster.workers).on(cluster.managers[0]) == "started\n"
+    assert cluster.mark(cluster.workers).on(cluster.managers[0]) == "started\n"  # `on` reads one machine's new lines
 
 
 def test_mark_survives_an_address_change(cluster: Cluster, logs: dict[str, Log]) -> None:
     mark = cluster.mark()
     logs["manager1"].text += "moved\n"
+    # `at` returns the same cluster with other addresses.
     assert mark.on(cluster.at({"manager1": "10.213.0.111"}).managers[0]) == "moved\n"
 
 

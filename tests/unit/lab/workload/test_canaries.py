@@ -36,5 +36,6 @@ def test_changed_file_is_reported(engine: FakeEngine, path: str) -> None:
 
 def test_service_is_removed_before_its_secret_and_config(engine: FakeEngine) -> None:
     Canaries().remove(cluster(machine("manager1", engine)))
+    # `lines` are the commands run in the machine's shell, and `asked` those of this host's client.
     assert engine.lines == ["service rm canary"]
     assert engine.asked == [("secret", "rm", "canary"), ("config", "rm", "canary")]

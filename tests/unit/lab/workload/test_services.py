@@ -87,7 +87,7 @@ class TestTaskPlacement:
     def test_stopped_engine_is_not_queried(self, fault: InjectedFault) -> None:
         """A request to its socket would start it again."""
         stopped = machine_with_answers("worker1", {"ps": "c2 web task2\n"})
-        stopped.taken.add(fault)
+        stopped.taken.add(fault)  # `taken` holds the injected faults
         assert (
             services.wait_for_placement(cluster(MANAGER, stopped), MANAGER, "web", message("runs"), bool)
             == "1 on manager1"

@@ -13,6 +13,7 @@ from swarmdrill._internal.lab.swarm.replies import EngineRefused
 from swarmdrill._internal.observe.comparison import planted_losses
 from swarmdrill._internal.observe.comparison.planted_losses import PlantedLoss, expect_detected, run_docker_commands
 
+# The fields that must differ, the commands that plant the loss, and those that undo it.
 DRAIN = PlantedLoss(("node/manager2 Spec.Availability",), ("node update drain",), ("node update active",))
 
 
@@ -21,7 +22,7 @@ def on_command(engine: FakeEngine, swarm: SampleSwarm, command: str, change: Cal
 
     def answer(_: str) -> str:
         change()
-        swarm.tell(engine)
+        swarm.tell(engine)  # updates the engine's replies
         return "done"
 
     engine.knows(command, answer)

@@ -225,6 +225,7 @@ def test_engine_that_reports_an_inactive_swarm_is_restarted_only_after_an_unlock
 
 
 def test_failed_cleanup_reports_the_task_error(swarm: DiscoverySwarm, time: FakeClock) -> None:
+    # Removing the stale overlay interfaces will not help.
     swarm.can_be_freed = False
     swarm.rejects_tasks("worker1")
     recovery = time_simulated_recovery(swarm, time)
@@ -273,7 +274,7 @@ def test_election_end_comes_from_the_logs_unless_the_clock_was_moved(
     elected = line(f"raft.node: {A} elected leader {A} at term 3", second=5.5)
     swarm.logs |= dict.fromkeys(MANAGERS, f"{raft}\n{elected}\n")
     if clock == "changed":
-        swarm.cluster.managers[0].taken.add(InjectedFault.CLOCK)
+        swarm.cluster.managers[0].taken.add(InjectedFault.CLOCK)  # `taken` holds the injected faults
     with time_recovery(swarm.cluster, ProbeService("web", "mesh"), message("the restore")):
         restart(time)
         for why in (STOP_REASON, START_REASON):

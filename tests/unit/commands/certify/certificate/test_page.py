@@ -25,6 +25,8 @@ from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_dril
 
 DISASTER = Disaster.STACK_REMOVED
 REASON = StoredReason("hot-copy", Severity.WARNING, DISASTER, "manager1", "docker ran", ("tar: <wal> changed", "twice"))
+# Times are in seconds. `Outage` takes the total time, the longest time, and whether it ended. `changes` counts the
+# writes after the backup. `more_than` is how long the drill waited for a recovery that never came.
 PASSED_TRIAL = DrillOutcome(
     DISASTER,
     DrillVerdict.RESTORES,
@@ -113,8 +115,8 @@ def test_measurement_ended_by_a_timeout_is_a_lower_bound(figures: str, expected:
 
 
 def test_trial_that_lost_every_write_has_an_unbounded_rpo(certify: Certify) -> None:
-    nothing = replace(PASSED_TRIAL, measured=Costs(changes=4, changes_lost=4))
-    assert "median 2.0 s, lowest 2.0 s, highest unbounded" in page.render(certify(PASSED_TRIAL, PASSED_TRIAL, nothing))
+    all_lost = replace(PASSED_TRIAL, measured=Costs(changes=4, changes_lost=4))
+    assert "median 2.0 s, lowest 2.0 s, highest unbounded" in page.render(certify(PASSED_TRIAL, PASSED_TRIAL, all_lost))
 
 
 def test_an_older_certificate_is_read_and_shown(certify: Certify) -> None:

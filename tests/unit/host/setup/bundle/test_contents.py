@@ -73,6 +73,6 @@ def test_bundle_with_other_image_tags_is_refused(bundle: Path, capsys: pytest.Ca
 
 
 def test_offline_setup_needs_neither_apt_sources_nor_npm(bundle: Path) -> None:
-    table = offline.bundle_requirements(bundle, contents.verify_bundle(bundle), "auto")
-    assert {"Vagrant", "swarmdrill/node:26.1.5-other"} <= {each.name for each in table}
-    assert not [each.name for each in table if each.packages or each.custom_installer is allure_install.install]
+    requirements = offline.bundle_requirements(bundle, contents.verify_bundle(bundle), "auto")
+    assert {"Vagrant", "swarmdrill/node:26.1.5-other"} <= {each.name for each in requirements}
+    assert not [each.name for each in requirements if each.packages or each.custom_installer is allure_install.install]
