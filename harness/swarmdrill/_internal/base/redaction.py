@@ -18,12 +18,13 @@ _LINE_BREAK = r"(?:\s*(?:\r?\n|\\+r\\+n|\\+n)[ \t]*)"
 
 
 def _line_wrapped_pattern(character: str, times: int) -> str:
-    """Return a pattern for `times` of `character`, with line breaks allowed. The greedy patterns catch shorter runs."""
+    """Return a pattern for exactly `times` repetitions of `character`, with line breaks allowed between them."""
     return rf"(?:{character}{_LINE_BREAK}?){{{times - 1}}}{character}"
 
 
 _JOIN_TOKEN_PREFIX = rf"SWMTKN{_DASH}\d+(?:{_DASH}[01])?{_DASH}"
 _UNLOCK_KEY = rf"SWMKEY{_DASH}\d+{_DASH}"
+# Tokens and unlock keys have two patterns each: for the full length, even if wrapped, and for any length on one line.
 _PATTERNS: tuple[tuple[re.Pattern[str], str], ...] = (
     (
         re.compile(

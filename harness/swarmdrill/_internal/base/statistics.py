@@ -44,8 +44,11 @@ def wilson_interval(successes: int, trials: int, confidence: float = 0.95) -> tu
 def fisher_p_value(successes: int, trials: int, other_successes: int, other_trials: int) -> float:
     """Return the p-value of Fisher's exact test for equal proportions, two-sided as in R's fisher.test."""
     total = successes + other_successes
-    ways = [comb(trials, own) * comb(other_trials, total - own) for own in range(total + 1)]
-    return sum(each for each in ways if each <= ways[successes]) / sum(ways)
+    # table_weights[k] is proportional to the probability that k of all successes fall into the first group.
+    table_weights = [
+        comb(trials, in_first_group) * comb(other_trials, total - in_first_group) for in_first_group in range(total + 1)
+    ]
+    return sum(each for each in table_weights if each <= table_weights[successes]) / sum(table_weights)
 
 
 def exact_p_value(successes: int, shares: Sequence[float]) -> float:

@@ -1,5 +1,8 @@
-"""Run a batch: several `certify` or `upgrade` jobs in sequence, each with its own process and reports directory. A
-shard is the part of a batch that one computer runs; `swarmdrill merge` combines the shards' results.
+"""Run a batch: several `certify` or `upgrade` jobs in sequence, each with its own process and reports directory.
+
+A shard is the part of a batch that one computer runs; `swarmdrill merge` combines the shards' results. The partition is
+a digest of the assignment of jobs to shards, so all shards of one batch have the same. A profile is a file that lists
+the jobs which the batch must include. A job's documents are the files of its certificate or upgrade report.
 """
 
 import argparse
@@ -30,10 +33,10 @@ from swarmdrill._internal.reports.fleet import batch, merged_batch, merging
 from swarmdrill._internal.reports.results import records
 from swarmdrill._internal.reports.results.run_plan import ShardRecord
 
-# The shard and profile apply to the batch, so each job gets these values regardless of the environment.
+# --shard and --profile apply to the whole batch. These values turn them off in a job, whatever the environment says.
 JOB_SETTINGS = {"shard": "all", "profile": locations.NO_FILE}
 _RESULT_FILES = ("certificate.json", "upgrade.json")
-# Shards may differ only in these. All other options and settings, including future ones, are compared.
+# The shards of a batch may differ only in these. Every other option and setting goes into a job's fingerprint.
 _OPTIONS_THAT_MAY_DIFFER = {
     *("shard", "reports_dir", "batch_dir", "state_dir", "docker_host", "subnet", "side_by_side", "timeout_scale"),
     *("key", "unlock_key_file", "ask_unlock_key", "lang", "keep", "export", "pause", "verbose", "json", "quiet"),
@@ -94,17 +97,22 @@ def _comparable_value(value: object) -> str:
 
 
 def plan_shards(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.BatchRecord:
-    """Assign the jobs to shards, and return this plan. Print it, and any missing required jobs. Raises UsageProblem."""
-    tree = facts.read_source_tree(locations.PACKAGE_DIRECTORY)
-    version = merging.describe_version(swarmdrill.__version__, commit=tree["commit"], is_clean=tree["clean"])
-    profile = batch.read_profile(settings.profile) if settings.profile else ()
-    record = batch.plan_batch(jobs, settings.shard or Shard(1, 1), version, profile)
+    """Assign the jobs to shards, and print and return the plan. Also print the profile's jobs that `jobs` lacks.
+
+    Raises UsageProblem for an invalid profile, a duplicate job name, or more shards than jobs.
+    """
+    source_tree = facts.read_source_tree(locations.PACKAGE_DIRECTORY)
+    version = merging.describe_version(
+        swarmdrill.__version__, commit=source_tree["commit"], is_clean=source_tree["clean"]
+    )
+    required_jobs = batch.read_profile(settings.profile) if settings.profile else ()
+    record = batch.plan_batch(jobs, settings.shard or Shard(1, 1), version, required_jobs)
     shard, count = record.shard, record.shard.shard_count
     heading = message(
         "shard {number}/{of}; partition {partition}", number=shard.number, of=count, partition=shard.partition
     )
-    parts = (f"  {number}/{count}: {', '.join(names)}" for number, names in enumerate(shard.planned, start=1))
-    print(localized(heading), *parts, *map(localized, record.unmet_requirements), sep="\n", flush=True)
+    shard_lines = (f"  {number}/{count}: {', '.join(names)}" for number, names in enumerate(shard.planned, start=1))
+    print(localized(heading), *shard_lines, *map(localized, record.unmet_requirements), sep="\n", flush=True)
     return record
 
 
@@ -113,24 +121,26 @@ def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
     record, reports = plan_shards(jobs, settings), settings.reports_dir
     batch.remove_last_batch(reports)
     batch.write(record, reports)
-    job_names = record.shard.planned[record.shard.number - 1]
-    batch.record_expected_drills(record, job_names, reports)
-    by_name = {job.name: job for job in jobs}
+    job_names = record.shard.planned[record.shard.number - 1]  # `planned` lists the job names of every shard
+    batch.record_expected_drills(record, job_names, reports)  # so that `certificates` can report a missing one
+    jobs_by_name = {job.name: job for job in jobs}
     for name in job_names:
         print(f"\n{name}", flush=True)
         job_directory = reports / batch.JOBS_DIR / name
-        job_record = _run_job(by_name[name], job_directory)
-        record = replace(record, ended={**record.ended, name: job_record})
+        job_record = _run_job(jobs_by_name[name], job_directory)
+        record = replace(record, ended={**record.ended, name: job_record})  # `ended` has the finished jobs' results
         _label_runs(record, name, job_directory / "results")
         batch.write(record, reports)
     job_records = {reports / batch.JOBS_DIR / name: job for name, job in record.ended.items()}
-    merged = merged_batch.MergedBatch(job_records, (), record.unmet_requirements, record)
+    merged = merged_batch.MergedBatch(job_records, (), record.unmet_requirements, record)  # (): no job is missing
     merged_batch.collect_job_results(merged, reports)
-    lines = [batch.job_status_line(name, job.status) for name, job in record.ended.items()]
-    print("", *map(localized, lines), sep="\n")
+    status_lines = [batch.job_status_line(name, job.status) for name, job in record.ended.items()]
+    print("", *map(localized, status_lines), sep="\n")
     print_to_stderr(*record.unmet_requirements)
     results = {path.name: (job.status, _find_result_file(path, job)) for path, job in job_records.items()}
-    command_result.publish(command_result.combine_results(merged.status, [*record.unmet_requirements, *lines], results))
+    command_result.publish(
+        command_result.combine_results(merged.status, [*record.unmet_requirements, *status_lines], results)
+    )
     return merged.status
 
 
@@ -139,10 +149,10 @@ def _find_result_file(reports_dir: Path, job: batch.JobRecord) -> Path | None:
 
 
 def _label_runs(record: batch.BatchRecord, job: str, results: Path) -> None:
-    """Label a job's stored runs with their batch, so that `history` shows a row per job and a column per batch."""
-    names = sorted(record.requests)
-    # Record each job as a shard of its own: `history` puts the shards of one partition into one column.
-    shard = ShardRecord(names.index(job) + 1, record.shard.partition, tuple((name,) for name in names))
+    """Label a job's stored runs, so that `swarmdrill history` shows a row per job and a column per batch."""
+    job_names = sorted(record.requests)  # the jobs of all shards
+    # `history` puts runs with the same partition into one column. So record job N as shard N of the batch's partition.
+    shard = ShardRecord(job_names.index(job) + 1, record.shard.partition, tuple((name,) for name in job_names))
     for file in record.ended[job].runs:
         stored = records.read_run(results / file)
         records.write_run(replace(stored, run=replace(stored.run, job=job, shard=shard)), results)
@@ -153,7 +163,7 @@ def _run_job(job: batch.BatchJob, reports_dir: Path) -> batch.JobRecord:
     earlier_runs = set(reports_dir.glob("results/*.json"))
     job_settings = {**JOB_SETTINGS, "reports-dir": reports_dir, "lang": current_language()}
     job_options = (f"--{name}={value}" for name, value in job_settings.items())
-    argv = [word for word in job.words if word != "--json"]  # the batch prints one document for all jobs
+    argv = [word for word in job.words if word != "--json"]  # the batch prints one JSON result for all jobs
     exit_code = programs.run_in_foreground([sys.executable, "-m", "swarmdrill", *argv, *job_options])
     if exit_code == ExitStatus.INTERRUPTED:
         raise KeyboardInterrupt

@@ -309,14 +309,14 @@ def _add_subcommand_arguments(subparser: HelpParser, name: str, module: ModuleTy
     if name in _COMMANDS_WITH_VERBOSE:
         shared_options.add_verbose_option(subparser)
     shared_options.add_language_option(subparser)
-    details = usage.USAGES.get(name)
+    command_usage = usage.USAGES.get(name)
     if subcommand.accepts_lab_options:
-        shown = details.settings if details else None
+        shown_settings = command_usage.settings if command_usage else None
         shared_options.add_lab_options(
-            subparser, accepts_custom_engine=subcommand.accepts_custom_engine, shown_in_help=shown
+            subparser, accepts_custom_engine=subcommand.accepts_custom_engine, shown_in_help=shown_settings
         )
-    if details:
-        example = [(f"{subparser.prog} {details.example}", "")]
+    if command_usage:
+        example = [(f"{subparser.prog} {command_usage.example}", "")]
         subparser.sections = [(message("example"), example), (message("exit codes"), [*usage.exit_codes(name)])]
 
 

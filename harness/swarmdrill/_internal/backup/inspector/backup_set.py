@@ -1,6 +1,8 @@
 """Compare the backups of several managers: are they consistent, which one is newest, and which managers have none?
 
-A backup is locked if the swarm had autolock on: its contents need the unlock key, but the length of its log does not.
+A backup is good if nothing prevents its restore. Its state is the swarm's objects and members, rebuilt from its Raft
+log. A backup is locked if the swarm had autolock on: reading its state needs the unlock key, but its log's length and
+terms are unencrypted. `RaftLog.newness` is the pair (last term, last index), by which Raft decides which log is newer.
 """
 
 from collections import Counter
@@ -42,9 +44,9 @@ class BackupSet:
     """
 
     newest: str
-    twice: tuple[str, ...]
-    of_one_swarm: bool
-    of_one_moment: bool
+    twice: tuple[str, ...]  # the managers with more than one backup
+    of_one_swarm: bool  # all backups come from the same swarm
+    of_one_moment: bool  # the backups are consistent with each other
     pending: int
     managers: int
     without_backup: tuple[str, ...]
@@ -71,43 +73,43 @@ def assess_backup_set(
     readable = [(files, each) for files, each in inspected_backups if each.identity and each.log]
     if not readable:
         return None
-    nodes = {each.identity.node_id: each for _, each in readable if each.identity}
+    by_node_id = {each.identity.node_id: each for _, each in readable if each.identity}
     logs = {files.log.node_id: files.log for files, _ in readable}
     newest_files, newest = max(readable, key=lambda pair: pair[0].log.newness)
-    committed = max(log.state.commit for log in logs.values())
+    highest_commit = max(log.state.commit for log in logs.values())
     duplicates = [node for node, number in Counter(files.log.node_id for files, _ in readable).items() if number > 1]
-    swarms = {each.identity.cluster_id for _, each in readable if each.identity}
-    state = newest.state
-    members = state.manager_ids if state else set(nodes)
-    # Without a readable state, as in a locked backup, only the snapshot's unencrypted Raft ids show the members.
-    voter_ids = set() if state else _voter_ids(newest_files)
-    nodes_without_backup = {node for node in members if node not in nodes or not nodes[node].is_good}
+    swarm_ids = {each.identity.cluster_id for _, each in readable if each.identity}
+    newest_state = newest.state
+    manager_ids = newest_state.manager_ids if newest_state else set(by_node_id)
+    # Without a readable state, as in a locked backup, only the snapshot's unencrypted Raft ids show the managers.
+    voter_ids = set() if newest_state else _voter_ids(newest_files)
+    nodes_without_backup = {node for node in manager_ids if node not in by_node_id or not by_node_id[node].is_good}
     voters_without_backup = {
         f"the manager with Raft id {id_:x}" for id_ in voter_ids - {files.log.raft_id for files, _ in readable}
     }
     is_consistent = (
         _logs_are_prefixes(newest_files.log, logs.values())
-        and all(log.last_index >= committed for log in logs.values())
+        and all(log.last_index >= highest_commit for log in logs.values())
         and _states_match([(files, each.state) for files, each in readable if each.state], unlock_keys)
     )
-    should_predict = not (is_consistent or duplicates or len(swarms) > 1)
+    should_predict = not (is_consistent or duplicates or len(swarm_ids) > 1)
     model_logs = _log_positions(readable, unlock_keys) if should_predict else {}
-    names_without_backup = [_node_name(node, state) for node in nodes_without_backup]
+    names_without_backup = [_node_name(node, newest_state) for node in nodes_without_backup]
     return BackupSet(
         newest=newest.name,
-        twice=tuple(sorted(_node_name(node, state) for node in duplicates)),
-        of_one_swarm=len(swarms) == 1,
+        twice=tuple(sorted(_node_name(node, newest_state) for node in duplicates)),
+        of_one_swarm=len(swarm_ids) == 1,
         of_one_moment=is_consistent,
         pending=newest_files.log.last_index - min(log.last_index for log in logs.values()) if is_consistent else 0,
-        managers=len(members) if state else len(voter_ids),
+        managers=len(manager_ids) if newest_state else len(voter_ids),
         without_backup=tuple(sorted([*names_without_backup, *voters_without_backup])),
         compared=len(readable) < 2 or all(each.state for _, each in readable),
         outcomes=_predict_outcomes(model_logs),
-        of_majorities=_outcomes_by_majority(model_logs, len(members)),
+        of_majorities=_outcomes_by_majority(model_logs, len(manager_ids)),
         differing={
-            each.name: _differing_objects(each.state, state)
+            each.name: _differing_objects(each.state, newest_state)
             for _, each in readable
-            if model_logs and state and each is not newest
+            if model_logs and newest_state and each is not newest  # no `model_logs`: nothing to predict
         },
     )
 
@@ -125,23 +127,23 @@ def _voter_ids(files: StateFiles) -> frozenset[int]:
 
 
 def _logs_are_prefixes(newest: RaftLog, logs: Iterable[RaftLog]) -> bool:
-    """Whether each log is a prefix of the newest, judged by the entries that both still have."""
+    """Return whether each log is a prefix of the newest, judged by the entries that both still have."""
     return all(one == other for log in logs for one, other in common_entries(log, newest))
 
 
 def _states_match(states: Sequence[tuple[StateFiles, StoredState]], unlock_keys: Sequence[bytes]) -> bool:
-    """Whether the backups have the same state at the last entry that all know to be committed.
+    """Return whether the backups have the same state at the last entry that all know to be committed.
 
-    Two managers that were forced into new clusters from one backup can have logs of the same shape with different
-    contents. A log that begins after that entry is skipped.
+    A log that begins after that entry is skipped. Comparing logs is not enough: two managers that were forced into new
+    clusters from one backup can have entries with the same indexes, terms and sizes, but different contents.
     """
-    index = min((state.index for _, state in states), default=0)
-    common = []
+    common_index = min((state.index for _, state in states), default=0)
+    rewound = []
     for files, state in states:
         with suppress(LookupError):
-            state_then = state if state.index == index else state_at(files, index, unlock_keys=unlock_keys)
-            common += [state_then] if state_then else []
-    return all(not diff_states(common[0], each) and each.manager_ids == common[0].manager_ids for each in common[1:])
+            at_index = state if state.index == common_index else state_at(files, common_index, unlock_keys=unlock_keys)
+            rewound += [at_index] if at_index else []
+    return all(not diff_states(rewound[0], each) and each.manager_ids == rewound[0].manager_ids for each in rewound[1:])
 
 
 def _differing_objects(state: StoredState | None, newest: StoredState) -> tuple[str, ...]:
@@ -158,8 +160,8 @@ def _node_name(node: str, state: StoredState | None) -> str:
 def _log_positions(
     readable_backups: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]
 ) -> dict[str, LogPosition]:
-    """Convert each log for `backup.raft.model.predict`. Logs with the same end and contents share one state name."""
-    # Group the backups that hold the same state.
+    """Return each log's position by backup name, as the input for predicting who wins the election after a restore."""
+    # Group the backups whose logs end at the same entry and hold the same state. A prediction names the winning group.
     groups: list[list[tuple[StateFiles, Inspection]]] = []
     for files, each in readable_backups:
         for group in groups:
@@ -185,12 +187,12 @@ def _predict_outcomes(logs: Mapping[str, LogPosition]) -> tuple[str, ...]:
 
 def _outcomes_by_majority(logs: Mapping[str, LogPosition], managers: int) -> dict[str, tuple[str, ...]]:
     """Predict the outcome of restoring each minimal majority alone, for up to five managers."""
-    size = managers // 2 + 1
-    if not size < len(logs) <= _MAX_MANAGERS:
+    quorum = managers // 2 + 1
+    if not quorum < len(logs) <= _MAX_MANAGERS:
         return {}
     return {
         ", ".join(majority): _predict_outcomes({name: logs[name] for name in majority})
-        for majority in combinations(logs, size)
+        for majority in combinations(logs, quorum)
     }
 
 

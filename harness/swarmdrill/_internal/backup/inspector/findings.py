@@ -163,7 +163,7 @@ def check_log_end(files: StateFiles, log: RaftLog) -> Iterator[Finding]:
             message("{file} is truncated, so the log is incomplete", file=files.segments[-1].name),
             message("later entries are lost, and some Docker versions refuse to start"),
         )
-    elif place := log.lost_records_location:
+    elif place := log.lost_records_location:  # records follow the point at which an engine stops reading
         # A crash during the last writes can cause this, and so can copying a file that is still growing.
         yield Finding(
             Weight.TROUBLE if is_hot_copy(files) else Weight.FATAL,

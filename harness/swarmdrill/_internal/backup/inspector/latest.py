@@ -76,13 +76,13 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     chosen = []
     if newest_by_node:
         newest = inspect(max(newest_by_node.values(), key=lambda files: files.written), now, unlock_keys=unlock_keys)
-        members = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_node)
+        manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_node)
         for node, files in newest_by_node.items():
             inspection = inspect(files, now, unlock_keys=unlock_keys)
             identity = inspection.identity
             same_swarm = identity and newest.identity and identity.cluster_id == newest.identity.cluster_id
             # A non-member that was backed up in the same night suggests a split cluster, so it is not skipped.
-            if same_swarm and node not in members and newest.written - files.written > SAME_RUN_WINDOW:
+            if same_swarm and node not in manager_ids and newest.written - files.written > SAME_RUN_WINDOW:
                 note = message("Skipped the backup of a former manager: {file}", file=files.name)
                 yield SkippedFile(files.name, note)
             else:
@@ -110,7 +110,7 @@ def _superseded_before(newest: Sequence[tuple[StateFiles, Inspection]], unlock_k
 
 def _backup_time_upper_bound(files: StateFiles) -> float:
     """Return an upper bound for the time at which the backup was taken, in seconds since the epoch."""
-    source, root = files.place
+    source, root = files.place  # the directory or archive, and the state directory's path inside it
     if not isinstance(source, Path):
         return math.inf
     # cp -a and rsync -a give a directory the modification time of its original.

@@ -102,19 +102,19 @@ def find_policy_violations(
         for breach in _check_backup(policy, each, now):
             yield message("{backup}: {breach}", backup=each.name, breach=breach)
     if policy.complete:
-        if not (backup_set and backup_set.managers):
+        if not (backup_set and backup_set.managers):  # `managers` is 0 if their number is unknown
             yield message("cannot check that every manager has a backup: none can be opened")
         elif backup_set.without_backup:
             yield message("there is no good backup of {managers}", managers=backup_set.without_backup)
     if policy.consistent and len(inspections) > 1:
         if not (backup_set and backup_set.is_restorable_together):
             yield message("the backups are inconsistent or come from different swarms")
-        elif not backup_set.compared:
+        elif not backup_set.compared:  # only the logs' positions were compared, not their contents
             yield message("cannot check that the backups are consistent: they are locked")
 
 
 def _check_backup(policy: Policy, backup: Inspection, now: datetime) -> Iterator[Message]:
-    if policy.cold and backup.hot:
+    if policy.cold and backup.hot:  # hot: copied while Docker was running, or after a crash
         yield message("it was not copied while Docker was stopped")
     if policy.max_age_hours is not None and now - backup.written > timedelta(hours=policy.max_age_hours):
         hours = (now - backup.written) / timedelta(hours=1)

@@ -1,7 +1,7 @@
 """Rebuild a swarm's state from a manager's newest snapshot and the committed log entries after it.
 
 SwarmKit does the same at startup (manager/state/raft/storage.go, manager/state/store). An entry is a list of changes,
-each with the complete new version of an object.
+each with the complete new version of an object. `LogEntry.sealed` is that list in encrypted form.
 """
 
 import re
@@ -31,7 +31,7 @@ class ChangeKind(StrEnum):
     CREATED = "created"
     UPDATED = "updated"
     REMOVED = "removed"
-    SEALED = "cannot be opened"
+    SEALED = "cannot be opened"  # the entry is malformed, or no key decrypts it
 
 
 _CHANGE_KINDS = {1: ChangeKind.CREATED, 2: ChangeKind.UPDATED, 3: ChangeKind.REMOVED}

@@ -42,7 +42,7 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
 
 def _lacks_backup_name(files: StateFiles, location: Path) -> bool:
     """Whether the state came from a file inside `location` that has no archive extension."""
-    source, _ = files.place
+    source, _ = files.place  # the directory or archive that was read
     path = Path(str(source))
     has_archive_name = archives.has_archive_name(path) or archives.has_definite_archive_name(path)
     return not (path == location or has_archive_name or path.is_dir())
@@ -61,16 +61,16 @@ def skip_worker_backups(
         yield from results
         return
     state = inspect(max(managers, key=lambda files: files.written), now, unlock_keys=unlock_keys).state
-    members = state.manager_ids if state else set()
+    manager_ids = state.manager_ids if state else set()
     nodes = state.of_kind(ObjectKind.NODE) if state else ()
-    worker_hosts = {each.name.partition(".")[0] for each in nodes if each.name and each.id not in members}
-    worker_hosts -= {each.name.partition(".")[0] for each in nodes if each.id in members}
+    worker_hosts = {each.name.partition(".")[0] for each in nodes if each.name and each.id not in manager_ids}
+    worker_hosts -= {each.name.partition(".")[0] for each in nodes if each.id in manager_ids}
     for each in results:
         if isinstance(each, StateFiles) and each.is_worker:
-            is_skipped = each.node_id not in members and not any(_is_later_run(each, other) for other in managers)
+            is_skipped = each.node_id not in manager_ids and not any(_is_later_run(each, other) for other in managers)
             path = each.name
         elif isinstance(each, UnreadableBackup) and each.similar_backup:
-            # The file only resembles a backup. It is a worker's if its name has a worker host that the other lacks.
+            # The file only resembles a backup. It is a worker's if it names a worker that the similar backup doesn't.
             is_skipped = any(
                 _mentions_host(each.path, host) and not _mentions_host(each.similar_backup, host)
                 for host in worker_hosts

@@ -64,7 +64,7 @@ def name_words(path: str, *, host_numbers: bool = False) -> Words:
 
 
 def _words(text: str, host_numbers: bool = False) -> Iterator[str]:
-    """Yield the words of `text` in lower case, without dates, hashes and random names. See `name_words`."""
+    """Yield the lower-case words, without dates, hashes and random names. `host_numbers` keeps the 1 of node1."""
     if not host_numbers:
         text = _TIMESTAMPS.sub(" ", _VOLUME_ID.sub(" digest ", text))
     for token in _TOKEN.findall(text):
@@ -75,8 +75,8 @@ def _words(text: str, host_numbers: bool = False) -> Iterator[str]:
 
 
 def _looks_random(token: str) -> bool:
-    kinds = ["digit" if each.isdigit() else "upper" if each.isupper() else "lower" for each in token]
-    changes = sum(one != other and (one, other) != ("upper", "lower") for one, other in pairwise(kinds))
+    character_classes = ["digit" if each.isdigit() else "upper" if each.isupper() else "lower" for each in token]
+    changes = sum(one != other and (one, other) != ("upper", "lower") for one, other in pairwise(character_classes))
     return len(token) >= _RANDOM_LENGTH and changes >= _RANDOM_CHANGES
 
 
@@ -90,7 +90,7 @@ class BackupSeries:
 
     def __init__(self, location: str) -> None:
         self._location = location
-        # The words of a name -> a backup's path. The second index has only the backups not named like archives.
+        # The words of a name -> a backup's path. The second index keeps extensions, for names unlike an archive's.
         self._by_name = dict[Words, str]()
         self._by_name_and_extension = dict[Words, str]()
         # The backups' paths without archive extensions.

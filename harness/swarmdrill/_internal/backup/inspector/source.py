@@ -1,4 +1,7 @@
-"""Find the state directories in a backup: a directory, an archive or a pipe. Nothing is written to disk."""
+"""Find the state directories in a backup: a directory, an archive or a pipe. Nothing is written to disk.
+
+A state directory is a copy of /var/lib/docker/swarm. Its `place` is the backup that holds it and its path in there.
+"""
 
 import math
 import os
@@ -217,23 +220,23 @@ class _Reader:
         states = collector.state_directories()
         yield from states
         yield from map(_exclusion_note, listing.excluded)
-        with_backup: set[Path] = set()
+        paths_with_backup: set[Path] = set()
         other_files = set(listing.other_files)
         if self.old_archives:
             self.old_archives.choose_from(listing.expected_backups)
         for path in sorted((*listing.expected_backups, *other_files)):
             if self.old_archives and path in self.old_archives.unread:
-                with_backup.update((path, *path.parents))
+                paths_with_backup.update((path, *path.parents))
                 continue
             for each in self.read(path, expect_backup=path not in other_files):
                 if not isinstance(each, UnidentifiedFile):
-                    with_backup.update((path, *path.parents))
+                    paths_with_backup.update((path, *path.parents))
                 yield each
-        roots = {PurePosixPath(each.place[1]) for each in states}
+        state_roots = {PurePosixPath(each.place[1]) for each in states}
         # A folder without state is a failed backup if it is named like a sibling with state and is not older.
-        for folder, sibling in find_stateless_siblings(roots, listing.folders).items():
+        for folder, sibling in find_stateless_siblings(state_roots, listing.folders).items():
             changed_at = (top / folder).stat().st_ctime
-            if top / folder not in with_backup and changed_at >= (top / sibling).stat().st_mtime:
+            if top / folder not in paths_with_backup and changed_at >= (top / sibling).stat().st_mtime:
                 yield UnreadableBackup(str(top / folder), _no_state_error(top / folder), changed_at, str(top / sibling))
 
     def _walk(self, collector: StateFileCollector, top: Path) -> _Listing:
@@ -351,8 +354,8 @@ def _read_archive(
         return [UnidentifiedFile(name, modified_at, problem)]
     # In a copy of Docker's whole data root, ignore any state that lies inside a volume or image.
     data_roots = [root.parent for root in map(PurePosixPath, collector.roots) if root.name == "swarm"]
-    storage = tuple(f"{root / folder}/" for root in data_roots for folder in _DOCKER_STORAGE_FOLDERS)
-    collector.discard(storage)
+    storage_prefixes = tuple(f"{root / folder}/" for root in data_roots for folder in _DOCKER_STORAGE_FOLDERS)
+    collector.discard(storage_prefixes)
     try:
         states = collector.state_directories()
     except UsageProblem as problem:
@@ -360,7 +363,7 @@ def _read_archive(
     results: list[_Result] = [replace(each, other_files=members.other_paths_checksum) for each in states]
     encrypted_copies = {path + suffix for path in members.inner_results for suffix in archives.ENCRYPTED_SUFFIXES}
     for path, inner_results in members.inner_results.items():
-        if path.startswith(storage):
+        if path.startswith(storage_prefixes):
             for each in inner_results:
                 if isinstance(each, UnreadableBackup | UnidentifiedFile) and each.problem:
                     note = message("Skipped an unreadable archive in a volume or image: {file}", file=each.path)

@@ -102,7 +102,7 @@ class StateFileCollector:
             return
         state = self._state_files_for(match, modified_at)
         state.contents[match["path"]] = target_state.contents[target["path"]]
-        if target["path"] in target_state.long:
+        if target["path"] in target_state.long:  # a large file, of which only the beginning is kept
             state.long[match["path"]] = target_state.long[target["path"]]
 
     def add_special_file(self, path: str, description: Message) -> None:
@@ -187,6 +187,7 @@ class StateFileCollector:
             raise UsageProblem(
                 message("{backup} cannot be inspected: {wrong:,}", backup=self._backup_name, wrong=problems)
             )
+        # A state directory inside another one is not returned, only listed in the outer one's `inner`.
         outer = [root for root in roots if not any(_is_within(root, other) for other in roots)]
         for root in outer:
             roots[root].name = f"{self._backup_name}/{root}" if len(outer) > 1 else self._backup_name

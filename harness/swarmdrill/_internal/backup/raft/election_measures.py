@@ -11,7 +11,8 @@ from swarmdrill._internal.backup.raft.elections import ElectionKind, ElectionMom
 from swarmdrill._internal.backup.raft.replica import ELECTION_TICKS
 from swarmdrill._internal.backup.raft.simulated_cluster import TICK_SECONDS
 
-# Seconds until gRPC's fourth attempt to connect, at the earliest (gRPC 1.59 in Docker 26.1.5, backoff/backoff.go).
+# Seconds until gRPC's fourth attempt to connect, at the earliest (gRPC 1.59 in Docker 26.1.5, backoff/backoff.go): the
+# first pause is 1 s, and each later one is 1.6 times as long, less up to 20 % of jitter.
 # That attempt comes before any election, so the back-off loses no vote request of managers that start within this time.
 HARMLESS_SKEW_SECONDS = 1 + 0.8 * (1.6 + 1.6**2)
 

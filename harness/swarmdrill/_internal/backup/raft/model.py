@@ -180,9 +180,9 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
     manager has to step down and one with a newer log can then be elected.
     """
     log, ahead = logs[name], _managers_with_newer_log(name, logs)
-    outside = [other for other in logs if other not in _members(name, logs)]
-    if outside:
-        return ReplicaFate.LEFT_OUT, message("Its log does not list {managers} as a member.", managers=outside)
+    non_members = [other for other in logs if other not in _members(name, logs)]
+    if non_members:
+        return ReplicaFate.LEFT_OUT, message("Its log does not list {managers} as a member.", managers=non_members)
     if not ahead:
         return ReplicaFate.ALIKE, message("No log is newer, so the others catch up.")
     term, highest = log.term + 1, max(other.term for other in logs.values())
@@ -204,12 +204,12 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
         )
     else:
         reason = message("It leads in term {term}, and no manager has a higher term.", term=term)
-    if same := [other for other in ahead if logs[other].last_term == term]:
+    if same_last_term := [other for other in ahead if logs[other].last_term == term]:
         return ReplicaFate.DIVERGED, message(
             "{leads} The log of {same} has different entries in that term, but Raft cannot detect the conflict. All "
             "managers show the leader's state, which can change after the next election.",
             leads=reason,
-            same=same,
+            same=same_last_term,
         )
     committed_more = _managers_committed_beyond(name, logs)
     if not committed_more:
@@ -230,8 +230,8 @@ def _count_certain_votes(name: str, ahead: Iterable[str], term: int, logs: Mappi
 
     The ex-leader's log ends with an entry of `term`, which can make it newer than a longer log.
     """
-    own = len([other for other in ahead if logs[other].recency_key <= logs[name].recency_key])
-    return own + (term <= logs[name].last_term)
+    votes_from_ahead = len([other for other in ahead if logs[other].recency_key <= logs[name].recency_key])
+    return votes_from_ahead + (term <= logs[name].last_term)  # plus 1 if the ex-leader's log is not newer
 
 
 def _members(name: str, logs: Mapping[str, LogPosition]) -> Iterable[str]:

@@ -73,7 +73,7 @@ def newest_win_chance(
     possible_states = predict(case.log_positions()).possible_states
     if len(possible_states) == 1:
         return float(NEWEST in possible_states)
-    return newest_win_rate(case, trials, 1, SimulationTiming(start_delays=case.start_delays()))
+    return newest_win_rate(case, trials, 1, SimulationTiming(start_delays=case.start_delays()))  # seed 1
 
 
 def draw_figure(measured: Sequence[MeasuredOdds], trials: int) -> Figure:

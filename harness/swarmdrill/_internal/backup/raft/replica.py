@@ -204,8 +204,8 @@ class Replica:
 
     def _commit(self) -> bool:
         """Commit what a quorum has, if it ends in the current term. Return whether the index advanced (maybeCommit)."""
-        matches = [self.log.last_index, *(progress.match_index for progress in self.progress.values())]
-        index = sorted(matches, reverse=True)[self.quorum - 1]
+        match_indexes = [self.log.last_index, *(progress.match_index for progress in self.progress.values())]
+        index = sorted(match_indexes, reverse=True)[self.quorum - 1]
         if index <= self.log.commit_index or self.log.term_at(index) != self.term:
             return False
         self.log.commit_to(index)
@@ -218,9 +218,9 @@ class Replica:
 
     def _send_append(self, peer: str) -> None:
         progress = self.progress[peer]
-        before, entries = progress.next_index - 1, self.log.entries_from(progress.next_index)
-        log_term, commit = self.log.term_at(before), self.log.commit_index
-        message = RaftMessage(RaftMessageKind.APPEND, self.name, peer, self.term, before, log_term, entries, commit)
+        previous, entries = progress.next_index - 1, self.log.entries_from(progress.next_index)
+        log_term, commit = self.log.term_at(previous), self.log.commit_index
+        message = RaftMessage(RaftMessageKind.APPEND, self.name, peer, self.term, previous, log_term, entries, commit)
         self.outbox.append(message)
         progress.record_sent(len(entries))
 

@@ -59,9 +59,9 @@ class RestoreCase:
 
     def start_delays(self) -> dict[str, float]:
         """Return each manager's start delay in seconds, from `head_start_seconds`."""
-        lead = self.head_start_seconds
+        head_start = self.head_start_seconds
         return {
-            f"manager{number}": max(lead if number <= self.restored else -lead, 0.0)
+            f"manager{number}": max(head_start if number <= self.restored else -head_start, 0.0)
             for number in range(1, self.managers + 1)
         }
 

@@ -104,7 +104,7 @@ def _summary_rows(
         yield message("state"), contents
         yield from _state_rows(state)
         for number, each in enumerate(backup.depends_on):
-            yield "" if number else message("also needs"), each.describe()
+            yield "" if number else message("also needs"), each.describe()  # only the first row has a label
 
 
 def _has_same_contents(one: StoredState, other: StoredState) -> bool:
@@ -159,12 +159,12 @@ def format_backup_set(
     if not backups.of_one_swarm:
         yield message("✗ these are backups of different swarms")
         return
-    if backups.twice:
+    if backups.twice:  # the managers that have more than one backup
         yield message(
             "✗ there are several backups of {twice:,}: specify one per manager, or use --latest", twice=backups.twice
         )
         return
-    if not backups.of_one_moment:
+    if not backups.of_one_moment:  # the restored state depends on which manager is elected
         yield message(
             "✗ the backups are inconsistent; the newest is {newest}. Possible results of restoring them all:",
             newest=backups.newest,
@@ -184,7 +184,7 @@ def format_backup_set(
         else:
             yield message("✓ the backups are consistent, judging by their log positions")
             yield message("· the unlock key is needed to compare their contents")
-    if not backups.managers:
+    if not backups.managers:  # 0 means that their number is unknown
         yield message("· the unlock key is needed to count the swarm's managers")
     if backups.without_backup and backups.managers:
         yield message(

@@ -119,25 +119,25 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
     files, read_errors = read_backup_arguments(arguments, keys)
     backups, problems = inspect_backups(files, now, keys), [*map(message_from_error, read_errors)]
     # Start from a failed, offline result without an engine. The later steps replace these fields.
-    failed = Verification(
+    failed_result = Verification(
         BackupVerdict.FAILED, offline=True, looked=now, engine="", backups=tuple(map(_describe_backup, backups))
     )
     if read_errors and all(isinstance(problem, UnsupportedFormat) for problem in read_errors):
-        raise _NoVerdict(failed, read_errors[0], problems)
+        raise _NoVerdict(failed_result, read_errors[0], problems)
     try:
-        planned = plan_restore(files, backups, keys) if files else None
+        restore_plan = plan_restore(files, backups, keys) if files else None
     except UnrestorableBackup as problem:
-        planned, problems = None, [message_from_error(problem), *problems]
-    if planned is None:
-        return dataclasses.replace(failed, problems=tuple(problems)), ExitStatus.FAILED
-    findings = [*_as_reasons(Cause.INCOMPLETE_BACKUP, problems), *_check_files(arguments, backups, planned, now)]
-    engine = _choose_engine(arguments, settings, planned)
+        restore_plan, problems = None, [message_from_error(problem), *problems]
+    if restore_plan is None:
+        return dataclasses.replace(failed_result, problems=tuple(problems)), ExitStatus.FAILED
+    findings = [*_as_reasons(Cause.INCOMPLETE_BACKUP, problems), *_check_files(arguments, backups, restore_plan, now)]
+    engine = _choose_engine(arguments, settings, restore_plan)
     result = dataclasses.replace(
-        failed,
+        failed_result,
         verdict=BackupVerdict.from_findings(findings),
         engine=engine.name,
         problems=tuple(each.text for each in findings),
-        notes=tuple(_report_notes(planned, backups, engine, now)),
+        notes=tuple(_report_notes(restore_plan, backups, engine, now)),
         depends_on=max(backups, key=lambda each: each.state.index if each.state else 0).depends_on,
     )
     if arguments.offline:
@@ -145,7 +145,7 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
     from swarmdrill._internal.cli.backups.verify_in_lab import restore  # noqa: PLC0415  (--offline needs no pytest)
 
     try:
-        return restore(arguments, settings, planned, result, key_text)
+        return restore(arguments, settings, restore_plan, result, key_text)
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=message_from_error(problem))
         raise _NoVerdict(result, problem, [why]) from problem
@@ -156,8 +156,8 @@ def _choose_engine(arguments: argparse.Namespace, settings: Settings, restore_pl
     if not (arguments.engine or arguments.engine_from or arguments.base):
         return match_engine(restore_plan.engine, settings.engine, offline=arguments.offline)
     if is_older_release(settings.engine, restore_plan.engine):
-        old = describe_older_engine(settings.engine, restore_plan)
-        raise UsageProblem(message("{old}: choose a newer version with --engine", old=old))
+        problem = describe_older_engine(settings.engine, restore_plan)
+        raise UsageProblem(message("{old}: choose a newer version with --engine", old=problem))
     return EngineMatch(settings.engine)
 
 
@@ -165,10 +165,10 @@ def _check_files(
     arguments: argparse.Namespace, backups: Sequence[Inspection], restore_plan: RestorePlan, now: datetime
 ) -> Iterator[Reason]:
     """Report anything that prevents a restore, and the user's requirements that the backups do not meet."""
-    backup_set = restore_plan.together
+    backup_set = restore_plan.together  # the joint assessment of all backups
     damage = (message("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in backups if each.fatal)
     yield from _as_reasons(Cause.INCOMPLETE_BACKUP, damage)
-    # Inconsistent backups do not matter if a new cluster is forced from one of them.
+    # Inconsistent backups (not `of_one_moment`) do not matter if a new cluster is forced from one of them.
     if backup_set and not backup_set.of_one_moment and not restore_plan.forced:
         text = message("the backups are inconsistent, so the result of a restore is unpredictable")
         yield Reason(Cause.MANAGERS_DISAGREE, text)

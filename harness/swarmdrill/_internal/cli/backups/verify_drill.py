@@ -1,8 +1,7 @@
-"""Restore a real backup, data included, with a drill's own restore steps (`swarmdrill verify --drill`). A part is a
-file or directory of the backup that is copied to one machine or server. An identity is the production host name and
-address that a lab machine takes on.
+"""Restore a real backup, data included, with a drill's own restore steps (`swarmdrill verify --drill`).
 
-The output of the steps may hold real data, so it goes to a private log.
+A part is a file or directory of the backup that is copied to one machine or server. An identity is the production host
+name and address that a lab machine takes on. The steps' output may hold real data, so it goes to a private log.
 """
 
 import argparse
@@ -109,7 +108,7 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     """Check the request, restore the backup, and return `result` filled in. Raises UsageProblem."""
     original_drill = read_drill(arguments.drill, check_files=False)
     drill = request.isolated_drill(original_drill, find_image_archives(arguments))
-    with_passwords = request.with_real_variables(drill, arguments.env, process_environment())
+    drill_with_secrets = request.with_real_variables(drill, arguments.env, process_environment())
     settings = with_custom_engine(derive_settings(drill, arguments), with_drill_options(drill, arguments))
     provider = request.require_isolating_provider(settings)
     stacks = request.load_checked_stacks(drill, settings, process_environment())
@@ -118,8 +117,8 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     declared_nodes = interpolated_nodes(drill.drill, stacks)
     aliases = {each.hostname: name for name, each in declared_nodes.items() if each.hostname and name in nodes}
     # The backup may name a machine by its production host name or by its name in the lab.
-    machines = aliases | {name: name for name in (*nodes, layout.CLIENT)}
-    parts = layout.find_parts(arguments.backups[0], drill.drill, machines)
+    lab_names = aliases | {name: name for name in (*nodes, layout.CLIENT)}
+    parts = layout.find_parts(arguments.backups[0], drill.drill, lab_names)
     size = layout.measure_backup(*(each.source for each in parts))
     result = replace(
         result,
@@ -132,12 +131,12 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     )
     if findings := [*_check_files(arguments, size)]:
         return _with_judgement(result, Judgement(findings))
-    backed_up = read_backed_up_nodes(parts, unlock.parse_keys(unlock.read_key_text(arguments)))
-    identities = assign_identities(nodes, declared_nodes, backed_up)
+    backed_up_nodes = read_backed_up_nodes(parts, unlock.parse_keys(unlock.read_key_text(arguments)))
+    identities = assign_identities(nodes, declared_nodes, backed_up_nodes)
     warnings = [
         *_list_warnings(original_drill, identities),
         *_list_old_parts(arguments, parts),
-        *warn_of_other_engines(backed_up, settings.engine),
+        *warn_of_other_engines(backed_up_nodes, settings.engine),
         *(line for stack in stacks.values() for line in stack.adaptation.substitutions),
     ]
     output.print_warnings(warnings)
@@ -151,10 +150,10 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
             return _with_judgement(result, Judgement(unknown_causes=[shortage]))
         log = PrivateLog(settings.state_dir, Concealer(request.list_public_names(drill, stacks, identities)))
         job = Job[request.RealBackupRequest, RealBackupOutcome](
-            request.RealBackupRequest(with_passwords, stacks, parts, size, identities, storage, log)
+            request.RealBackupRequest(drill_with_secrets, stacks, parts, size, identities, storage, log)
         )
-        lab = single_use_settings(settings, [each.address for each in identities.values()])
-        result = _restore(job, replace(lab, record_states=False, limit_disks=False), arguments, result)
+        lab_settings = single_use_settings(settings, [each.address for each in identities.values()])
+        result = _restore(job, replace(lab_settings, record_states=False, limit_disks=False), arguments, result)
         inputs.require_unchanged()
     except LabBroken as problem:
         why = message("the lab broke: {problem}", problem=summarize_error(problem))

@@ -126,26 +126,26 @@ def _job_settings(drill: LoadedDrill, arguments: argparse.Namespace) -> Settings
 def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, settings: Settings) -> batch.BatchJob:
     """Describe one drill file as a job of a batch: its title, command line, estimated duration and fingerprint."""
     drill.require_files()
-    lab = _job_settings(drill, arguments)
+    job_settings = _job_settings(drill, arguments)
     disasters = _select_disasters(arguments, drill)
     options = [each for each in batches.strip_options(arguments.command_line)[1:] if each not in arguments.drills]
     title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")
     engine = arguments.engine_from and with_custom_engine(settings, arguments).engine
     fingerprint = batches.fingerprint_request(
-        drill, lab, arguments, drills=None, disaster=disasters, engine_from=engine
+        drill, job_settings, arguments, drills=None, disaster=disasters, engine_from=engine
     )
     disaster_equivalents = 0 if has_only_faults(arguments) else len(disasters)
     disaster_equivalents += _DRILLS_PER_FAULT_LAB if select_faults(arguments, drill.drill) else 0
     seconds = job_durations.estimate_certify_seconds(disaster_equivalents * arguments.trials)
-    command = ("certify", path, *options, f"--batch-dir={lab.reports_dir}")
+    command = ("certify", path, *options, f"--batch-dir={job_settings.reports_dir}")
     return batch.BatchJob(title, command, seconds, fingerprint, drill.drill.name)
 
 
 def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) -> ExitStatus:
     """Check each drill, and leave the reports alone. Raises UsageProblem with the problems of all of them."""
-    combined, drills, checks_by_file = Preflight(), {}, {}
+    all_problems, drills, checks_by_file = Preflight(), {}, {}
     for path in paths:
-        with combined.collect_problems():
+        with all_problems.collect_problems():
             drill = drills[path] = _load_drill(path, arguments)
             options = with_drill_options(drill, arguments)
             settings = _job_settings(drill, options)
@@ -155,9 +155,9 @@ def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) 
             checks_by_file[path] = checks
             heading = message("✓ {file}: no problems found", file=path)
             print(*map(languages.localized, [heading, *output.substitution_lines(checks.substitutions)]), sep="\n  ")
-    with combined.collect_problems():
+    with all_problems.collect_problems():
         _require_unique_names(drills)
-    combined.raise_if_problems()
+    all_problems.raise_if_problems()
     command_result.publish(summarize_checks(checks_by_file))
     return ExitStatus.GOOD
 
@@ -194,14 +194,14 @@ def _run_preflight(
 def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     """Validate one drill, run its disasters and faults in labs, then sign, write and print the certificate."""
     settings = with_custom_engine(derive_settings(drill, arguments, repeat=arguments.trials), arguments)
-    checks, procedure = _run_preflight(drill, arguments, settings)
+    checks, procedure_paths = _run_preflight(drill, arguments, settings)
     stacks, faults = checks.stacks, select_faults(arguments, drill.drill)
     disasters = [] if has_only_faults(arguments) else _select_disasters(arguments, drill)
     pull_images(drill, stacks, settings, is_quiet=getattr(arguments, "quiet", False))
-    inputs = InputDigests(drill, stacks, procedure, settings.daemon_json)
+    inputs = InputDigests(drill, stacks, procedure_paths, settings.daemon_json)
     output.print_warnings([] if arguments.key else default_key.warn_of_key_change(settings))
     key = files.signing_key(arguments.key, default_key.find_key_directory(settings))
-    previous = files.latest_certificate_digest(settings.reports_dir)
+    previous_digest = files.latest_certificate_digest(settings.reports_dir)
     job = Job[DrillRequest, DrillOutcome | FaultOutcome](
         DrillRequest(drill, stacks, arguments.publish_as_host, disasters=disasters, faults=faults)
     )
@@ -224,7 +224,7 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
         _describe_lab(settings, drill.drill.lab, publish_as_host=arguments.publish_as_host),
         trial_count=arguments.trials,
         repeat_command=batches.format_command_line(arguments.command_line),
-        previous_digest=previous,
+        previous_digest=previous_digest,
         errors=job.errors,
         substitutions=checks.substitutions,
         has_stand_ins=any(each.adaptation.stand_ins for each in stacks.values()),

@@ -22,13 +22,13 @@ def summarize_pass(certificate: Certificate) -> list[Message]:
         substitutions.append(message("substituted: {what}", what=join_messages(map(quoted, certificate.substitutions))))
     assumptions, warnings = [*map(quoted, certificate.assumptions)], [*_warnings(certificate)]
     # Reserve one line each for assumptions and warnings. Spare lines go to an outage, then warnings, then assumptions.
-    spare = MAX_LINES - len(measured) - len(gaps) - len(substitutions) - bool(assumptions) - bool(warnings)
-    if outages := [*sentences.describe_backup_outages(certificate.disasters)][:spare]:
-        spare -= 1
-    warnings = _fit_warnings(warnings, spare + 1)
-    spare -= len(warnings[1:])  # the first one had a reserved line
-    if len(assumptions) > spare + 1:
-        assumptions = [*assumptions[:spare], join_messages(assumptions[spare:])]
+    spare_lines = MAX_LINES - len(measured) - len(gaps) - len(substitutions) - bool(assumptions) - bool(warnings)
+    if outages := [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]:
+        spare_lines -= 1
+    warnings = _fit_warnings(warnings, spare_lines + 1)
+    spare_lines -= len(warnings[1:])  # the first one had a reserved line
+    if len(assumptions) > spare_lines + 1:
+        assumptions = [*assumptions[:spare_lines], join_messages(assumptions[spare_lines:])]
     return [*measured, *outages, *assumptions, *substitutions, *(line for _, line in warnings), *gaps]
 
 
@@ -59,7 +59,7 @@ def _fit_warnings(warnings: list[tuple[Message, Message]], lines: int) -> list[t
 
 def _gaps(certificate: Certificate) -> Iterator[Message]:
     """Yield one line with whatever this run did not test or could not check."""
-    rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
+    rows = worst_rows(row for each in certificate.disasters for row in each.coverage)  # one row per item
     unchecked = [message("your own programs (stand-ins ran)")] if STAND_IN_CAVEAT in certificate.does_not_prove else []
     unchecked += (from_stored_text(item.what) for each in certificate.disasters for item in each.not_checked)
     unchecked += (

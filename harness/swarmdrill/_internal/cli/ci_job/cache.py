@@ -14,7 +14,7 @@ from swarmdrill._internal.pipeline.stacks.images import TRANSFER_SECONDS
 
 # An older cache is discarded, so that nodes get Debian's updates and unused images do not pile up.
 MAX_AGE = timedelta(days=30)
-_CREATED = "created"
+_CREATED = "created"  # the file that holds the cache's creation date
 _NODE_IMAGES = "swarmdrill/node"
 _DOWNLOADS = "packages-*"
 
@@ -37,7 +37,7 @@ def restore(cache: Path, host: Host) -> None:
 
 
 def save(cache: Path, host: Host) -> str:
-    """Add new images and downloads. Return a digest of the cache's contents, or nothing if they have not changed."""
+    """Add new images and downloads. Return a digest of the cache's contents, or "" if they have not changed."""
     before = _entries(cache)
     for image in host.docker("images", "--format={{.Repository}}:{{.Tag}}", _NODE_IMAGES).split():
         if not (archive := cache / f"node-{image.partition(':')[2]}.tar").exists():

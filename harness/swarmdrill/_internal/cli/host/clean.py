@@ -121,7 +121,7 @@ def _is_own_lab(lab: Lab, settings: Settings) -> bool:
 
 
 def _clean_lab(lab: Lab, settings: Settings, *, include_kept_by_others: bool) -> str:
-    """Remove the lab if that is allowed; otherwise return a line that says why not."""
+    """Remove the lab and return "" if that is allowed; otherwise return a line that says why not."""
     try:
         with lab.lock(LockPurpose.REMOVAL):
             if lab.kept and not include_kept_by_others and not _is_own_lab(lab, settings):

@@ -58,8 +58,8 @@ def plugins_table(kind: str, names: Sequence[str], load: Callable[[str], object]
 
 def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Print the report. Fail if a requirement is missing."""
-    table = requirements.list_requirements(settings.provider, settings.docker_host)
-    findings = requirements.check_requirements(table)
+    required = requirements.list_requirements(settings.provider, settings.docker_host)
+    findings = requirements.check_requirements(required)
     remedy = suggest_command("setup", settings.provider)
     plugin_tables = (
         plugins_table(message("procedure"), procedures.list_procedures(), procedures.load_procedure),
@@ -67,9 +67,9 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     )
     reports = _provider_reports(hosts.selected_host(settings))
     engines = list(releases.builtin_releases())
-    print(format_report(table, findings, reports, engines, remedy=remedy, plugin_tables=plugin_tables))
+    print(format_report(required, findings, reports, engines, remedy=remedy, plugin_tables=plugin_tables))
     print(localized(message("Work directory: {directory}", directory=settings.state_dir)))
-    return ExitStatus.GOOD if setup_doctor.all_requirements_met(table, findings) else ExitStatus.FAILED
+    return ExitStatus.GOOD if setup_doctor.all_requirements_met(required, findings) else ExitStatus.FAILED
 
 
 def _provider_reports(host: Host) -> list[ProviderReport]:

@@ -22,15 +22,15 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     """
     provider = registry.selected_provider(settings)
     is_reachable, engines = provider.answers(), releases.known_releases()
-    are_containers = isinstance(provider, Containers)
+    uses_containers = isinstance(provider, Containers)
     # Virtual machines show the digest of their box. Containers get the details of their image below.
-    digests = provider.digests() if is_reachable and not are_containers else {}
-    extra_headings = (message("SIZE"), "CONTAINERD", "RUNC", "API") if are_containers else ()
+    digests = provider.digests() if is_reachable and not uses_containers else {}
+    extra_headings = (message("SIZE"), "CONTAINERD", "RUNC", "API") if uses_containers else ()
     built_heading = message("BUILT FOR {provider}", provider=provider.name.upper())
     rows: list[tuple[str, ...]] = [(message("VERSION"), message("FROM"), built_heading, *extra_headings)]
     for name in sorted(engines, key=parse_version):
         columns: tuple[str, ...] = (digests.get(name, message("not yet")), *("" for _ in extra_headings))
-        if is_reachable and are_containers:
+        if is_reachable and uses_containers:
             tag = image.node_image_tag(engines[name])
             if image.is_built(tag, provider.host):
                 prepare_state_directory(settings.state_dir)

@@ -16,7 +16,7 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Remove the labs. Report each one that has to stay, and fail if there is any.
 
     Several projects can share a state directory. Any of them may remove the default lab (that of `swarmdrill up`).
-    Another project's labs stay, unless the user named the state directory explicitly.
+    Another project's labs stay, unless the user set the state directory explicitly (`settings.named`).
     """
     show_progress()
     reap_dead_labs(settings)

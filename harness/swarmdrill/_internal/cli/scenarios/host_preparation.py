@@ -132,4 +132,4 @@ def _prepare_host(options: WorkerOptions, host: RemoteHost) -> ReadyHost:
     output = provisioning.run_readiness_check(host, options.settings, *lab_limit)
     # `pytestplugin.xdist.ready` prints this JSON.
     readiness = json.loads(output.splitlines()[-1])
-    return ReadyHost(host, directory, readiness["clusters"], readiness["place"])
+    return ReadyHost(host, directory, readiness["clusters"], readiness["place"])  # lab capacity, host facts

@@ -1,8 +1,8 @@
-"""Run a drill on remote hosts with pytest-xdist. The workers, which xdist calls nodes, send their results to the local
-pytest process (the controller). A host is lost if its SSH connection is gone, and unfit if it answers but cannot run
-drills. A spare is a worker that replaces a worker of a lost or unfit host.
+"""Run a drill on remote hosts with pytest-xdist.
 
-Each host has one SSH connection, which its workers share.
+The workers, which xdist calls nodes, send their results to the local pytest process (the controller). A host's workers
+share one SSH connection; `gateway.spec.via` is the name of that host. A host is lost if its connection is gone, and
+unfit if it answers but cannot run drills. A spare is a worker that replaces a worker of a lost or unfit host.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence

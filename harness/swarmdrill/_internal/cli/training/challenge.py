@@ -254,7 +254,7 @@ def _check_step(cluster: Cluster, lab: Lab, state: ChallengeState, number: int, 
         printer.print_message(
             message("step {number} is not done on {machines}: {title}", number=number, machines=incomplete, title=title)
         )
-        printer.print_message(step.otherwise)
+        printer.print_message(step.otherwise)  # the challenge's text for a step that is not done
         return ExitStatus.FAILED
     if unanswered:
         verdict = judge_timed_out_check(cluster, state, number, unanswered)
@@ -290,8 +290,8 @@ def _solve(lab: Lab, state: ChallengeState, printer: Printer, settings: Settings
             state = state.with_step_done(number)
             state.save(lab)
         # Record it before printing: a trainee who interrupts it, or passes a check meanwhile, has still had help.
-        if done_count < len(state.challenge.solve):
-            scores.record_score(lab, state, "shown")
+        if done_count < len(state.challenge.solve):  # `solve` lists the solution's actions
+            scores.record_score(lab, state, "shown")  # the solution was shown
         for number, action in enumerate(state.challenge.solve[done_count:], done_count + 1):
             machines = [each.name for each in challenge_setup.resolve_target(cluster, action.on)]
             printer.print_message(message("on {machines}:", machines=machines))

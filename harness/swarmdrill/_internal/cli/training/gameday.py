@@ -118,12 +118,12 @@ def _print_debrief(game_day: GameDay, title: str, explain: str, language: str) -
         too_early = message("the game day ended before the fault occurred")
         show(as_message(GameDayEvent.GIVEN_UP) if game_day.was_interrupted else too_early)
         return
-    if unread := game_day.machines_with_unread_history:
-        show(message("the command history of {machines} is unavailable", machines=unread))
+    if without_history := game_day.machines_with_unread_history:
+        show(message("the command history of {machines} is unavailable", machines=without_history))
     if diagnosis := game_day.first_diagnosis:
         seconds = diagnosis.at - game_day.fault_at
         show(message("noticed after {seconds:.0f} s: {line}", seconds=seconds, line=diagnosis.line))
-    elif not unread:
+    elif not without_history:
         show(message("nobody investigated"))
     for line in game_day.describe_user_impact():
         show(line)

@@ -44,7 +44,8 @@ def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmC
     if damaged := [message("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in inspected if each.fatal]:
         raise UsageProblem(message("A damaged backup cannot be used for a rehearsal: {why:;}", why=damaged))
     restore = plan_restore(files, inspected, keys)
-    # With inconsistent backups, the result depends on who is elected, unless --force-new-cluster is used (`forced`).
+    # `together` assesses all backups jointly. If they are inconsistent (not `of_one_moment`), the result depends on who
+    # is elected, unless --force-new-cluster is used (`forced`).
     if restore.together and not restore.together.of_one_moment and not restore.forced:
         raise UsageProblem(message("the backups are inconsistent, so the result of a restore is unpredictable"))
     restore = replace(restore, members=tuple(sorted(restore.members, key=lambda each: each.name)))

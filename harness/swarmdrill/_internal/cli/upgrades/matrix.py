@@ -40,9 +40,9 @@ def _build_jobs(arguments: argparse.Namespace, settings: Settings) -> Iterator[B
     versions, drill = options.resolve_engines(arguments, settings), options.load_upgrade_drill(arguments, settings)
     lab = replace(derive_settings(drill, arguments, engine=versions[0]), engine=versions[0])
     request = options.build_request(arguments, versions, SwarmSize(lab.managers, lab.workers, len(versions) - 1))
-    engines = {"pair": None, "before": versions[0], "via": versions[1:-1], "after": versions[-1]}
+    resolved_engines = {"pair": None, "before": versions[0], "via": versions[1:-1], "after": versions[-1]}
     fingerprint = batches.fingerprint_request(
-        drill, lab, arguments, **engines, order=request.order, moves=request.moves
+        drill, lab, arguments, **resolved_engines, order=request.order, moves=request.moves
     )
     argv = batches.strip_options(arguments.command_line, "--pair", "--from", "--to", "--seed", "--trials")
     argv += [f"--from={arguments.before}", f"--to={arguments.after}"]

@@ -102,9 +102,9 @@ def _rehearse(
     started = time.monotonic()
     job = Job[UpgradeJob, UpgradeResults](request)
     status = launcher.run_job(job, SCENARIO, settings, arguments)
-    # If no lab booted, the preflight checks are all that is known.
+    # If no lab booted, only the results so far (`done`) are known: those of the preflight checks.
     results = job.results[0] if job.results else request.done
-    ending, copy = results.ending, results.plan.copy
+    ending, swarm_copy = results.ending, results.plan.copy
     refusal = ending.refused  # why the upgrade could not start; empty if it started
     if status is ExitStatus.BAD_REQUEST and not refusal:
         rejected = (each for each in results.checks if each.id == "daemon-json" and each.result is CheckResult.ERROR)
@@ -117,17 +117,17 @@ def _rehearse(
     inputs.require_unchanged()
     digests = {each.name: each.sha256 for each in inputs.signed_digests}
     # The scenario's status matches the decision unless something else failed.
-    is_consistent = ending.is_complete and status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
+    status_matches = ending.is_complete and status == EXIT_STATUS_BY_DECISION[decide(results).verdict]
     if ending.lab_failure:
         lab_failure = message("the lab broke: {problem}", problem=ending.lab_failure)
     else:
-        lab_failure = refusal or (NO_MESSAGE if is_consistent else launcher.why_no_result(job, settings))
+        lab_failure = refusal or (NO_MESSAGE if status_matches else launcher.why_no_result(job, settings))
     engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
     repeat_command = batches.format_command_line(arguments.command_line)
-    lab = {**_describe_lab(settings), **(from_backup.describe_backup(copy) if copy else {})}
+    lab_description = {**_describe_lab(settings), **(from_backup.describe_backup(swarm_copy) if swarm_copy else {})}
     observations = write_recordings(settings.reports_dir, [Recording(tuple(results.notes.checkpoints)).dump()])
     seconds = time.monotonic() - started
-    metadata = RunMetadata(lab, repeat_command, seconds, engines, digests, previous_digest, observations)
+    metadata = RunMetadata(lab_description, repeat_command, seconds, engines, digests, previous_digest, observations)
     report = build_outcome(results, decide(results, lab_failure), metadata)
     page.write(report, settings.reports_dir, signing_key)
     _print_decision(report, settings.reports_dir)
@@ -146,7 +146,7 @@ def _print_decision(outcome: UpgradeOutcome, reports_dir: Path) -> None:
 
 def _describe_lab(settings: Settings) -> Mapping[str, str]:
     lab = {name: str(getattr(settings, name)) for name in ("provider", "managers", "workers")}
-    is_emulated = registry.selected_provider(settings).pace() > 1
+    is_emulated = registry.selected_provider(settings).pace() > 1  # pace: the machines' slowdown factor
     if config := daemon_json.load_daemon_config(settings).text:
         lab["daemon.json"] = config
     return lab | ({"processors": "emulated, so times are rough estimates"} if is_emulated else {})
