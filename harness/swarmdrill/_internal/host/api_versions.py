@@ -8,7 +8,7 @@ from swarmdrill._internal.base.settings import process_environment
 from swarmdrill._internal.host import client
 from swarmdrill._internal.host.tools import Version, format_version, parse_version
 
-# API limits of clients and engines, from each release on (moby: client/client.go, daemon/config/config.go).
+# Docker release -> API limit of clients and engines from then on (moby: client/client.go, daemon/config/config.go).
 # Only changes that can separate two supported releases are listed.
 _LOWEST_API: Mapping[Version, Version] = {(20, 10): (1, 24), (29,): (1, 44), (29, 3): (1, 40)}
 _HIGHEST_API: Mapping[Version, Version] = {(20, 10): (1, 41), (23,): (1, 42), (24,): (1, 43), (25,): (1, 44)}

@@ -1,4 +1,4 @@
-"""Check an observation of a swarm (`now`) against the baseline, which was observed before the disaster or upgrade.
+"""Check an observation of a swarm (`now`) against `baseline.seen`, the observation before the disaster or upgrade.
 
 Each check yields a `Reason` for a failure, `NotChecked` for missing data, and nothing for a pass. A failure's
 `final_after` is how many seconds it must last to end the wait for recovery early; None means that it may still heal.
@@ -34,7 +34,7 @@ def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:
         return
     managers = {name: host for name, host in now.hosts.items() if host.manager}
     in_swarm = sum(not host.is_outside_swarm for host in managers.values())
-    # Only a majority of the managers gets until the deadline to elect a leader.
+    # Wait for a leader briefly if no manager is in the swarm, longer for a minority, and to the deadline otherwise.
     final_after = SETTLE_SECONDS if not in_swarm else _MINORITY_SECONDS if 2 * in_swarm <= len(managers) else None
     details = [_describe_host(name, host) for name, host in managers.items()]
     yield Reason(Cause.NO_LEADER, message("No leader: {details:;}", details=details), final_after=final_after)
@@ -65,7 +65,7 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
     for name, host in now.hosts.items():
         if host.running is False:
             continue
-        old = baseline.old_name(name)
+        old_name = baseline.old_name(name)
         listed = [each for each in now.members if misnamed.get(each.id, each.hostname) == name]
         if host.node_id in misnamed:
             other = listed[0].hostname
@@ -79,14 +79,14 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
             text = message("{machine} is not a member of the swarm", machine=name)
         elif len(listed) > 1:
             text = message("{machine} is listed {number} times", machine=name, number=len(listed))
-        elif old != name and any(each.hostname == old for each in now.members):
-            text = message("{old} is still listed, although {machine} replaced it", old=old, machine=name)
+        elif old_name != name and any(each.hostname == old_name for each in now.members):
+            text = message("{old} is still listed, although {machine} replaced it", old=old_name, machine=name)
         elif not listed[0].is_ready:
             state = ", ".join(filter(None, (listed[0].state, listed[0].reachability)))
             text = message("{machine} is {state}", machine=name, state=state)
         elif host.is_outside_swarm or (host.running and host.node_id != listed[0].id):  # the list can be the backup's
             text = message("{machine} is not a member of the swarm", machine=name)
-        elif listed[0].availability != availability.get(old, "active"):
+        elif listed[0].availability != availability.get(old_name, "active"):
             text = message("{machine} has availability {what}", machine=name, what=listed[0].availability)
         else:
             continue
@@ -142,7 +142,7 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
     if now.probes is None:
         yield now.report_unread(message("Probes"), "probes")
         return
-    causes = assess(baseline, now, (check_leader, check_services)).failures
+    root_causes = assess(baseline, now, (check_leader, check_services)).failures
     lost = {each.machine for each in assess(baseline, now, (check_engines, check_nodes)).failures if each.final_after}
     lost -= {*now.eligible_machines}  # a stale entry in the node list does not keep a machine from serving
     for name, probe in now.probes.items():
@@ -150,7 +150,7 @@ def check_probes(baseline: Baseline, now: Observation) -> Findings:
             continue
         # A probe cannot recover if what it depends on cannot, and nothing else is still starting.
         on_lost_nodes = bool(lost) and probe.good + len(probe.problems.keys() - lost) < probe.wanted
-        cannot_recover = on_lost_nodes or (bool(causes) and all(each.final_after for each in causes))
+        cannot_recover = on_lost_nodes or (bool(root_causes) and all(each.final_after for each in root_causes))
         details = [
             message("{machine}: {line}", machine=machine, line=problem) if machine else problem
             for machine, problem in probe.problems.items()
@@ -241,6 +241,7 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
         return
     failures = [*objects.compare_states(was, now.state, same_ids=baseline.same_ids)]
     failures += objects.find_node_changes(was, now.state, baseline.former)
+    # Marks are the configs that the drill creates at known times to detect lost writes.
     if baseline.same_ids and (lost := sorted({*(baseline.seen.marks or ())} - {*now.marks})):
         text = message("{number} acknowledged writes are lost, such as config/{one}", number=len(lost), one=lost[0])
         failures.append(Reason(Cause.OBJECTS_LOST, text))

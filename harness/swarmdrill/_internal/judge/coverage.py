@@ -121,8 +121,8 @@ def _status_by_queries(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, 
     for original in queried or data.original_copies(store):
         if not is_confirmed_by_query(store, original, checkpoint.baseline, checkpoint.observation):
             problems = (each.problem for each in queries if each.problem and each.machine == original.machine)
-            trivial = message("Its query gives the same output without the backup. Query what data.seed writes.")
-            return Coverage.NOT_CHECKED, next(problems, trivial)
+            inconclusive = message("Its query gives the same output without the backup. Query what data.seed writes.")
+            return Coverage.NOT_CHECKED, next(problems, inconclusive)
     return Coverage.RESTORED, message("Its queries match")
 
 
@@ -141,6 +141,7 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
     compared = [each for each in files if not is_volatile(each)]
     if not files:
         return Coverage.NOT_CHECKED, message("It had no files in the baseline")
+    # Only the marker and files that are older than their tasks (`inherited`) cannot have been recreated.
     if not any(each.kind == "marker" or each.inherited for each in compared):
         why = message("Its image or application may have recreated the files. List it under data.")
         return Coverage.NOT_CHECKED, why

@@ -3,7 +3,8 @@
 A copy is the live store on one node, not a backup of it. Each copy is compared with an original, which is a copy as it
 was observed before the disaster, in the baseline. The drill puts a marker, a file with random content, in each copy.
 
-See `data_model` for the fields.
+Files with the same comparison result form a group. `inherited` files existed before their tasks were created, `busy`
+ones changed during the backup, and `access` is set if their owner or mode differs.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
@@ -66,8 +67,8 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
             yield NotChecked(str(store), original.error or copy.error, required=True)
         elif not _is_intact(copy, original, baseline):
             others = (each for each in now.data.copies if each.store == store.name and service not in each.services)
-            if holders := [each.machine for each in others if _is_intact(each, original, baseline)]:
-                text = describe_task_move(store, service, copy.machine, holders)
+            if intact_on := [each.machine for each in others if _is_intact(each, original, baseline)]:
+                text = describe_task_move(store, service, copy.machine, intact_on)
                 yield _make_finding(Cause.DATA_WRONG_NODE, text, store, copy.machine)
             else:
                 yield _describe_damage(store, copy, original)
@@ -117,7 +118,7 @@ def is_volatile(group: FileGroup) -> bool:
 
 
 def damage_kind(group: FileGroup) -> Cause | None:
-    """Return the kind of damage to a group of files, or None if the files are intact. See `FileGroup.content`."""
+    """Return the kind of damage to a group of files, or None if the files are intact."""
     if group.content == "absent":
         return Cause.DATA_MISSING
     if group.content in ("emptied", "shrunk"):

@@ -3,6 +3,10 @@ without a fault (good backups), then a backup under each fault, and then restore
 
 All backups come first, so that they run on the original machines. The restores follow from the newest backup to the
 oldest, each after the same disaster. A damaged backup comes last, because its restore is the most likely to do harm.
+
+A "generation" is a version of the data: at the start of the backup ("attempt"), at the last good backup before that
+("last-good"), or just before the disaster ("live"). Each AS_* constant lists the generations that a restore may yield.
+"Doubts" are the reasons for an unknown verdict.
 """
 
 import signal
@@ -63,7 +67,7 @@ def run_fault_drill(request: DrillRequest, disaster: DisasterName, cluster: Clus
     """
     context = DrillContext.create(request, cluster, client)
     drill = None
-    doubts: list[Message] = []  # the reasons for an unknown verdict
+    doubts: list[Message] = []
     context.monitor.requests_per_second = _PROBES_PER_SECOND
     try:
         deployment = deploy_workload(context)
@@ -158,6 +162,7 @@ class _FaultDrill:
                 raise LabBroken(_REGISTRY_UNCHANGED)
             if assessment.failures:
                 return False
+            # Watch the next backup for triggers: the moments at which a later backup can be sent a signal.
             self._backups.needs_triggers = bool(_SIGNALS.keys() & {*self._faults})
         return True
 
@@ -182,7 +187,7 @@ class _FaultDrill:
             raise NotApplicable(message("Faults need backup and restore steps, not a Python class"))
 
     def _test_backup_under(self, fault: Fault) -> None:
-        first, later_faults = len(self.recording.trials), self._faults[self._faults.index(fault) + 1 :]
+        earlier_trial_count, later_faults = len(self.recording.trials), self._faults[self._faults.index(fault) + 1 :]
         self._backups.needs_triggers = bool(_SIGNALS.keys() & {*later_faults})
         try:
             injectors = self._plan(fault)
@@ -191,7 +196,7 @@ class _FaultDrill:
             return
         for inject in injectors:
             self._run_trial(fault, inject)
-        trials = self.recording.trials[first:]
+        trials = self.recording.trials[earlier_trial_count:]
         if fault in _SIGNALS and not self._backups.blocked and all(each.skipped for each in trials):
             self._add(FaultTrial(fault, doubts=(message("The fault did not take effect: no signal was delivered"),)))
 
@@ -265,7 +270,7 @@ class _FaultDrill:
             self._require_steps()
             if self._destinations.why_unknown:
                 raise NotApplicable(self._destinations.why_unknown)
-            if self._deployment.context.roles.predecessors:
+            if self._deployment.context.roles.predecessors:  # the disaster replaced the machines with new ones
                 raise NotApplicable(message("It cannot follow new-machines. Choose another disaster with --disaster."))
         except NotApplicable as reason:
             self._add(FaultTrial(Fault.BACKUP_DAMAGED, skipped=reason.why))
@@ -289,8 +294,8 @@ class _FaultDrill:
         trial = FaultTrial(Fault.BACKUP_DAMAGED, effect)
         self._add(trial)
         self._backups.change_data()
-        older = self._backups.good_backups[max(self._backups.good_backups.index(good) - 1, 0)]
-        generations = self._generations(good.contents) | {"last-good": older.contents}
+        previous_backup = self._backups.good_backups[max(self._backups.good_backups.index(good) - 1, 0)]
+        generations = self._generations(good.contents) | {"last-good": previous_backup.contents}
         live = self.restores.restore_in_place(generations)
         trial = replace(trial, live_restore=live)
         self._update(position, trial)

@@ -115,12 +115,12 @@ def _restore(
 def _measure_and_check_targets(
     deployment: Deployment, restore_result: restore.RestoreResult, disaster_began: float
 ) -> Costs:
-    context, expected = deployment.context, deployment.required_responses
+    context, required_responses = deployment.context, deployment.required_responses
     monitor, journal, times = context.monitor, context.journal, context.journal.recovery_times[-1]
     monitor.sample_tasks()
-    times.spans = measure.time_recovery_phases(monitor, times.spans, times.began, expected)
+    times.spans = measure.time_recovery_phases(monitor, times.spans, times.began, required_responses)
     measured = measure.measure_costs(
-        monitor, journal.backups, times, expected, disaster_began, restore_result.surviving_writes
+        monitor, journal.backups, times, required_responses, disaster_began, restore_result.surviving_writes
     )
     journal.findings += measure.find_missed_targets(measured, context.drill.targets)
     return measured
@@ -160,12 +160,12 @@ def find_unknown_causes(
     context: DrillContext, findings: Sequence[Reason], measurements: Costs, health: LabHealth
 ) -> Iterator[Message]:
     """Yield each cause of an unknown verdict: a lab or Docker failure, or a time target that cannot be decided."""
-    blamed = {each.cause for each in without_warnings(findings)}
-    if blamed or context.journal.unknown_causes or health.servers:
-        yield from find_culprit(blamed, health).explanation
+    failure_causes = {each.cause for each in without_warnings(findings)}
+    if failure_causes or context.journal.unknown_causes or health.servers:
+        yield from find_culprit(failure_causes, health).explanation
     else:
         yield from measure.find_undecided_targets(measurements, context.drill.targets)
-    if blamed == {Cause.TARGET_MISSED} and not _is_target_clearly_missed(context, measurements):
+    if failure_causes == {Cause.TARGET_MISSED} and not _is_target_clearly_missed(context, measurements):
         yield message("The host was too busy to send probes on time, so it is unknown whether the target was met")
 
 

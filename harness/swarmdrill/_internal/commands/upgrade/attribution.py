@@ -28,8 +28,8 @@ _STEP_CAUSES = {
 
 def step_reasons(step: UpgradeStep, failed_checks: Sequence[Reason]) -> list[Reason]:
     """Return the failed checks, followed by a `Reason` for each finding of the step that has a different cause."""
-    known = {each.cause.value for each in failed_checks}
-    others = ((cause, text) for cause, text in step.findings.items() if cause not in known)
+    reported_causes = {each.cause.value for each in failed_checks}
+    others = ((cause, text) for cause, text in step.findings.items() if cause not in reported_causes)
     return [*failed_checks, *(Reason(_STEP_CAUSES.get(cause) or Cause(cause), quoted(text)) for cause, text in others)]
 
 

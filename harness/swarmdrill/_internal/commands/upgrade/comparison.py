@@ -45,6 +45,7 @@ def find_changes(
     Raises ConditionNotMet, after the findings, if the swarm's objects cannot be read.
     """
     context, stage = deployment.context, message("compare the swarm with the baseline")
+    # Marks are the configs that the monitor keeps creating. A missing one is a lost write.
     marks = tuple(each.name for each in context.monitor.timed_writes)
     observation = replace(deployment.baseline, state=before, marks=marks)
     baseline = Baseline(observation, data=context.data_tracker.baseline)
@@ -98,10 +99,10 @@ def read_placements(cluster: Cluster) -> Mapping[str, Placement]:
 
 def count_moved_tasks(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> dict[str, int]:
     """Return how many tasks of each service moved to another node. Services without a move are omitted."""
-    both = {name: (Counter(was), Counter(after[name])) for name, was in before.items() if name in after}
+    tasks_per_node = {name: (Counter(was), Counter(after[name])) for name, was in before.items() if name in after}
     # A move takes a task from one node and adds one to another. A lost or extra task is not a move.
-    numbers = {name: min((was - now).total(), (now - was).total()) for name, (was, now) in both.items()}
-    return {name: number for name, number in numbers.items() if number}
+    move_counts = {name: min((was - now).total(), (now - was).total()) for name, (was, now) in tasks_per_node.items()}
+    return {name: number for name, number in move_counts.items() if number}
 
 
 def unbalanced_services(before: Mapping[str, Placement], after: Mapping[str, Placement]) -> list[str]:

@@ -102,8 +102,8 @@ def decide(results: UpgradeResults, lab_failure: Message = NO_MESSAGE) -> Upgrad
 
 
 def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: RunMetadata) -> UpgradeOutcome:
-    request, notes, upgraded = results.plan.request, results.notes, results.comparison.checkpoint
-    before_rollback = notes.checkpoints[: notes.checkpoints.index(upgraded) + 1] if upgraded else []
+    request, notes, after_upgrade = results.plan.request, results.notes, results.comparison.checkpoint
+    before_rollback = notes.checkpoints[: notes.checkpoints.index(after_upgrade) + 1] if after_upgrade else []
     return UpgradeOutcome(
         format=FORMAT,
         name=message("Docker {versions:,}", versions=reduce(_format_version_change, request.versions)),
@@ -137,8 +137,8 @@ def build_outcome(results: UpgradeResults, decision: UpgradeVerdict, metadata: R
         seconds=round(metadata.seconds, 1),
         unknown_causes=list(decision.reasons) if decision.verdict is Decision.UNKNOWN else [],
         not_checked=list_not_checked(notes.checkpoints),
-        services=upgraded.service_task_counts() if upgraded else [],
-        nodes=upgraded.node_statuses() if upgraded else [],
+        services=after_upgrade.service_task_counts() if after_upgrade else [],
+        nodes=after_upgrade.node_statuses() if after_upgrade else [],
         advice={cause: ADVICE[cause] for cause in decision.causes},
         coverage=[each for each in build_coverage_table(before_rollback) if each.kind != "image"],
         assumptions=[*describe_image_assumptions(notes.missing_images)],
@@ -215,13 +215,13 @@ def _exceeded_limits(results: UpgradeResults) -> Iterator[Message]:
 
 
 def _unmeasured_seconds(results: UpgradeResults) -> float:
-    """Return the seconds without requests, ignoring gaps within the measurement's resolution."""
+    """Return the longest stall plus the longest gap between requests, ignoring those within the resolution."""
     gap = results.load.requests.gap
     return _stall_seconds(results) + (gap if gap > RESOLUTION_SECONDS else 0.0)
 
 
 def _stall_seconds(results: UpgradeResults) -> float:
-    """Return the load generator's longest stall, ignoring stalls within the measurement's resolution."""
+    """Return the most that a request was behind schedule (`latest`); 0 if within the measurement's resolution."""
     return results.load.requests.latest if results.load.requests.latest > RESOLUTION_SECONDS else 0.0
 
 

@@ -35,7 +35,7 @@ APT_INSTALL = (
     "DEBIAN_FRONTEND=noninteractive apt-get install --quiet --yes --reinstall --allow-downgrades "
     "--option=Dpkg::Options::=--force-confold"
 )
-# Prevents packages from starting services (invoke-rc.d(8)).
+# A script at this path that exits with 101 prevents packages from starting services (invoke-rc.d(8)).
 _POLICY_RC_PATH = "/usr/sbin/policy-rc.d"
 _LAB_FAULT_PATTERN = re.compile(
     "No space left|enough free space|Cannot allocate memory|signal \\(Killed\\)|Could not get lock"
@@ -87,22 +87,23 @@ class DockerInstaller:
             self.image_tracker.refresh(machines)
         others = [each for each in self.cluster.managers if each not in machines]
         # Engine logs survive the change, so the changed managers can report the election themselves.
-        watch, began, problem = LeaderWatch.start(others or self.cluster.managers), time.monotonic(), NO_MESSAGE
+        timer, began, problem = LeaderWatch.start(others or self.cluster.managers), time.monotonic(), NO_MESSAGE
         try:
             if replacement_reason:
                 self._replace_nodes(machines, engine)
             else:
                 self.cluster.on_each(partial(self.install, engine=engine), machines)
-                # Restart the watch so that it leaves out the installation, unless that already stopped an engine
-                # (recorded in `taken`) or caused an election.
+                # Time the leader election from here, so that the installation does not count as time without a leader.
+                # Keep the earlier start if the installation stopped an engine or caused an election.
+                # `Machine.taken` has the faults that swarmdrill has caused on a machine, such as a stopped engine.
                 has_stopped = any(InjectedFault.ENGINE in each.taken for each in machines)
-                if not has_stopped and watch.leaderless_seconds() is None:
-                    watch = LeaderWatch.start(others or self.cluster.managers)
+                if not has_stopped and timer.leaderless_seconds() is None:
+                    timer = LeaderWatch.start(others or self.cluster.managers)
                 self.restart(machines)
             self.wait_ready(machines)
         except ConditionNotMet as why:
             problem = summarize_error(why)
-        return EngineChange(replacement_reason, time.monotonic() - began, watch.leaderless_seconds(), problem)
+        return EngineChange(replacement_reason, time.monotonic() - began, timer.leaderless_seconds(), problem)
 
     def change_and_recover(self, deployment: Deployment, machines: Sequence[Machine], engine: str) -> None:
         """Change the engine, then wait for the workload to recover. Raises ConditionNotMet."""
@@ -160,7 +161,8 @@ class DockerInstaller:
             error_type = LabBroken if _LAB_FAULT_PATTERN.search(result.stdout + result.stderr) else ConditionNotMet
             raise error_type(message("{machine} reported: {words}", machine=machine, words=error))
         self.engine_by_node[machine.name] = engine
-        # The packages replace Docker's unit, so add swarmdrill's own API socket to it again.
+        # The packages replace Docker's systemd unit. The node's script `open-own-socket` makes the new unit listen on
+        # the extra API socket through which swarmdrill reaches the engine.
         machine.run("open-own-socket && systemctl daemon-reload")
 
     def restart(self, machines: Sequence[Machine]) -> None:
@@ -234,9 +236,9 @@ class DockerInstaller:
             raise LabBroken(problem.message) from None
         paths = sorted({path for each in machines for path in _kept_paths(each)})
         # Also keep the drill's volumes and bind mounts that lie outside these directories.
-        covered = (*paths, machines[0].data_root())
+        kept_roots = (*paths, machines[0].data_root())
         stores = (PurePosixPath(each.path) for each in context.data_tracker.baseline.stores if not each.unsupported)
-        paths += [str(each) for each in stores if not any(map(each.is_relative_to, covered))]
+        paths += [str(each) for each in stores if not any(map(each.is_relative_to, kept_roots))]
         copies = transfer.download(machines, paths, self.cluster.lab.directory / "beside", {})
         self.engine_by_node |= {each.name: engine for each in machines}
         try:

@@ -110,8 +110,8 @@ def _http_samples(monitor: Monitor) -> Samples:
 
 
 def _longest_gap_seconds(samples: Samples, since: float, until: float) -> float:
-    due = sorted(each.at for series in samples.values() for each in series if since <= each.at < until)
-    return round(max((later - earlier for earlier, later in pairwise(due)), default=0.0), 2)
+    scheduled_times = sorted(each.at for series in samples.values() for each in series if since <= each.at < until)
+    return round(max((later - earlier for earlier, later in pairwise(scheduled_times)), default=0.0), 2)
 
 
 def _longest_service_outage(samples: Samples, probe: str, since: float, until: float) -> float:
@@ -138,8 +138,8 @@ def _has_management_blind_spot(monitor: Monitor, until: float) -> bool:
 
     A gap next to an outage is expected: nodes that are being replaced cannot be reached.
     """
-    edges = {edge for period in find_outages(monitor.management_samples, 0, until) for edge in period}
+    outage_boundaries = {edge for period in find_outages(monitor.management_samples, 0, until) for edge in period}
     return any(
-        ended - began > SILENCE_SECONDS * monitor.interval_factor and not edges & {began, ended}
+        ended - began > SILENCE_SECONDS * monitor.interval_factor and not outage_boundaries & {began, ended}
         for began, ended in availability.find_unobserved_periods(monitor.management_samples, 0, until)
     )

@@ -77,14 +77,14 @@ class RollbackTester:
         """Test whether a backup taken after the upgrade restores on the old engine. Raises ConditionNotMet."""
 
         def roll_back() -> Problems:
-            later, failures = back_up_for_rollback(self._deployment)
+            restore_point, failures = back_up_for_rollback(self._deployment)
             if failures:
                 return rollback_failures(failures)
             # The downgrade itself may fail: the restore replaces the state.
             with suppress(ConditionNotMet):
-                if not self._downgrade():
+                if not self._downgrade():  # no problem was reported
                     wait_for_workload(self._deployment)
-            return self._test_restore(later)
+            return self._test_restore(restore_point)
 
         self._upgrade(engine_by_node)
         return self._run_and_record(RollbackMethod.LATER_BACKUP, step_number, roll_back)

@@ -164,8 +164,8 @@ def _read_membership(cluster: Cluster, volumes: Sequence[str], not_covered: list
         membership = comparison.Membership.read(cluster)
     except ConditionNotMet as problem:
         raise LabBroken(message("before the upgrade: {why}", why=summarize_error(problem))) from None
-    if outside := [each for each in cluster.machines if each not in membership.ingress_members]:
-        text = message("the ingress network on {machines:,} (not joined before the upgrade)", machines=outside)
+    if not_joined := [each for each in cluster.machines if each not in membership.ingress_members]:
+        text = message("the ingress network on {machines:,} (not joined before the upgrade)", machines=not_joined)
         not_covered.append(text)
     if volumes:
         not_covered.append(message("the contents and rollback of cluster volumes (only names are compared)"))
@@ -228,8 +228,8 @@ def _run_step(
             calls = _test_mixed_versions(installer, engine) if move.mixed else ()
             results.notes.docker += [quoted(each.problem) for each in calls if is_secrets_remount_race(each.problem)]
             stage = message("{machines:,} to {version}", machines=names, version=engine)
-            has_failed = any(each.failures for each in results.steps[-1:])
-            failures = comparison.check_workload(deployment, stage, began, after_failure=has_failed)
+            previous_step_failed = any(each.failures for each in results.steps[-1:])
+            failures = comparison.check_workload(deployment, stage, began, after_failure=previous_step_failed)
             if move.pause:
                 with trace.step("pause for {seconds} s", seconds=move.pause):
                     time.sleep(move.pause)
@@ -258,8 +258,8 @@ def _test_mixed_versions(installer: DockerInstaller, engine: str) -> Sequence[Ca
     context, managers = installer.context, installer.cluster.managers
     with_engine = [each for each in managers if installer.engine_by_node[each.name] == engine]
     with_other_engine = [each for each in managers if installer.engine_by_node[each.name] != engine]
-    tested, mark_file = (*with_engine[:1], *with_other_engine[:1]), str(context.monitor.mark_file)
-    return mixed_versions.run_mixed_version_calls(context.cluster, tested, context.roles.client, mark_file)
+    tested, content_file = (*with_engine[:1], *with_other_engine[:1]), str(context.monitor.mark_file)
+    return mixed_versions.run_mixed_version_calls(context.cluster, tested, context.roles.client, content_file)
 
 
 def _measure_load(deployment: Deployment, steps: Sequence[UpgradeStep], since: float) -> LoadResult:
@@ -307,7 +307,7 @@ def _test_full_depth(
     rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults
 ) -> Message:
     """Test the interruptions, and each rollback from each successful step. Return why it ended early, if it did."""
-    # Test each combination of versions once.
+    # Test each mix of engine versions once, at the last step that had it. Skip the mix with no upgraded node.
     original = {rollback_tester.original_engine}
     upgraded = {number: engines for number, engines in engine_history.items() if {*engines.values()} != original}
     last_step_by_engines = {tuple(engines.values()): number for number, engines in upgraded.items()}

@@ -86,12 +86,12 @@ def plan_restore(
     newest = max(members, key=_log_position)
     chosen = members if has_quorum else (newest,)
     state = newest.inspection.state
-    known = {member.address for member in members}
-    others = [_without_port(each.address) for each in state.members] if state else []
+    backed_up = {member.address for member in members}
+    all_addresses = [_without_port(each.address) for each in state.members] if state else []
     return RestorePlan(
         chosen,
         not has_quorum,
-        tuple(address for address in others if address not in known),
+        tuple(address for address in all_addresses if address not in backed_up),
         max((manager_engine_version(member.inspection) for member in chosen), key=parse_version),
         any(inspection.locked for inspection in inspections),
         backup_set,
@@ -101,7 +101,7 @@ def plan_restore(
 def _require_restorable(inspections: Sequence[Inspection], backup_set: BackupSet | None, any_good: bool) -> None:
     if backup_set and not backup_set.of_one_swarm:
         raise UsageProblem(message("these are backups of different swarms: verify each swarm separately"))
-    if backup_set and backup_set.twice:
+    if backup_set and backup_set.twice:  # the managers that have more than one backup
         names = backup_set.twice
         problem = message(
             "there are several backups of {managers:,}: specify one per manager, or use --latest", managers=names
@@ -216,5 +216,5 @@ def uncommitted_object_ids(restore_plan: RestorePlan, unlock_keys: Sequence[byte
     members = restore_plan.members
     longer = (each for each in members if each.inspection.log and each.inspection.log.last_index > committed)
     changes = (change for each in longer for change in read_changes(each.files, unlock_keys=unlock_keys))
-    later = (change for change in changes if change.index > committed)
-    return frozenset(change.object.id for change in later if isinstance(change.object, StoredObject))
+    uncommitted = (change for change in changes if change.index > committed)
+    return frozenset(change.object.id for change in uncommitted if isinstance(change.object, StoredObject))

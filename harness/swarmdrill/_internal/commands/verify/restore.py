@@ -123,6 +123,7 @@ class RestoredBackup:
         nodes = {each.id: each for each in self._plan.objects if each.kind is ObjectKind.NODE}
         restored = [nodes[each.node_id] for each in self._plan.members if each.node_id in nodes]
         checks = SWARM_CHECKS
+        # `check_usable` runs a test task, which needs the lab's built-in image and a node that accepts tasks.
         if not self._cluster.brings_workload or all(each.details["availability"] != "active" for each in restored):
             checks = tuple(each for each in checks if each is not check_usable)
             why = message("No restored node can run a test task")
@@ -170,16 +171,16 @@ class RestoredBackup:
         lost = {each.id for each in self.objects if each.state is RestoredAs.LOST}  # removed during the backup
         services = [each for each in services if each.id not in lost]
         should_run = {each.id: each for each in services if _should_have_tasks(each)}
-        nodes = [member.node_id for member in self._plan.members]
-        blocked = find_startup_blockers(cluster, manager, self._plan.objects, nodes)
+        node_ids = [member.node_id for member in self._plan.members]
+        blockers = find_startup_blockers(cluster, manager, self._plan.objects, node_ids)
         startable = {
-            id_: each for id_, each in should_run.items() if not blocked[id_] and image_name(each) not in images.absent
+            id_: each for id_, each in should_run.items() if not blockers[id_] and image_name(each) not in images.absent
         }
         self.notes += filter(None, (unpin_image_digest(manager, each, images) for each in startable.values()))
         stand_ins = [id_ for id_, each in startable.items() if image_name(each) in images.stand_ins]
         names = {id_: each.name for id_, each in startable.items()}
-        idle = ServiceStartup(names, stand_ins, nodes, self._plan.task_ids).find_idle_services(cluster, manager)
-        unmet = {each.id: [*_missing_image(each, images), *blocked[each.id]] for each in services}
+        idle = ServiceStartup(names, stand_ins, node_ids, self._plan.task_ids).find_idle_services(cluster, manager)
+        unmet = {each.id: [*_missing_image(each, images), *blockers[each.id]] for each in services}
         self.objects = [
             replace(
                 each,

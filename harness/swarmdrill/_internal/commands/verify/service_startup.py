@@ -87,7 +87,7 @@ class ServiceStartup:
     """Waits for the services in `name_by_id` to start, and explains why some stay idle.
 
     Stand-in services run the lab's own image, because theirs is missing. Stale tasks are those stored in the backup.
-    The general `wait_for_services` does not fit here: it would take their errors for new ones, and knows no stand-ins.
+    The general `wait_for_services` does not fit: it would take stale tasks' errors for new ones, and has no stand-ins.
     """
 
     name_by_id: Mapping[str, str]

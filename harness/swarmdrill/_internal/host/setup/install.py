@@ -43,8 +43,8 @@ def set_up(required: Sequence[Requirement], *, suggested_command: str = "") -> N
         _run_custom_installer(requirement, skipped)
     for name, reason in skipped.items():
         print(localized(message("skipped: {name}: {reason}", name=name, reason=reason)))
-    drill = suggested_command or suggest_command("quickstart")
-    print(localized(message("setup complete; ready for `{drill}`", drill=drill)))
+    next_command = suggested_command or suggest_command("quickstart")
+    print(localized(message("setup complete; ready for `{drill}`", drill=next_command)))
 
 
 def _skip_reason(requirement: Requirement, skipped: Mapping[str, Message]) -> Message:
@@ -80,11 +80,11 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
     """
     if not missing:
         return
-    required = [each for each in missing if not each.optional]
+    mandatory = [each for each in missing if not each.optional]
     prefix = _require_root_prefix(missing)
     apt.update(prefix)
-    backported = [each for each in required if _too_old_reason(each)]
-    if packages := [package for each in required if each not in backported for package in each.packages]:
+    backported = [each for each in mandatory if _too_old_reason(each)]
+    if packages := [package for each in mandatory if each not in backported for package in each.packages]:
         apt.install(packages, prefix)
     for each in backported:
         with _explaining_missing_backports(each):

@@ -323,7 +323,7 @@ def list_requirements(provider: str, docker_host: str = AUTO) -> tuple[Requireme
     A plugin's provider gets only the common ones. Raises UsageProblem on an unsupported host.
     """
     support.require_supported_host(provider=provider)
-    provider_table = REQUIREMENTS_BY_PROVIDER.get(provider)
+    list_for_provider = REQUIREMENTS_BY_PROVIDER.get(provider)
     # mmdebstrap needs apt. Without it, container nodes are built with --base.
     needs_base_image = provider == "docker" and tools.find_program("apt-get") is None
     common = (
@@ -331,11 +331,11 @@ def list_requirements(provider: str, docker_host: str = AUTO) -> tuple[Requireme
         for each in _COMMON_REQUIREMENTS
     )
     for_checkout = (replace(_BUBBLEWRAP, optional=True),) if locations.CHECKOUT else ()
-    return (*common, *for_checkout, *(provider_table(docker_host) if provider_table else ()))
+    return (*common, *for_checkout, *(list_for_provider(docker_host) if list_for_provider else ()))
 
 
 def check_requirements(required: Sequence[Requirement]) -> Mapping[str, ToolStatus]:
-    """Check every requirement, and return the statuses by name in the table's order. Changes nothing."""
+    """Check every requirement, and return the statuses by name, in the order of `required`. Changes nothing."""
     # Each check starts a program or two. Running them in parallel keeps a repeated setup fast.
     with ThreadPoolExecutor(len(required)) as pool:
         statuses = pool.map(lambda each: each.check(), required)

@@ -142,17 +142,17 @@ def find_removed_disasters(
     """Return, by drill name, the disasters that each drill has dropped since it last passed with none left out. The
     earlier certificates are read from `directories`.
     """
-    unmatched, removed = {each.name: each for each in certificates}, {}
+    pending_by_name, removed = {each.name: each for each in certificates}, {}
     for earlier in _read_newest_first(directories):
-        if not unmatched:
+        if not pending_by_name:
             break
-        current = unmatched.get(earlier.name)
+        current = pending_by_name.get(earlier.name)
         if current is None or earlier == current or earlier.issued > current.issued:
             continue
         if earlier.verdict is DrillVerdict.RESTORES and not earlier.left_out:
             still_listed = {each.disaster for each in current.disasters} | set(current.left_out)
             removed[earlier.name] = [each.disaster for each in earlier.disasters if each.disaster not in still_listed]
-            del unmatched[earlier.name]
+            del pending_by_name[earlier.name]
     return removed
 
 

@@ -40,7 +40,7 @@ class Draft:
 
     def to_yaml(self, name: str, schema_file: str, procedure: Procedure) -> str:
         """Return the text of the drill called `name`. `schema_file` is the name of its JSON Schema file."""
-        # Both have `prepare` steps. Run the draft's first, and list them where the procedure has that section.
+        # Merge the draft's `prepare` steps with the procedure's, the draft's first, in the procedure's position.
         sections = {key: value for key, value in self.sections.items() if key != "prepare"} | dict(procedure.sections)
         sections["prepare"] = [*self.sections.get("prepare", ()), *sections.get("prepare", ())]
         comments = _COMMENTS | dict(procedure.comments)

@@ -177,7 +177,7 @@ def _lab_section(stacks: Mapping[str, ResolvedStack], restorer: _VariableRestore
     declared = {name: placement.to_node_entry(node).model_dump(exclude_defaults=True) for name, node in nodes.items()}
     lab = {
         "network": "isolated",
-        # Round up to an odd number.
+        # Round up to an odd number. None omits the key, so that the default applies.
         "managers": managers | 1 if managers > _MANAGERS else None,
         "workers": workers,
         "nodes": {

@@ -199,8 +199,8 @@ def _is_field_set(value: Any, path: str) -> bool:
         return False
     parent, _, name = path.partition(".")
     unset = (None,) if parent == "Resources" else (None, 0, "")  # zero disables swap
-    here = isinstance(value.get(parent), Mapping) and value[parent].get(name) not in unset
-    return here or any(_is_field_set(each, path) for each in value.values())
+    is_set_here = isinstance(value.get(parent), Mapping) and value[parent].get(name) not in unset
+    return is_set_here or any(_is_field_set(each, path) for each in value.values())
 
 
 def _check_quorum(facts: SwarmFacts) -> Check:

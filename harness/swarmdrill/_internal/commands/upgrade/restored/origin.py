@@ -65,9 +65,9 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
         _remove_absent_nodes(cluster.of_machines(managers), swarm_copy)
         _join_stand_ins(cluster, [each for each in cluster.machines if each not in restored], swarm_copy)
     with trace.phase("adapt the services to the lab"):
-        omitted = start_services(cluster, swarm_copy)
+        notes = start_services(cluster, swarm_copy)
     context.assign_roles(MachineRoles.from_cluster(cluster, context.roles.client))
-    return [*omitted, *swarm_copy.coverage_notes(), _DATA_NOT_COVERED, _SCRIPTS_NOT_COVERED, _TRAFFIC_NOT_COVERED]
+    return [*notes, *swarm_copy.coverage_notes(), _DATA_NOT_COVERED, _SCRIPTS_NOT_COVERED, _TRAFFIC_NOT_COVERED]
 
 
 def use_lab_data_path_address(machine: Machine) -> None:
@@ -83,11 +83,11 @@ def use_lab_data_path_address(machine: Machine) -> None:
 def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, str]) -> None:
     """Make the managers' IPv4 addresses from the backup reachable on a machine, also after restarts."""
     lines = [f"device=$(ip -oneline -4 address | awk '$4 ~ \"^{machine.address}/\" {{ print $2 }}')"]
-    if own := backup_addresses.get(machine):
+    if original := backup_addresses.get(machine):
         # The manager may listen on its original address only.
-        rule = f"PREROUTING -d {machine.address} -p tcp --dport {MANAGEMENT_PORT} -j DNAT --to-destination {own}"
+        rule = f"PREROUTING -d {machine.address} -p tcp --dport {MANAGEMENT_PORT} -j DNAT --to-destination {original}"
         lines += [
-            f'ip address replace {own}/32 dev "$device"',
+            f'ip address replace {original}/32 dev "$device"',
             f"iptables -w -t nat -C {rule} 2>/dev/null || iptables -w -t nat -I {rule}",
         ]
     # Connections keep the lab's source address: the host would masquerade one that overlaps its Docker networks.
@@ -148,7 +148,7 @@ class AutoStartingProcedure:
     installer: DockerInstaller
     baseline: Observation
 
-    def backup(self, cast: MachineRoles) -> tuple[StepRun, ...]:
+    def backup(self, cast: MachineRoles) -> tuple[StepRun, ...]:  # `cast` says which machine has which role
         return self._start(self.steps.backup(cast))
 
     def restore(self, cast: MachineRoles) -> tuple[StepRun, ...]:

@@ -38,9 +38,9 @@ def is_version_range(pattern: str) -> bool:
 def is_empty_range(pattern: str) -> bool:
     """Whether the bounds contradict each other, as in `>=29, <28`."""
     bounds = [*map(parse_version, range_bounds(pattern))]
-    # The lowest version in a range is zero, a bound, or the next one after a bound.
-    lowest = [(0,), *bounds, *((*each[:-1], each[-1] + 1) for each in bounds)]
-    return all(_in_range(".".join(map(str, (*each, 0, 0))), pattern) is False for each in lowest)
+    # If the range has any version, its lowest is zero, a bound, or the next version after a bound. Try those.
+    candidates = [(0,), *bounds, *((*each[:-1], each[-1] + 1) for each in bounds)]
+    return all(_in_range(".".join(map(str, (*each, 0, 0))), pattern) is False for each in candidates)
 
 
 def as_text(value: object) -> str:

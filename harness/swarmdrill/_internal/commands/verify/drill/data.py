@@ -27,7 +27,8 @@ _QUERY_FILE = "/run/swarmdrill-query"
 # PostgreSQL, MySQL and SQLite.
 _MISSING_TABLE = re.compile(r"relation \S+ does not exist|Table \S+ doesn't exist|no such table")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?", re.ASCII)
-# An awk program that reads each file's birth and change time, and prints the result of `classify_files_command`.
+# An awk program that reads each file's birth and change time. It prints 0 if there are no files, 1 if all were created
+# within the `lifetimes` (pairs of start and end times), and 2 if one was not.
 _CLASSIFY_FILES = """
 BEGIN { count = split(lifetimes, limits) }
 { found = 2; born = $1 > 0 ? $1 : $2 }
@@ -140,15 +141,15 @@ class DataReader:
     ) -> Iterator[RestoredVolume]:
         """Yield a volume's content as each task that mounts it sees it, or one result if no such task runs."""
         name, service = mounts[0].name, mounts[0].service
-        users = [(mount, task) for mount in mounts for task in tasks if task.service == mount.service]
-        for mount, task in users:
+        mounted_by = [(mount, task) for mount in mounts for task in tasks if task.service == mount.service]
+        for mount, task in mounted_by:
             machine = self._cluster.machine(task.machine)
             containers = _inspect_containers(machine)
             own = (each for container in containers if container["Id"] == task.id for each in container["Mounts"])
             path = next((each["Source"] for each in own if each["Destination"].rstrip("/") == mount.target), "")
             content = self._classify(machine, path, containers) if path else VolumeContent.NOT_MOUNTED
             yield RestoredVolume(name, task.service, task.machine, content, self._is_queried(mount))
-        if not users:
+        if not mounted_by:
             # A job has no running task, so any node may hold its volume.
             can_search = mounts[0].kind == "volume" and service not in stand_ins
             holder = next((each for each in machines if can_search and self._holds_volume(each, name)), "")
@@ -184,9 +185,9 @@ class DataReader:
     def _run_query(self, number: int, tasks: Sequence[RunningContainer]) -> Iterator[RestoredQuery]:
         query, name = self._declared.data.queries[number], f"data.queries.{number}"
         service = min(self._declared.resolve_services(query.service))
-        if not (own := [each for each in tasks if each.service == service]):
+        if not (service_tasks := [each for each in tasks if each.service == service]):
             yield RestoredQuery(name, service, "", QueryOutcome.NO_TASK)
-        for task in own:
+        for task in service_tasks:
             outcome, status = self._outcomes.get((number, task.id)), 0
             if outcome is None or outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):
                 status, output, error = self._execute(name, query, task)

@@ -11,7 +11,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.pipeline.request.drill_file import Drill
 
-CLIENT = "client"
+CLIENT = "client"  # the lab machine outside the swarm, which runs the SFTP and S3 servers
 _CLOCK_SKEW_SECONDS = 3600
 
 
@@ -40,21 +40,22 @@ class BackupSize:
 def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[BackupPart]:
     """Return the parts of the backup in `root`. `node_names` maps each accepted directory name to a lab machine.
 
-    If the drill has one destination on a server, `root` is its copy. If it has several, they are under `sftp/` and
-    `s3/`. The paths that the drill lists in `keep` are under a directory named after their node.
+    The drill's destinations are its SFTP directories, its S3 buckets and its `keep` paths (paths on the nodes). `root`
+    holds their files in `sftp/DIRECTORY`, `s3/BUCKET` and `NODE/`. If the drill has just one SFTP directory or bucket,
+    and no `keep` path is found, all of `root` is that destination's content.
     Raises UsageProblem if the drill has no destination, or `root` has files but no part.
     """
-    servers = [*_server_parts(root, drill)]
-    kept = [each for name, machine in node_names.items() for each in _kept_parts(root / name, machine, drill)]
-    if not servers and not drill.keep:
+    server_parts = [*_server_parts(root, drill)]
+    node_parts = [each for name, machine in node_names.items() for each in _kept_parts(root / name, machine, drill)]
+    if not server_parts and not drill.keep:
         raise UsageProblem(
             message("The drill does not say where its backups go. Add keep, servers.sftp or servers.s3.buckets.")
         )
-    parts = [each for each in (*kept, *servers) if each.source.exists()]
-    if len(servers) == 1 and not (drill.keep and parts):
-        return [BackupPart(servers[0].kind, root, CLIENT, servers[0].target)]
+    parts = [each for each in (*node_parts, *server_parts) if each.source.exists()]
+    if len(server_parts) == 1 and not (drill.keep and parts):
+        return [BackupPart(server_parts[0].kind, root, CLIENT, server_parts[0].target)]
     if not parts and measure_backup(root).files:
-        expected = [str(each.source.relative_to(root)) for each in (*kept, *servers)]
+        expected = [str(each.source.relative_to(root)) for each in (*node_parts, *server_parts)]
         raise UsageProblem(message("{path} has none of these: {names:,}", path=root, names=expected))
     return parts
 
@@ -70,8 +71,8 @@ def _server_parts(root: Path, drill: Drill) -> Iterator[BackupPart]:
 def _kept_parts(directory: Path, machine: str, drill: Drill) -> Iterator[BackupPart]:
     """Yield a part for each of the drill's `keep` paths, from one node's `directory`.
 
-    Several paths are under their full names, such as DIRECTORY/srv/backup. If there is only one, `directory` itself is
-    its copy, or holds it if it is a file.
+    With several `keep` paths, /srv/backup is read from DIRECTORY/srv/backup. If /srv/backup is the only path, it is
+    read from DIRECTORY. A single file, such as /srv/swarm.tar, is read from DIRECTORY/swarm.tar.
     """
     for path in map(PurePosixPath, drill.keep):
         if len(drill.keep) > 1:
@@ -85,7 +86,7 @@ def _kept_parts(directory: Path, machine: str, drill: Drill) -> Iterator[BackupP
 def measure_backup(*paths: Path) -> BackupSize:
     """Count the files at or below `paths`, without following the links in them. Raises UsageProblem.
 
-    Hard links take space once, and a time in the future does not make a backup recent.
+    A file with several hard links adds its size once. Modification times over an hour in the future are ignored.
     """
     files, size, newest = 0, 0, 0.0
     seen_inodes: set[tuple[int, int]] = set()

@@ -56,10 +56,10 @@ def create_empty_machines(request: RealBackupRequest, cluster: Cluster, client: 
     with trace.phase("empty the nodes, and give them their production names and addresses"):
         cluster.on_each(prepare, (*cluster.machines, client))
         cluster.wait_engines(cluster.machines)
-    moved = cluster.at({name: each.address for name, each in identities.items() if each.address})
+    readdressed = cluster.at({name: each.address for name, each in identities.items() if each.address})
     leader, follower = _choose_leader_and_follower(request, [each.name for each in cluster.managers])
     hostnames = {name: each.hostname for name, each in identities.items()}
-    return ProductionRoles(moved, client, leader, follower, hostnames=hostnames)
+    return ProductionRoles(readdressed, client, leader, follower, hostnames=hostnames)
 
 
 def identity_script(name: str, identities: Mapping[str, Identity], lab_addresses: Mapping[str, str]) -> str:
@@ -87,8 +87,8 @@ def _choose_leader_and_follower(request: RealBackupRequest, managers: list[str])
 
     The role that takes the backup goes to a manager that holds the backup's files.
     """
-    holders = {each.machine for each in request.parts}
-    first, *others = sorted(managers, key=lambda name: name not in holders)
+    machines_with_backup = {each.machine for each in request.parts}
+    first, *others = sorted(managers, key=lambda name: name not in machines_with_backup)
     is_made_by_follower = any(step.on == On.ANY_FOLLOWER for step in request.drill.drill.backup)
     if not others:
         return first, ""
@@ -97,5 +97,5 @@ def _choose_leader_and_follower(request: RealBackupRequest, managers: list[str])
 
 def provision_machines(request: RealBackupRequest, roles: MachineRoles, listed_paths: list[str]) -> None:
     """Set up the machines as replacements after a disaster. `listed_paths` are left for the restore to fill."""
-    withheld = ["/"] if request.drill.drill.strict else listed_paths
-    provisioning.provision(request.drill, roles, roles.all_machines, stacks=request.stacks, excluded_paths=withheld)
+    excluded = ["/"] if request.drill.drill.strict else listed_paths
+    provisioning.provision(request.drill, roles, roles.all_machines, stacks=request.stacks, excluded_paths=excluded)

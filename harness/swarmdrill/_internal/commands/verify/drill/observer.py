@@ -123,18 +123,18 @@ class RealBackupObserver(Observer):
             "insufficient resources" in each or (has_fewer_nodes and "no suitable node" in each) for each in waiting
         )
         state = (observation.services or {})[name]
-        lacks = self._blockers.get(name, NO_MESSAGE)
+        blocker = self._blockers.get(name, NO_MESSAGE)
         if (image := self._images.stand_ins.get(name)) is not None:
-            lacks = message("The lab does not have the image {name}. Supply it with --images.", name=image)
-        elif not lacks and not state.running:
-            lacks = self._describe_missing_bind(spec, state.error)
-        if not lacks and "failed to initialize logging driver" in state.error and not state.running:
-            lacks = message("Its log driver cannot reach its server from the lab")
+            blocker = message("The lab does not have the image {name}. Supply it with --images.", name=image)
+        elif not blocker and not state.running:
+            blocker = self._describe_missing_bind(spec, state.error)
+        if not blocker and "failed to initialize logging driver" in state.error and not state.running:
+            blocker = message("Its log driver cannot reach its server from the lab")
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
         is_server = bool(container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports"))
         has_completed = any(each["Status"]["State"] == "complete" for each in tasks)
         has_replicas = section(model, "deploy").get("replicas") != 0
-        return ExpectedService(has_replicas, not is_server, lacks, unplaceable, has_completed)
+        return ExpectedService(has_replicas, not is_server, blocker, unplaceable, has_completed)
 
     def _describe_missing_bind(self, spec: Document, task_error: str) -> Message:
         """Return a message if a task failed because the lab lacks a bind path; otherwise an empty message.
@@ -187,6 +187,7 @@ class RealBackupObserver(Observer):
         for probe, name in names.items():
             if probe.service:
                 problem, _ = exec_probe.run(self.cluster, probe, self._monitor.resolve_service(probe.service))
+                # One response is required. Its error is stored without a machine name.
                 results[name] = ProbeResult(int(not problem), 1, {"": problem} if problem else {})
         return results
 

@@ -172,8 +172,8 @@ def _unknown_addresses(request: RealBackupRequest, cluster: Cluster) -> Iterator
 def _unmet_needs(observation: Observation, observer: RealBackupObserver) -> Iterator[Message]:
     """Yield the lab's limitations that stop some services from working, and so may break those that depend on them."""
     services = observation.expectations.services if observation.expectations else {}
-    if idle := [name for name, each in services.items() if each.lacks]:
-        yield message("these services cannot run in the lab: {names:,}", names=idle)
+    if blocked_services := [name for name, each in services.items() if each.lacks]:
+        yield message("these services cannot run in the lab: {names:,}", names=blocked_services)
     if observer.uses_virtual_ips and not observation.has_ipvs:
         yield message("The lab's kernel has no IPVS")
 

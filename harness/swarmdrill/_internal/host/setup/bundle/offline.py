@@ -16,7 +16,7 @@ from swarmdrill._internal.host.setup.bundle.contents import BundleIndex
 from swarmdrill._internal.host.setup.requirements import Requirement
 from swarmdrill._internal.host.tools import ToolStatus
 
-# Python and its environment already exist, images are loaded rather than built, and no tests are run.
+# Python and its environment already exist, no image is built (mmdebstrap), and no unit tests are run (bubblewrap).
 UNNEEDED_REQUIREMENTS = ("Python", "Python environment", "mmdebstrap", "bubblewrap")
 LOAD_SECONDS = 900
 # apt sees only the given files, caches nothing about them, and may not remove packages.
@@ -27,25 +27,30 @@ _NO_SOURCES_OPTIONS = (
 
 
 def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> list[Requirement]:
-    """Return the `docker` provider's requirements, to install from a bundle. Optional ones not in it are omitted."""
+    """Return the `docker` provider's requirements, with installers that read the bundle `file` instead of the network.
+
+    An optional requirement is omitted if neither the bundle nor the host has it. One requirement is added for each
+    node image and each folder of upgrade packages in the bundle.
+    """
     online_requirements = [
         each for each in requirements.list_requirements("docker", docker_host) if each.name not in UNNEEDED_REQUIREMENTS
     ]
     is_same_system = index.system == contents.this_system()
-    # Mandatory packages always count: if the bundle lacks them, `_install_debs` tells the user.
+    # Include a mandatory requirement even if the bundle lacks its packages: `_install_debs` then tells the user.
     from_debs = [
         each
         for each in online_requirements
         if each.packages and (not each.optional or (is_same_system and _bundled_packages(each, index)))
     ]
-    table = []
+    adapted = []
     for each in online_requirements:
-        if each in from_debs:
-            table.append(replace(each, packages=(), custom_installer=partial(_install_debs, file, index, each)))
+        if each in from_debs:  # clear `packages`, which setup would download with apt
+            adapted.append(replace(each, packages=(), custom_installer=partial(_install_debs, file, index, each)))
         elif each.custom_installer is allure_install.install:
             has_allure = any(name.startswith(contents.GENERATOR) for name in index.files)
-            if has_allure and each.depends_on in (other.name for other in table):
-                table.append(replace(each, custom_installer=partial(_install_allure, file)))
+            # Allure needs Node.js (`depends_on`), which comes earlier in the list unless it was omitted.
+            if has_allure and each.depends_on in (other.name for other in adapted):
+                adapted.append(replace(each, custom_installer=partial(_install_allure, file)))
             elif not each.check().ok:
                 note = message(
                     "skipped: the HTML report, which needs Node.js and Allure (not required for training classes)"
@@ -53,20 +58,20 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
                 print(localized(note))
         # Keep what needs no packages or is already installed. The rest is optional and not in the bundle.
         elif not each.packages or each.check().ok:
-            table.append(replace(each, packages=()))
+            adapted.append(replace(each, packages=()))
     for engine, tag in index.images.items():
         load = partial(_load_image, file, engine, docker_host)
         check = partial(_check_image, tag, docker_host)
-        table.append(Requirement(tag, message("provides the node image"), check, custom_installer=load))
+        adapted.append(Requirement(tag, message("provides the node image"), check, custom_installer=load))
     package_folders = {str(Path(name).parent) for name in index.files if name.startswith(contents.ENGINES_DIRECTORY)}
     for folder in sorted(package_folders):
         check, unpack = partial(_check_unpacked, folder), partial(_unpack, file, folder)
-        table.append(Requirement(folder, message("provides the upgrade packages"), check, custom_installer=unpack))
-    return table
+        adapted.append(Requirement(folder, message("provides the upgrade packages"), check, custom_installer=unpack))
+    return adapted
 
 
 def _bundled_packages(requirement: Requirement, index: BundleIndex) -> Sequence[str]:
-    """Return the names of the requirement's packages if the bundle has them all; otherwise none."""
+    """Return the names of the requirement's packages if the bundle has them all, else none. `a|b` means either."""
     bundled = {Path(name).name.partition("_")[0] for name in index.files if name.startswith(contents.DEBS)}
     names = [next((name for name in entry.split("|") if name in bundled), "") for entry in requirement.packages]
     return names if all(names) else ()

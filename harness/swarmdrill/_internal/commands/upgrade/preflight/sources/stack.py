@@ -124,7 +124,7 @@ def _mount_document(mount: Setting, volumes: Setting) -> Document:
     """Convert an entry of `volumes`, in the long syntax or as `[SOURCE:]TARGET[:FLAGS]`, to a mount of the API."""
     if isinstance(mount.value, dict):
         kind, source, read_only = mount["type"].as_text(), mount["source"].as_text(), mount["read_only"].as_bool()
-        optional, subpath = read_fields(fields.MOUNT, mount), mount["volume"]["subpath"].as_text()
+        extra_fields, subpath = read_fields(fields.MOUNT, mount), mount["volume"]["subpath"].as_text()
         no_copy = mount["volume"]["nocopy"].value is True
     else:
         first, *rest = mount.as_text().split(":")
@@ -132,13 +132,13 @@ def _mount_document(mount: Setting, volumes: Setting) -> Document:
         flags = rest[-1].split(",") if len(rest) > 1 else []
         kind = "bind" if source.startswith(("/", ".", "~")) else "volume"
         read_only, no_copy = "ro" in flags, "nocopy" in flags
-        optional = {"Target": rest[0] if rest else first}
+        extra_fields = {"Target": rest[0] if rest else first}
         if propagation := [each for each in flags if each.endswith(("private", "shared", "slave"))]:
-            optional["BindOptions"] = {"Propagation": propagation[-1]}
+            extra_fields["BindOptions"] = {"Propagation": propagation[-1]}
     volume = volumes[source]
     driver = {**read_fields(fields.VOLUME_DRIVER, volume), "Name": volume["driver"].as_text()}
     options = {**read_fields(fields.VOLUME, volume), "DriverConfig": driver, "Subpath": subpath, "NoCopy": no_copy}
-    return {**optional, "Type": kind, "Source": source, "ReadOnly": read_only, "VolumeOptions": options}
+    return {**extra_fields, "Type": kind, "Source": source, "ReadOnly": read_only, "VolumeOptions": options}
 
 
 def _network_document(key: str, network: Setting) -> Document:
