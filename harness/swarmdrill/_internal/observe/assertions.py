@@ -177,7 +177,7 @@ def _record_verdict(claims: tuple[str, ...], expected: Message, observed: Messag
 def _record_unknown_if_inconclusive(
     claims: tuple[str, ...], expected: Message, observed: Message, problem: Exception | None = None
 ) -> None:
-    """Record an unknown outcome and raise LabBroken if `require_conclusive_result` rejects the observation."""
+    """Raise LabBroken, after recording an unknown outcome, if `require_conclusive_result` rejects the observation."""
     try:
         require_conclusive_result(observed, problem)
     except LabBroken as error:
@@ -208,7 +208,11 @@ def check_lab_if_negative(result: tuple[bool, Message]) -> tuple[bool, Message]:
 
 
 def require_conclusive_result(observed: Message, problem: Exception | None = None) -> None:
-    """In a scenario, raise LabBroken if the lab is unhealthy or `problem` came from one check during an election."""
+    """Raise LabBroken if a negative result cannot be trusted. Outside a scenario, do nothing.
+
+    It cannot be trusted if the lab is unhealthy, or if `problem` is a condition that was checked only once (it is
+    `momentary`) while the managers were still electing a leader.
+    """
     if (judgement := _judgement.get(None)) is None:
         return
     if isinstance(problem, ConditionNotMet) and problem.momentary and (leader := judgement.wait_for_leader()):

@@ -63,8 +63,8 @@ class Restart:
         """Predict the outcomes if `restored_manager` is later rolled back to the Raft log that it had at this restart,
         while the other managers keep running.
 
-        Since this start, the leader has written at least its first entry and the manager has acknowledged it. The
-        engine logs do not show how far they got, but the model only needs to know that the manager lost entries.
+        Between the restart and the rollback, the leader writes at least one entry and the manager acknowledges it. The
+        engine logs do not show how far they get, but the model only needs to know that the manager lost entries.
         """
         logs = {name: position.to_log_position(ManagerState.NEWEST) for name, position in self.positions.items()}
         leader_log = logs[leader]

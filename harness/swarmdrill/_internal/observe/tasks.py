@@ -21,7 +21,7 @@ _ALL_CONTAINERS = replace(CONTAINERS.full_documents, resource="/containers/json?
 _LABEL = "com.docker.swarm."
 _ENDED_STATES = ("complete", "shutdown", "failed", "rejected", "orphaned", "remove")
 _DEFAULT_GRACE_SECONDS = 10
-# The log line of a fully started engine. From then until its shutdown or next start, it stops no containers itself.
+# The log line of a fully started engine. A container that exits while this is the latest event was not interrupted.
 _ENGINE_READY_LINE = "Loading containers: done"
 # Prints the time of the engine's PID file, then the log lines of every start, readiness and shutdown.
 _ENGINE_EVENTS_SCRIPT = (
@@ -191,21 +191,21 @@ def _parse_container(machine: Machine, inspected: Document, clock_offset: float)
     finished = datetime.fromisoformat(state["FinishedAt"]).timestamp()
     # Only config.v2.json, not the API, tells a finished task from a stopped server: both exit with 0.
     grep = f"""grep -qs '"HasBeenManuallyStopped":false' {shlex.quote(container.directory)}/config.v2.json"""
-    status, engine_started, *log = machine.shell.quietly(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}").splitlines()
-    was_stopped = status != "0"
+    grep_status, pid_file_time, *log = machine.shell.quietly(f"{grep}; echo $?; {_ENGINE_EVENTS_SCRIPT}").splitlines()
+    stop_requested = grep_status != "0"  # grep succeeds only if the container exited by itself
     # Use the engine's last event before the exit or, if there is none, the time of its PID file.
     earlier = [line for line in log if 0 < log_timestamp(line) <= finished]
     if earlier:
         engine_was_up = _ENGINE_READY_LINE in earlier[-1]
     else:
-        engine_was_up = engine_started.isdigit() and int(engine_started) < finished
+        engine_was_up = pid_file_time.isdigit() and int(pid_file_time) < finished
     container = replace(container, finished_at=finished - clock_offset)
     if not engine_was_up:
         return replace(container, exit_reason="interrupted")
     # Read the health state: Swarm reports an unhealthy task as complete if its container exits with 0 on SIGTERM.
-    if was_stopped and (state.get("Health") or {}).get("FailingStreak"):
+    if stop_requested and (state.get("Health") or {}).get("FailingStreak"):
         return replace(container, exit_reason="unhealthy")
-    return replace(container, exit_reason="completed" if state["ExitCode"] == 0 and not was_stopped else "other")
+    return replace(container, exit_reason="completed" if state["ExitCode"] == 0 and not stop_requested else "other")
 
 
 def hash_mounted_files(

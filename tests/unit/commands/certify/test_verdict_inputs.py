@@ -41,9 +41,9 @@ def test_machine_is_overloaded_only_if_two_commands_in_a_row_are_slow(seconds, s
     monkeypatch.setattr(
         "swarmdrill._internal.pipeline.health.dockerd_pids", lambda _: fake_time.sleep(next(durations)) or [1]
     )
-    machines = simulated_lab(fake_time)[1]
+    lab_cluster = simulated_lab(fake_time)[1]
     with simulated_environment(fake_time):
-        assert find_overloaded_machines(machines.of_machines(machines.managers[:1])) == ["manager1"] * slow
+        assert find_overloaded_machines(lab_cluster.of_machines(lab_cluster.managers[:1])) == ["manager1"] * slow
 
 
 def test_unmeasured_recovery_target_makes_the_verdict_unknown() -> None:
@@ -54,6 +54,7 @@ def test_unmeasured_recovery_target_makes_the_verdict_unknown() -> None:
 
 
 # `has_run` is whether the probe found a container to run in, and `runs` the number of attempts in five seconds.
+# The monitor polls every 0.5 s: the probe runs at 0.5, 2.5 and 4.5 s, or at all ten polls if it finds no container.
 @pytest.mark.parametrize(("has_run", "runs"), [(True, 3), (False, 10)])
 def test_exec_probe_runs_every_two_seconds_but_retries_sooner_if_it_finds_no_container(
     has_run: bool, runs: int, fake_time: FakeClock, monkeypatch: pytest.MonkeyPatch

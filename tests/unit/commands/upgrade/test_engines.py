@@ -45,6 +45,8 @@ def test_node_that_cannot_be_replaced_in_a_rollback_is_a_lab_failure(monkeypatch
 def test_election_counts_even_if_the_packages_restarted_the_engine(
     watched: tuple[float | None, ...], leaderless: float | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    # `change_engine` starts one leader watch before it installs the packages. It starts a second one for the restart
+    # only if the first saw no election. Each fake watch reports the next value of `watched`.
     watches = (SimpleNamespace(leaderless_seconds=lambda seconds=seconds: seconds) for seconds in watched)
     monkeypatch.setattr(engines, "LeaderWatch", SimpleNamespace(start=lambda _: next(watches)))
     monkeypatch.setattr(DockerInstaller, "cluster", SimpleNamespace(managers=[], on_each=lambda *_: None))

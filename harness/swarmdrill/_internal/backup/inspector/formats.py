@@ -61,7 +61,13 @@ def needs_external_program(file: str) -> bool:
 
 
 def split_zip_error(file: str, header: bytes, tail: bytes, size: int) -> UnsupportedFormat | None:
-    """Return the error for the first or last part of a split zip, else None. `tail` is the file's last `TAIL_BYTES`."""
+    """Return the error for the first or last part of a split zip, else None. `tail` is the file's last `TAIL_BYTES`.
+
+    Three cases are recognized. Only a last part has the zip's end record, which locates the central directory.
+    - The last part from `zip -s`: its end record has a disk (part) number above 0.
+    - The last part of a zip that was cut up afterwards: the disk number is 0, but the directory ends beyond the file.
+    - The first part from `zip -s`: it has no end record, and starts with `_FIRST_ZIP_PART`.
+    """
     end = tail[tail.rfind(_ZIP_END_SIGNATURE) :] if _ZIP_END_SIGNATURE in tail else b""
     if len(end) >= _ZIP_END.size:
         disk, length, offset, comment_length = _ZIP_END.unpack_from(end)

@@ -16,7 +16,9 @@ from swarmdrill._internal.backup.wal import LENGTH_BYTES, end_of_records
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 
-# Matches a file of a state directory (`path`) and the directory itself (`root`).
+# Matches a file of a state directory (`path`) and the directory itself (`root`). Each lookbehind ties a
+# subpath to its own folder: `certificates/swarm-node.crt`, `worker/tasks.db`, and `raft/FOLDER/HEX-HEX.wal` (or
+# `.snap`, or any `.tmp` file). A bare name, such as `state.json` or `raft`, matches too.
 _STATE_FILE = re.compile(
     r"(?P<root>(?:.*/)?)(?P<path>(?:docker-state\.json|state\.json|certificates|worker|raft)"
     r"(?:(?<=certificates)/swarm-[^/]+|(?<=worker)/tasks\.db"
@@ -102,7 +104,7 @@ class StateFileCollector:
             return
         state = self._state_files_for(match, modified_at)
         state.contents[match["path"]] = target_state.contents[target["path"]]
-        if target["path"] in target_state.long:  # a large file, of which only the beginning is kept
+        if target["path"] in target_state.long:  # `long` has the size and digest of files that are only partly kept
             state.long[match["path"]] = target_state.long[target["path"]]
 
     def add_special_file(self, path: str, description: Message) -> None:
@@ -149,12 +151,13 @@ class StateFileCollector:
         # `end` is the end of the last known record. `zeros` counts the zero bytes that were read but not stored.
         content, end, zeros = bytearray(), 0, 0
         while len(content) + zeros < _MAX_SEGMENT_BYTES:
-            has_all_records = bool(content) and end + LENGTH_BYTES <= len(content)
+            # The records end within `content` if it extends past the length field that follows the last one.
+            is_past_records = bool(content) and end + LENGTH_BYTES <= len(content)
             # Read ever larger chunks until the end of the records is found.
-            chunk = stream.read(_CHUNK if has_all_records else min(max(_CHUNK, len(content)), _MAX_READ_BYTES))
+            chunk = stream.read(_CHUNK if is_past_records else min(max(_CHUNK, len(content)), _MAX_READ_BYTES))
             if not chunk:
                 break
-            if has_all_records and chunk == bytes(len(chunk)):
+            if is_past_records and chunk == bytes(len(chunk)):
                 zeros += len(chunk)
                 continue
             self._charge_budget(match, zeros + len(chunk))

@@ -1,5 +1,11 @@
 """Run a pytest-xdist worker on a remote host, send its results to the controller (pytest on the user's computer), and
 clean up when the worker exits. The proxy is the process that relays the controller's SSH connection.
+
+The worker sends four types of message on the results channel:
+- `True`: a heartbeat, which the controller echoes.
+- A tuple `(file name, byte offset, content)`: new content of a report file.
+- A dict `{test id: failure attributes}`: a failing verdict, sent before its test ends.
+- A string: the reason why this host can no longer run drills. The worker then exits.
 """
 
 import gc
@@ -50,6 +56,7 @@ def run_worker(channel: Any) -> None:
     locations.set_state_directory(settings.state_dir)
     settings.reports_dir.mkdir(parents=True, exist_ok=True)
     worker_input[COLLECTED] = str(settings.reports_dir / COLLECTED_FILE)
+    # "given" has the user's own pytest arguments, and "wanted" the options that select scenarios.
     argv = arguments.pytest_arguments(options["given"], options["wanted"], settings, locations.scenarios_directory())
     load_this_plugin = ("-p", __name__)
     _start_cleaner(settings)

@@ -46,10 +46,10 @@ _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directo
 
 @dataclass
 class VerifyJob:
-    """The input and output of a `verify` run in a lab. `found` receives the result, or `refused` the error. `unsettled`
-    has the ids of the objects that had uncommitted changes when the backup was taken.
+    """The input and output of a `verify` run in a lab. `unlock_keys` are by manager address. `unsettled` has the ids
+    of the objects that had uncommitted changes when the backup was taken.
 
-    `unlock_keys` are by manager address.
+    The run sets `found` to the result of the restore, or `refused` to the error if it rejects the user's input.
     """
 
     plan: RestorePlan
@@ -89,7 +89,7 @@ class RestoredBackup:
                 "a stand-in replaces these unavailable images: {names:,} (supply them with --images DIR)", names=names
             )
             self.notes.append(note)
-        # An empty tuple forces a new cluster without further options, and None does not force one.
+        # The extra options for `swarm init --force-new-cluster`: () runs it with none, and None skips the command.
         force_options = () if self._plan.forced else None
         isolate_machines = partial(isolate, cluster, self._members)
         with restoring_managers(cluster, self._members, isolate_machines, self._start, force_options) as reply:
@@ -133,6 +133,7 @@ class RestoredBackup:
         assessment = checkpoint.assess()
         why = message("A backup does not record which network paths worked")
         self.not_checked += [*assessment.not_checked, NotChecked(message("Overlay traffic"), why)]
+        # `intended` faults are changes that `verify` itself made to the machines, so they are not lab failures.
         health = read_drill_health(self._cluster, intended=ISOLATION_FAULTS) if assessment.problems else None
         self.recording = Recording((checkpoint,), health).dump()
         if health:

@@ -189,6 +189,8 @@ def check_next_backup_works(trial: FaultTrial) -> PropertyResult:
         Cause.NEXT_BACKUP_FAILED,
         lambda why: message("The next backup did not work: {why}", why=why),
     )
+    # An idle backup exited 0 right after the fault without writing anything. That is correct only if the fault left
+    # a complete backup, so those files must restore.
     if result.status is not CheckStatus.HOLDS or not trial.had_idle_backup:
         return result
     if trial.restore is None:
@@ -256,19 +258,21 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     # A failure of the first backups ends the drill. If it has doubts as well, the lab is the suspect.
     first_backups = () if recording.doubts else recording.first_backups
     failures = [failure for each in first_backups for failure in assess_backup(each).failures]
-    final, first = _check_good_restore(recording.final_restore), _check_good_restore(recording.first_restore)
-    doubts = [*recording.doubts, *(each.detail for each in (final, first) if each.status is CheckStatus.UNKNOWN)]
-    restore_works = _HOLDS in (final, first)
+    # The results of restoring the backup from after all faults, and the one from before them.
+    after, before = _check_good_restore(recording.final_restore), _check_good_restore(recording.first_restore)
+    doubts = [*recording.doubts, *(each.detail for each in (after, before) if each.status is CheckStatus.UNKNOWN)]
+    restore_works = _HOLDS in (after, before)
     trials = [judge_trial(each, restore_works=restore_works) for each in recording.trials]
     # If only the backup from before the faults restores, blame the last trial whose next backup had seemed to work.
     # If no backup restores, the failure belongs to no trial.
     suspect_indexes = [i for i, each in enumerate(trials) if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
-    if final.reason and restore_works and suspect_indexes:
+    if after.reason and restore_works and suspect_indexes:
         blamed = trials[suspect_indexes[-1]]
-        trials[suspect_indexes[-1]] = replace(blamed, results={**blamed.results, Property.NEXT_BACKUP_WORKS: final})
-    elif final.reason and first.status is not CheckStatus.UNKNOWN:
-        failed_restore = recording.first_restore if first.reason else recording.final_restore
+        trials[suspect_indexes[-1]] = replace(blamed, results={**blamed.results, Property.NEXT_BACKUP_WORKS: after})
+    elif after.reason and before.status is not CheckStatus.UNKNOWN:
+        failed_restore = recording.first_restore if before.reason else recording.final_restore
         failures += assess_restore(failed_restore, AS_NEW_BACKUP).failures if failed_restore else ()
+    # "attempt" is the comparison with the data that the swarm had when the restored backup was taken.
     restored = recording.final_restore.contents.get("attempt") if recording.final_restore else None
     unproven = tuple(each.subject for each in find_unproven_data([restored] if restored else []))
     if unproven and recording.is_strict:

@@ -55,14 +55,14 @@ class AvailabilityProbe:
     def served_after_unlock(self, what: Message, reopen: UnlockCallback | None = None) -> Iterator[None]:
         """Time the recovery like `served_after`, for a `with` body that unlocks every manager.
 
-        Also record whether Docker rejects overlay tasks after the unlock (moby#34864).
-        The workaround restarts an engine, and `reopen` then unlocks it. Without `reopen`, the block must end by turning
-        auto-lock off.
+        Also record whether Docker rejects overlay tasks after the unlock (moby#34864). If it does, swarmdrill
+        restarts the affected engine, which locks it again, and calls `reopen` to unlock it. Without `reopen`, the block
+        must end by turning auto-lock off.
         """
         with time_recovery(self.cluster, self.service, what, managers_unlocked=True) as recovery:
             recovery.unlock_again = reopen
             yield
-        what = message(
+        what = message(  # from here on, `what` is the statement to judge, no longer the block's action
             "after an unlock, Docker rejects every task on the overlay network as if the node were not in a swarm"
         )
         holds = bool(recovery.restarted_after_unlock) if recovery.is_ready else None

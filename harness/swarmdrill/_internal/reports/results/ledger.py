@@ -3,6 +3,8 @@ its scenario has the same revision number, and the claims (statements) that it t
 
 Outdated trials are kept and counted separately. A trial without a revision is matched by its source digest. The
 earliest runs have no digest either; theirs is looked up by commit.
+
+`TODAY` means current, whatever the run's date. `record.source` is the source digest, a hash of the scenario's code.
 """
 
 import json
@@ -46,13 +48,13 @@ class CurrentSources:
     def classify(self, run: RunRecord, record: ScenarioRecord) -> EvidenceStatus:
         """Classify a record as current, outdated or unknown, without looking at its outcome."""
         scenario = scenario_id_of(record.name)
-        source = record.source or self.digests_by_commit.get(run.commit, {}).get(scenario, "")
+        digest = record.source or self.digests_by_commit.get(run.commit, {}).get(scenario, "")
         # A record from before revisions existed belongs to revision 1 if its digest is that revision's.
-        revision = record.revision or (1 if source == first_revision.FIRST_REVISION_DIGESTS.get(scenario) else None)
+        revision = record.revision or (1 if digest == first_revision.FIRST_REVISION_DIGESTS.get(scenario) else None)
         if revision and scenario in self.revisions:
             current = revision == self.revisions[scenario]
-        elif source:
-            current = source == self.digests.get(scenario)
+        elif digest:
+            current = digest == self.digests.get(scenario)
         else:
             return EvidenceStatus.UNKNOWN
         if not current or self._has_changed_claim(record):
