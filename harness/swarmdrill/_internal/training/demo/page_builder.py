@@ -315,7 +315,7 @@ def _strip_suffixes(command: str) -> str:
 def is_worth_showing(verdict: VerdictGiven, claims: Mapping[str, Claim]) -> bool:
     """Return whether to show a verdict that answers no question.
 
-    Passing consistency checks are skipped, as are known issues that the drill works around (`mended` ones).
+    Passing consistency checks are skipped, as are known issues that the drill works around.
     """
     if verdict.claims and all(id_ in claims and claims[id_].mended for id_ in verdict.claims):
         return False
