@@ -38,13 +38,14 @@ def on_node(root, *command, stdin=b"", stopped=True, mounts=()):
     return subprocess.run(["bash", "-c", script], input=stdin, capture_output=True, check=False)
 
 
-def save(root, files):
+def write_files(root, files):
+    """Create `files`, given as text by path relative to `root`."""
     for name, text in files.items():
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text(text)
 
 
-def contents(root):
+def read_files(root):
     return {str(each.relative_to(root)): each.read_text() for each in root.rglob("*") if each.is_file()}
 
 
@@ -59,65 +60,87 @@ def test_the_scripts_pass_shellcheck():
 @pytest.mark.parametrize(("option", "status"), [("--help", 0), ("--dry-run", 2)])
 def test_help_and_unknown_options_print_the_usage(script, option, status):
     process = subprocess.run(["bash", SCRIPTS / script, option], capture_output=True, text=True, check=False)
-    assert (process.returncode, f"Usage: {script}" in process.stdout + process.stderr) == (status, True)
+    assert process.returncode == status
+    assert f"Usage: {script}" in process.stdout + process.stderr
 
 
-@pytest.mark.parametrize("mounts", [[], ["ext4 {live}/my data"], ["xfs {live}/my data/sub"]])
-@pytest.mark.parametrize("is_lost", [False, True])
+@pytest.mark.parametrize(
+    "mounts",
+    [[], ["ext4 {live}/my data"], ["xfs {live}/my data/sub"]],
+    ids=["no mount", "path is a mount point", "path contains a mount point"],
+)
+@pytest.mark.parametrize("is_lost", [False, True], ids=["files were changed", "files were lost"])
 def test_a_restore_brings_back_the_saved_files_and_keeps_those_it_replaces(tmp_path, mounts, is_lost):
     live, staging = tmp_path / "live", tmp_path / "restores/now"
     saved = {"my data/.rows": "saved", "my data/sub/-n": "saved", "one.conf": "saved"}
-    save(live, saved)
-    save(tmp_path, {"run/stopped": ""})
+    write_files(live, saved)
+    write_files(tmp_path, {"run/stopped": ""})
     (live / "my data").chmod(0o710)
     (live / "my data/link").symlink_to("nowhere")
-    paths, mounts = f"{live}/my data\n{live}/one.conf\n".encode(), [each.format(live=live) for each in mounts]
+    paths = f"{live}/my data\n{live}/one.conf\n".encode()
+    mounts = [each.format(live=live) for each in mounts]
     archive = on_node(tmp_path, "pack", stdin=paths, mounts=mounts).stdout
+
+    # After the backup, the live files are lost, or are all changed and joined by a new one.
     newer = {} if is_lost else dict.fromkeys([*saved, "my data/added"], "newer")
     shutil.rmtree(live)
-    save(live, newer)
-    inode = None if is_lost else (live / "my data").stat().st_ino
+    write_files(live, newer)
+    inode_before_restore = None if is_lost else (live / "my data").stat().st_ino
+
     assert on_node(tmp_path, "unpack", staging, stdin=archive).returncode == 0
     assert on_node(tmp_path, "swap_in", staging, stdin=paths, mounts=mounts).returncode == 0
-    assert (contents(live), contents(Path(f"{staging}/old{live}"))) == (saved, newer)
+
+    assert read_files(live) == saved
+    assert read_files(Path(f"{staging}/old{live}")) == newer
     restored = (live / "my data").stat()
-    assert (restored.st_mode & 0o777, (live / "my data/link").readlink().name) == (0o710, "nowhere")
+    assert restored.st_mode & 0o777 == 0o710
+    assert (live / "my data/link").readlink().name == "nowhere"
     if not is_lost:
-        assert (restored.st_ino == inode) == bool(mounts), "a mount point stays in place"
+        is_same_directory = restored.st_ino == inode_before_restore
+        assert is_same_directory == bool(mounts), "a mount point stays in place"
 
 
 def test_remote_storage_inside_a_saved_path_is_neither_read_nor_moved(tmp_path):
     live, staging = tmp_path / "live", tmp_path / "restores/now"
-    save(tmp_path, {"live/rows": "saved", "live/nas/film": "remote", "run/stopped": ""})
-    paths, mounts = f"{live}\n".encode(), [f"nfs4 {live}/nas"]
+    write_files(tmp_path, {"live/rows": "saved", "live/nas/film": "remote", "run/stopped": ""})
+    paths = f"{live}\n".encode()
+    mounts = [f"nfs4 {live}/nas"]
     packed = on_node(tmp_path, "pack", stdin=paths, mounts=mounts)
     assert b"film" not in packed.stdout
     assert f"skipped {live}/nas".encode() in packed.stderr
     on_node(tmp_path, "unpack", staging, stdin=packed.stdout)
     assert on_node(tmp_path, "swap_in", staging, stdin=paths, mounts=mounts).returncode == 0
-    assert contents(live) == {"rows": "saved", "nas/film": "remote"}
+    assert read_files(live) == {"rows": "saved", "nas/film": "remote"}
 
 
 @pytest.mark.parametrize(
-    ("stopped", "files"), [(False, ["run/stopped", "rows"]), (True, ["rows"]), (True, ["run/stopped"])]
+    ("stopped", "files"),
+    [
+        pytest.param(False, ["run/stopped", "rows"], id="Docker is running"),
+        pytest.param(True, ["rows"], id="Docker ran during the copy"),
+        pytest.param(True, ["run/stopped"], id="the path is gone"),
+    ],
 )
 def test_saving_files_fails_if_docker_ran_or_a_path_is_gone(tmp_path, stopped, files):
-    save(tmp_path, dict.fromkeys(files, ""))
+    write_files(tmp_path, dict.fromkeys(files, ""))
     assert on_node(tmp_path, "pack", stdin=f"{tmp_path}/rows\n".encode(), stopped=stopped).returncode != 0
 
 
 def test_nothing_is_replaced_while_docker_runs(tmp_path):
-    save(tmp_path, {"rows": "live", f"restores/now/new{tmp_path}/rows": "saved"})
+    write_files(tmp_path, {"rows": "live", f"restores/now/new{tmp_path}/rows": "saved"})
     process = on_node(
         tmp_path, "swap_in", tmp_path / "restores/now", stdin=f"{tmp_path}/rows\n".encode(), stopped=False
     )
-    assert (process.returncode, (tmp_path / "rows").read_text()) == (1, "live")
+    assert process.returncode == 1
+    assert (tmp_path / "rows").read_text() == "live"
 
 
 def test_local_data_paths_are_resolved_and_skipped_paths_are_reported(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     root = tmp_path / "disk/docker"
-    save(tmp_path, dict.fromkeys(["disk/docker/volumes/plain/_data/x", "data/x", "big/x", "nas/x", "system/x"], ""))
+    write_files(
+        tmp_path, dict.fromkeys(["disk/docker/volumes/plain/_data/x", "data/x", "big/x", "nas/x", "system/x"], "")
+    )
     (root / "volumes/moved").mkdir()
     (root / "volumes/moved/_data").symlink_to(tmp_path / "big")
     Path("link").symlink_to("data")
@@ -125,36 +148,49 @@ def test_local_data_paths_are_resolved_and_skipped_paths_are_reported(tmp_path, 
         listener.bind("api")
     # A socket, an excluded path, a directory of Docker's own, and remote storage.
     skipped = [tmp_path / each for each in ("api", "system", "disk/docker/volumes", "nas")]
-    paths = [root / "volumes/plain", root / "volumes/moved", tmp_path / "link", tmp_path / "elsewhere", *skipped]
-    process = on_node(tmp_path, "resolve_paths", root, "/system$", *paths, mounts=[f"cifs {tmp_path}/nas"])
-    assert [*map(Path, process.stdout.decode().splitlines())] == [*paths[:2], tmp_path / "big", tmp_path / "data"]
+    volumes = [root / "volumes/plain", root / "volumes/moved"]
+    paths = [*volumes, tmp_path / "link", tmp_path / "elsewhere", *skipped]  # "elsewhere" does not exist
+    exclude_pattern = "/system$"
+
+    process = on_node(tmp_path, "resolve_paths", root, exclude_pattern, *paths, mounts=[f"cifs {tmp_path}/nas"])
+
+    link_targets = [tmp_path / "big", tmp_path / "data"]
+    assert [*map(Path, process.stdout.decode().splitlines())] == [*volumes, *link_targets]
+    # The third word of each warning is the skipped path.
     assert [Path(line.split()[2].rstrip(":")) for line in process.stderr.decode().splitlines()] == skipped
 
 
 def test_path_that_contains_the_data_root_is_refused_rather_than_skipped(tmp_path):
     process = on_node(tmp_path, "resolve_paths", tmp_path / "docker", "/system$", tmp_path)
-    assert (process.returncode, b"EXCLUDE" in process.stderr) == (1, True)
+    assert process.returncode == 1
+    assert b"EXCLUDE" in process.stderr
 
 
 @pytest.mark.parametrize(
     ("kind", "free_kib", "error"),
     [("ext4", 1000, b""), ("ext4", 50, b"moved aside"), ("nfs4", 1000, b"remote storage")],
+    ids=["enough room", "too little room", "remote storage"],
 )
 def test_restore_is_refused_beforehand_without_room_or_on_remote_storage(tmp_path, kind, free_kib, error):
-    save(tmp_path, {"live/rows": "x" * 200_000, f"now/new{tmp_path}/live/rows": "saved"})
+    write_files(tmp_path, {"live/rows": "x" * 200_000, f"now/new{tmp_path}/live/rows": "saved"})
     script = f"kib_free() {{ echo {free_kib}; }}; check_swap {tmp_path}/now"
     process = on_node(tmp_path, "eval", script, stdin=f"{tmp_path}/live\n".encode(), mounts=[f"{kind} {tmp_path}/live"])
-    assert (process.returncode, error in process.stderr) == (bool(error), True)
+    assert process.returncode == (1 if error else 0)
+    assert error in process.stderr
 
 
-@pytest.mark.parametrize(("broken", "status"), [("none", 0), ("proxy", 1)])
+@pytest.mark.parametrize(("broken", "status"), [("none", 0), ("proxy", 1)], ids=["all start", "the first one fails"])
 def test_a_container_that_does_not_start_again_is_an_error(tmp_path, broken, status):
-    save(tmp_path, {"run/standalone": "proxy\ncache\n"})
+    write_files(tmp_path, {"run/standalone": "proxy\ncache\n"})
+    # The fake `docker start NAME` creates the file NAME, except for the `broken` container.
     script = f"sleep() {{ :; }}; docker() {{ [[ $2 != {broken} ]] && touch {tmp_path}/$2; }}; start_standalone"
-    assert (on_node(tmp_path, "eval", script).returncode, (tmp_path / "cache").exists()) == (status, True)
+    assert on_node(tmp_path, "eval", script).returncode == status
+    assert (tmp_path / "cache").exists(), "the other container is started in any case"
 
 
-# One manager, whose pinned on-failure service runs again only after a forced update.
+# A backup run that records its plan and ends with the command $2. Its swarm has one manager, and one pinned service
+# (db, restart policy on-failure) that runs again only after a forced update. The function `on`, which runs commands on
+# nodes, is faked: it answers API calls, and appends each update's [ForceUpdate, Labels] to the file `updates`.
 INTERRUPTED_RUN = r"""
 source "$1/common.sh"
 WORK_DIR=$PWD spool=$PWD/spool pending=$PWD/pending half_restored=$PWD/half-restored
@@ -180,10 +216,12 @@ eval "$2"
 
 
 @pytest.mark.skipif(not shutil.which("jq"), reason="needs jq")
-@pytest.mark.parametrize("ending", ["kill -TERM $$", "false"])
+@pytest.mark.parametrize("ending", ["kill -TERM $$", "false"], ids=["SIGTERM", "failed command"])
 def test_a_run_that_ends_early_restarts_and_unpins_its_services(tmp_path, ending):
     command = ["bash", "-c", INTERRUPTED_RUN, "backup", SCRIPTS, ending]
     process = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-    assert (process.returncode, process.stderr) == (1, "Starting Docker.\nRestarting db.\n")
-    assert (tmp_path / "updates").read_text().split() == ['[1,{"swarm-backup.pins":""}]', "[null,{}]"]
+    assert process.returncode == 1
+    assert process.stderr == "Starting Docker.\nRestarting db.\n"
+    forced_restart, unpinning = '[1,{"swarm-backup.pins":""}]', "[null,{}]"
+    assert (tmp_path / "updates").read_text().split() == [forced_restart, unpinning]
     assert not (tmp_path / "pending").exists()

@@ -17,13 +17,13 @@ from swarmdrill._internal.pipeline.backups.transfer import MachineBackup, list_f
 @pytest.mark.parametrize(
     ("second_backup", "is_new"),
     [
-        ("true", False),
-        ("chmod -R go-rwx kept/", False),
-        ("ln kept/a kept/b", False),
-        ("mv kept/a kept/b", False),
-        ("echo other > kept/a", True),
-        ("cp -a source 'kept/a b'", True),
-        ("echo other > kept/a; touch --date=1999-01-01 kept/a", True),
+        pytest.param("true", False, id="nothing written"),
+        pytest.param("chmod -R go-rwx kept/", False, id="mode changed"),
+        pytest.param("ln kept/a kept/b", False, id="hard link added"),
+        pytest.param("mv kept/a kept/b", False, id="renamed"),
+        pytest.param("echo other > kept/a", True, id="overwritten"),
+        pytest.param("cp -a source 'kept/a b'", True, id="copied with its old time"),
+        pytest.param("echo other > kept/a; touch --date=1999-01-01 kept/a", True, id="overwritten and backdated"),
     ],
 )
 def test_only_written_files_are_new(tmp_path: Path, second_backup: str, is_new: bool) -> None:
@@ -33,8 +33,10 @@ def test_only_written_files_are_new(tmp_path: Path, second_backup: str, is_new: 
     machine: Any = SimpleNamespace(shell=SimpleNamespace(quietly=run))
     run("mkdir real; ln -s real kept; echo first > source; touch --date=2001-01-01 source; cp -a source kept/a")
     earlier = list_files(machine, ["kept", "not there"])
-    assert [(each.path, each.size_bytes) for each in earlier] == [(f"{tmp_path.resolve()}/real/a", 6)], (
-        "links are resolved"
-    )
+    resolved_path = f"{tmp_path.resolve()}/real/a"  # `kept` is a link to `real`
+    assert [(each.path, each.size_bytes) for each in earlier] == [(resolved_path, len("first\n"))]
+
     run(second_backup)
-    assert bool(MachineBackup("manager1", list_files(machine, ["kept"]), None, earlier).new_files) is is_new
+
+    backup = MachineBackup("manager1", files=list_files(machine, ["kept"]), archive=None, preexisting_files=earlier)
+    assert bool(backup.new_files) is is_new

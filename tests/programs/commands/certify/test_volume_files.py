@@ -30,17 +30,18 @@ def volume(tmp_path, monkeypatch):
         stdout.write_bytes(subprocess.check_output(["bash", "-c", command], input=stdin.encode(), timeout=timeout))
 
     def scan(marker="", **options):
-        machine, markers = SimpleNamespace(name="node", shell=SimpleNamespace(stream=stream)), {path: marker}
-        manifests = nodes.run_volume_files(
-            machine, [path], tmp_path / "lists", markers=markers if marker else {}, **options
-        )
-        return manifests[path][1]
+        machine = SimpleNamespace(name="node", shell=SimpleNamespace(stream=stream))
+        markers = {path: marker} if marker else {}
+        results = nodes.run_volume_files(machine, [path], tmp_path / "lists", markers=markers, **options)
+        _status, manifest = results[path]
+        return manifest
 
     def run(line):
         subprocess.run(["bash", "-ec", f"mkdir -p volume; cd volume; {line}"], cwd=tmp_path, check=True)
 
     path = str(tmp_path / "volume")
     monkeypatch.setattr(nodes, "CHECKSUM_CACHE", str(tmp_path / "cache"))
+    # Files with the text "planted" (one has a name that is not UTF-8), an empty directory, and a link that leads out.
     run(r"mkdir dir ../outside; echo planted | tee planted log a.tmp $'\xff\n#' ../outside/file; ln -s ../outside link")
     return SimpleNamespace(scan=scan, run=run)
 
@@ -48,23 +49,35 @@ def volume(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("restore", "application", "cause"),
     [
-        ("touch planted new; rm a.tmp; echo 1 > log; rm ../outside/file", ":", None),
-        (":", "echo more >> planted", None),
-        ("echo more >> planted", ":", "data-changed"),
-        ("rm planted", "echo another > planted", "data-changed"),
-        ("ln -sfn elsewhere/far link", ":", "data-changed"),
-        ("find . -mindepth 1 -delete", ":", "data-empty"),
-        ("find . -mindepth 1 -delete", "echo planted > planted", "data-empty"),
-        ("rm .swarmdrill-marker", ":", "data-missing"),
-        ("rm log", ":", "data-missing"),
-        ("rmdir dir", ":", "data-missing"),
-        (":", "truncate -s 2 planted", "data-truncated"),
-        ("rm ledger", "date >> ledger", "data-truncated"),
-        ("truncate -s 9K ledger", "date >> ledger", "data-truncated"),
-        (":", "date >> ledger; echo 1 > compacted", None),
-        ("truncate -s 0 log", ":", "data-truncated"),
-        ("printf first > .swarmdrill-marker", ":", "data-stale"),
-        ("chmod 711 log", ":", "data-wrong-owner"),
+        pytest.param(
+            "touch planted new; rm a.tmp; echo 1 > log; rm ../outside/file",
+            ":",
+            None,
+            id="restore differs only in changing, ignored or outside files",
+        ),
+        pytest.param(":", "echo more >> planted", None, id="application appends"),
+        pytest.param("echo more >> planted", ":", "data-changed", id="restore appends to a constant file"),
+        pytest.param("rm planted", "echo another > planted", "data-changed", id="application recreates a lost file"),
+        pytest.param("ln -sfn elsewhere/far link", ":", "data-changed", id="link points elsewhere"),
+        pytest.param("find . -mindepth 1 -delete", ":", "data-empty", id="volume is empty"),
+        pytest.param(
+            "find . -mindepth 1 -delete",
+            "echo planted > planted",
+            "data-empty",
+            id="application refills an empty volume",
+        ),
+        pytest.param("rm .swarmdrill-marker", ":", "data-missing", id="marker is lost"),
+        pytest.param("rm log", ":", "data-missing", id="changing file is lost"),
+        pytest.param("rmdir dir", ":", "data-missing", id="directory is lost"),
+        pytest.param(":", "truncate -s 2 planted", "data-truncated", id="constant file is truncated"),
+        pytest.param("rm ledger", "date >> ledger", "data-truncated", id="application recreates a growing file"),
+        pytest.param(
+            "truncate -s 9K ledger", "date >> ledger", "data-truncated", id="application appends to a truncated file"
+        ),
+        pytest.param(":", "date >> ledger; echo 1 > compacted", None, id="application appends and compacts"),
+        pytest.param("truncate -s 0 log", ":", "data-truncated", id="growing file is emptied"),
+        pytest.param("printf first > .swarmdrill-marker", ":", "data-stale", id="marker is from the first backup"),
+        pytest.param("chmod 711 log", ":", "data-wrong-owner", id="mode is changed"),
     ],
 )
 def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, application, cause):
@@ -73,17 +86,20 @@ def test_damage_is_told_apart_from_the_applications_own_writes(volume, restore, 
     # Scan before each of the two backups. Then the application appends to two files and shrinks a third.
     earlier, before = volume.scan("first"), volume.scan("second", ignore_patterns=["*.tmp"])
     volume.run("echo more | tee -a log ledger; truncate -s 19K compacted")
-    reference = ReferenceManifests(before, earlier, (volume.scan(),))
+    reference = ReferenceManifests(before, before_previous_backup=earlier, until_disaster=(volume.scan(),))
+
     volume.run(restore)
     tasks_created_at = time.time()
     volume.run(f"sleep 0.02; {application}")  # file times lag by up to a clock tick
-    copy = NodeCopy("v", "node", ("db",), files={"node": compare(reference, volume.scan(), tasks_created_at)})
-    observation = Observation({}, data=DataState((copy,)))
-    # The baseline lists the same volume, "v", which the service db mounts and which is checked by its files.
-    baseline = Baseline(observation, data=DataBaseline((Store("volume", "v", "", "files"),), (copy,), survived={}))
-    assert [each.cause for each in check_data(baseline, observation) if isinstance(each, Reason)] == (
-        [cause] if cause else []
+
+    copy = NodeCopy(
+        store="v", machine="node", services=("db",), files={"node": compare(reference, volume.scan(), tasks_created_at)}
     )
+    observation = Observation({}, data=DataState((copy,)))
+    store = Store("volume", name="v", path="", policy="files")
+    baseline = Baseline(observation, data=DataBaseline((store,), (copy,), survived={}))
+    causes = [each.cause for each in check_data(baseline, observation) if isinstance(each, Reason)]
+    assert causes == ([cause] if cause else [])
     # The files' names and contents must not appear in the results.
     assert "planted" not in repr(observation) + before.read_text()
 
@@ -94,7 +110,8 @@ def test_growing_file_restored_from_the_previous_backup_counts_as_truncated(volu
         volume.run(f"truncate -s {size} ledger")
         scans.append(volume.scan())
     earlier, before, during, restored = scans
-    groups = compare(ReferenceManifests(before, earlier, (during,)), restored, time.time())
+    reference = ReferenceManifests(before, before_previous_backup=earlier, until_disaster=(during,))
+    groups = compare(reference, restored, time.time())
     assert [*filter(None, map(damage_kind, groups))] == ["data-truncated"]
 
 
@@ -102,29 +119,41 @@ def test_marking_and_wiping_follow_no_link(volume, tmp_path):
     volume.run("ln -s ../outside/file .swarmdrill-marker")
     volume.scan("marker")
     volume.scan(wipe=True)
-    assert ([*(tmp_path / "volume").iterdir()], (tmp_path / "outside" / "file").read_text()) == ([], "planted\n")
+    assert [*(tmp_path / "volume").iterdir()] == []
+    assert (tmp_path / "outside" / "file").read_text() == "planted\n"
 
 
 @pytest.mark.parametrize(
     ("application", "replaced", "lost"),
     [
-        ("rm aof.1.base aof.1.incr; touch aof.2.base aof.2.incr; echo 2 > manifest", 3, 0),
-        ("rm photo1 photo2; touch photo3", 0, 2),
-        ("rm photo1; touch dir/photo3 other", 0, 1),
+        pytest.param(
+            "rm aof.1.base aof.1.incr; touch aof.2.base aof.2.incr; echo 2 > manifest",
+            3,
+            0,
+            id="Redis rotates its files",
+        ),
+        pytest.param("rm photo1 photo2; touch photo3", 0, 2, id="two files vanish and one appears"),
+        pytest.param("rm photo1; touch dir/photo3 other", 0, 1, id="a similar name in another directory"),
     ],
 )
 def test_rotated_files_are_told_apart_from_lost_ones(volume, application, replaced, lost):
     """A file counts as `replaced` if the application rewrote it, or rotated it to a name with another number."""
     volume.run("echo 1 | tee aof.1.base aof.1.incr manifest photo1 photo2")
-    before, started = volume.scan(), time.time()
+    before = volume.scan()
+    tasks_created_at = time.time()
     volume.run(f"sleep 0.02; {application}")
-    changed = [each for each in compare(ReferenceManifests(before), volume.scan(), started) if each.content != "same"]
+    changed = [
+        each for each in compare(ReferenceManifests(before), volume.scan(), tasks_created_at) if each.content != "same"
+    ]
     assert sum(each.count for each in changed if each.replaced) == replaced
     assert sum(each.count for each in changed if not each.replaced) == lost
 
 
 def test_disasters_writes_are_not_attributed_to_the_application(volume):
-    before, started = volume.scan(), time.time()
+    before = volume.scan()
+    tasks_created_at = time.time()
     volume.run("sleep 0.02; echo encrypted > planted")
-    groups = compare(ReferenceManifests(before, after_damage=volume.scan()), volume.scan(), started)
-    assert [(damage_kind(each), each.replaced) for each in groups if damage_kind(each)] == [("data-changed", False)]
+    groups = compare(ReferenceManifests(before, after_damage=volume.scan()), volume.scan(), tasks_created_at)
+    (damaged,) = (each for each in groups if damage_kind(each))
+    assert damage_kind(damaged) == "data-changed"
+    assert damaged.replaced is False

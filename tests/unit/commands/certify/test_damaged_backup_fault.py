@@ -15,7 +15,8 @@ from swarmdrill._internal.pipeline.faults.destinations import StoredFile
 from swarmdrill._internal.pipeline.request.drill_file import Disaster
 
 # Two files of the backup. The larger one is truncated first.
-UNUSED, USED = (StoredFile("client", name, size, name, 1, "0:0:600") for name, size in [("a", 9000), ("b", 8000)])
+LARGE_FILE = StoredFile("client", path="a", size=9000, digest="a", modified=1, access="0:0:600")
+SMALL_FILE = StoredFile("client", path="b", size=8000, digest="b", modified=1, access="0:0:600")
 
 
 @pytest.mark.parametrize(
@@ -23,9 +24,12 @@ UNUSED, USED = (StoredFile("client", name, size, name, 1, "0:0:600") for name, s
     ("matching", "truncated", "took_effect"),
     [
         pytest.param(
-            {"attempt", "last-good"}, [[UNUSED], [UNUSED, USED]], False, id="the restored state matches both backups"
+            {"attempt", "last-good"},
+            [[LARGE_FILE], [LARGE_FILE, SMALL_FILE]],
+            False,
+            id="the restored state matches both backups",
         ),
-        pytest.param({"last-good"}, [[UNUSED]], True, id="falls back on the older backup"),
+        pytest.param({"last-good"}, [[LARGE_FILE]], True, id="falls back on the older backup"),
     ],
 )
 def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncated, took_effect, monkeypatch):
@@ -34,20 +38,23 @@ def test_more_files_are_truncated_unless_the_restore_fell_back(matching, truncat
         first_match = next(each for each in accepted if each in matching)
         return RestoreObservation(EXIT_0, RUNNING, {first_match: volumes(db="same")})
 
-    good, deployment = MagicMock(new_files=[UNUSED, USED]), MagicMock()
-    good.files.listing = frozenset(good.new_files)
+    good_backup = MagicMock(new_files=[LARGE_FILE, SMALL_FILE])
+    good_backup.files.listing = frozenset(good_backup.new_files)
+    deployment = MagicMock()
     # The fault applies only to a procedure made of steps, on machines that were not replaced (no `predecessors`).
     deployment.context.drill.procedure = deployment.context.roles.predecessors = None
-    destinations = MagicMock(why_unknown="", **{"truncate.return_value": [4500]})
+    destinations = MagicMock(why_unknown="")
+    destinations.truncate.return_value = [4500]
     restores = MagicMock(restore_after_disaster=restore_after_disaster)
     restores.restore_in_place.return_value = GOOD_RESTORE
     monkeypatch.setattr(fault_drill, "Destinations", lambda *_: destinations)
     monkeypatch.setattr(fault_drill, "Operator", MagicMock())
-    monkeypatch.setattr(fault_drill, "BackupRunner", lambda *_: MagicMock(good_backups=[good]))
+    monkeypatch.setattr(fault_drill, "BackupRunner", lambda *_: MagicMock(good_backups=[good_backup]))
     monkeypatch.setattr(fault_drill, "RestoreRunner", lambda *_: restores)
 
     drill = fault_drill._FaultDrill(deployment, Disaster.STACK_REMOVED)
-    drill._test_damaged_backup(good)
+    drill._test_damaged_backup(good_backup)
 
     assert [call.args[0] for call in destinations.truncate.call_args_list] == truncated
-    assert bool(drill.recording.trials[-1].doubts) is not took_effect
+    has_taken_effect = not drill.recording.trials[-1].doubts
+    assert has_taken_effect is took_effect

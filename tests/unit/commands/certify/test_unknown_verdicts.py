@@ -26,16 +26,14 @@ MACHINE_TIME = 1000
 
 @dataclass(frozen=True)
 class OneMachine:
-    """A fake that serves both as a cluster and as its only machine. `log` is its dockerd log. `watched` has a line
-    "TIME EVENT" for each start, stop or crash of its engine. `health` has fields of `MachineHealth`.
-    """
+    """A fake that serves both as a cluster and as its only machine."""
 
     name: str = "manager1"
-    log: str = ""
-    watched: str = ""
+    log: str = ""  # of dockerd
+    engine_events: str = ""  # a line "TIME EVENT" for each start, stop or crash of the engine
     is_unreachable: bool = False
     outside = None  # a cluster's optional client machine, which is not a swarm node
-    health: Mapping[str, Any] = field(default_factory=dict)
+    health: Mapping[str, Any] = field(default_factory=dict)  # fields of `MachineHealth`
 
     @property
     def machines(self) -> list["OneMachine"]:
@@ -43,8 +41,11 @@ class OneMachine:
 
     @property
     def shell(self) -> Any:
-        # Every command prints `watched`. `run` is called only so that an unreachable machine raises.
-        return SimpleNamespace(quietly=lambda line: self.run(line) and self.watched)
+        def print_engine_events(_line: str) -> str:
+            self._require_reachable()
+            return self.engine_events
+
+        return SimpleNamespace(quietly=print_engine_events)
 
     def machine(self, name):
         return self
@@ -56,12 +57,17 @@ class OneMachine:
         return {each.name: action(each) for each in machines}
 
     def run(self, line: str, **_: object) -> Any:
-        if self.is_unreachable:
-            raise LabBroken(message("no route"))
+        """Answer every command with the machine's time."""
+        self._require_reachable()
         return SimpleNamespace(stdout=str(MACHINE_TIME), exit_status=0)
 
     def engine_log(self, since: int) -> str:
-        return self.run("cat") and self.log  # `run` raises if the machine is unreachable
+        self._require_reachable()
+        return self.log
+
+    def _require_reachable(self) -> None:
+        if self.is_unreachable:
+            raise LabBroken(message("no route"))
 
 
 def context_of(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = ()) -> Any:
@@ -79,17 +85,17 @@ def context_of(machine: OneMachine, *causes: Cause, runs: tuple[StepRun, ...] = 
 
 def outcome_of(machine: OneMachine, cause: Cause) -> DrillOutcome:
     """Return the outcome of a drill on `machine` whose only finding has this `cause`."""
-    return run._build_outcome(Deployment(context_of(machine, cause)), Disaster.STACK_REMOVED, Costs(), {}, 1)
+    deployment = Deployment(context_of(machine, cause))
+    return run._build_outcome(deployment, Disaster.STACK_REMOVED, Costs(), engine_activity={}, seconds=1)
 
 
 @pytest.fixture(autouse=True)
-def engines(monkeypatch: pytest.MonkeyPatch) -> None:
+def fake_health(monkeypatch: pytest.MonkeyPatch) -> None:
     """Replace `read_health`, which has its own tests."""
 
     def health(machine, _):
-        return LabHealth(
-            (MachineHealth(machine.name, unreachable="cannot be reached" * machine.is_unreachable, **machine.health),)
-        )
+        unreachable = "cannot be reached" if machine.is_unreachable else ""
+        return LabHealth((MachineHealth(machine.name, unreachable=unreachable, **machine.health),))
 
     monkeypatch.setattr("swarmdrill._internal.pipeline.health.read_health", health)
 
@@ -103,22 +109,24 @@ def stuck_network_log(at: int) -> str:
     ("machine", "why"),
     [
         (OneMachine(is_unreachable=True), "cannot be reached"),
-        (OneMachine(watched="1.0 up\n9.0 crashed\n"), "went down without a shutdown"),
+        (OneMachine(engine_events="1.0 up\n9.0 crashed\n"), "went down without a shutdown"),
         (OneMachine(health={"exits": (EngineExit(ExitKind.KILLED),)}), "was killed"),
         (OneMachine(health={"silent": "timed out"}), "does not answer"),
         (OneMachine(log=stuck_network_log(MACHINE_TIME - 5)), "Docker itself failed"),
     ],
+    ids=["unreachable machine", "crashed engine", "killed engine", "silent engine", "recent Docker bug"],
 )
 def test_possible_lab_or_docker_fault_makes_a_bad_verdict_unknown(machine: OneMachine, why: str) -> None:
     outcome = outcome_of(machine, Cause.NOT_SERVING)
-    assert (outcome.verdict, why in outcome.unknown_causes[0]) == (DrillVerdict.UNKNOWN, True)
+    assert outcome.verdict == DrillVerdict.UNKNOWN
+    assert why in outcome.unknown_causes[0]
     assert [each.id for each in outcome.reasons] == ["not-serving"]
 
 
 @pytest.mark.parametrize(
     ("machine", "cause", "verdict"),
     [
-        (OneMachine(watched="1.0 up\n5.0 down\n9.0 up\n"), Cause.NOT_SERVING, DrillVerdict.DOES_NOT),
+        (OneMachine(engine_events="1.0 up\n5.0 down\n9.0 up\n"), Cause.NOT_SERVING, DrillVerdict.DOES_NOT),
         (OneMachine(log=stuck_network_log(MACHINE_TIME - 300)), Cause.NOT_SERVING, DrillVerdict.DOES_NOT),
         (OneMachine(log=stuck_network_log(MACHINE_TIME - 5)), Cause.NO_LEADER, DrillVerdict.DOES_NOT),
         (OneMachine(is_unreachable=True), Cause.NEW_EMPTY_SWARM, DrillVerdict.DOES_NOT),
@@ -134,7 +142,8 @@ def test_verdict_stands_if_neither_lab_nor_docker_explains_it(
 
 def step_runs(phase: str, *, cut_off: bool = False) -> tuple[StepRun, ...]:
     """Return the record of one step on manager1 in `phase`. With `cut_off`, the step lost its SSH connection."""
-    return (StepRun(phase, "manager1", Step(run="./x"), CommandExit(0, NO_MESSAGE, "", cut_off), 0, 1),)
+    result = CommandExit(exit_code=0, interruption=NO_MESSAGE, output_tail="", connection_lost=cut_off)
+    return (StepRun(phase, "manager1", Step(run="./x"), result, started_at=0, ended_at=1),)
 
 
 @pytest.mark.parametrize(
@@ -153,21 +162,21 @@ def test_aborted_drill_is_blamed_on_the_lab(
     monkeypatch.setattr(run, "current_leader", lambda _: leader)
     context = context_of(OneMachine(), runs=runs)
     run._record_abort(context, problem(message("timed out")), during_disaster=in_disaster)
-    assert (context.journal.findings, context.journal.unknown_causes) == (
-        [],
-        ["the drill could not continue: timed out"],
-    )
+    assert context.journal.findings == []
+    assert context.journal.unknown_causes == ["the drill could not continue: timed out"]
 
 
-@pytest.mark.parametrize(("cut_off", "cause"), [(False, Cause.NO_LEADER), (True, Cause.NODES_LOST)])
+@pytest.mark.parametrize(
+    ("cut_off", "cause"),
+    [(False, Cause.NO_LEADER), (True, Cause.NODES_LOST)],
+    ids=["no leader is left", "the machine is cut off"],
+)
 def test_aborted_drill_is_blamed_on_a_step_that_broke_the_swarm(
     monkeypatch: pytest.MonkeyPatch, cut_off: bool, cause: Cause
 ) -> None:
     monkeypatch.setattr(run, "current_leader", lambda _: "")
     context = context_of(OneMachine(is_unreachable=cut_off), runs=step_runs("backup", cut_off=cut_off))
     run._record_abort(context, ConditionNotMet(message("timed out")), during_disaster=False)
-    # A machine that a step cut off is a finding, and also a reason why the drill could not be completed.
-    assert ([each.cause for each in context.journal.findings], bool(context.journal.unknown_causes)) == (
-        [cause],
-        cut_off,
-    )
+    assert [each.cause for each in context.journal.findings] == [cause]
+    # A machine that a step cut off is also a reason why the drill could not be completed.
+    assert bool(context.journal.unknown_causes) == cut_off

@@ -33,17 +33,29 @@ from swarmdrill._internal.pipeline.outcome import Costs
 from swarmdrill._internal.pipeline.request.drill_file import Probe, Targets
 
 
-# `seconds` is how long successive commands on the machine take; the last value repeats.
-@pytest.mark.parametrize(("seconds", "slow"), [([0.3], False), ([4.0, 0.3], False), ([4.0], True)])
-def test_machine_is_overloaded_only_if_two_commands_in_a_row_are_slow(seconds, slow, fake_time, monkeypatch):
-    # The check times `dockerd_pids`. The fake sleeps for the next duration, then returns one process id.
-    durations = chain(seconds, repeat(seconds[-1]))
-    monkeypatch.setattr(
-        "swarmdrill._internal.pipeline.health.dockerd_pids", lambda _: fake_time.sleep(next(durations)) or [1]
-    )
-    lab_cluster = simulated_lab(fake_time)[1]
+@pytest.mark.parametrize(
+    ("command_seconds", "overloaded"),
+    [
+        pytest.param([0.3], [], id="fast"),
+        pytest.param([4.0, 0.3], [], id="slow once"),
+        pytest.param([4.0], ["manager1"], id="always slow"),
+    ],
+)
+def test_machine_is_overloaded_only_if_two_commands_in_a_row_are_slow(
+    command_seconds, overloaded, fake_time, monkeypatch
+):
+    """`command_seconds` is how long successive commands on the machine take; the last value repeats."""
+    durations = chain(command_seconds, repeat(command_seconds[-1]))
+
+    def fake_dockerd_pids(_machine):
+        """Stand in for the command that the overload check times."""
+        fake_time.sleep(next(durations))
+        return [1]
+
+    monkeypatch.setattr("swarmdrill._internal.pipeline.health.dockerd_pids", fake_dockerd_pids)
+    _, lab_cluster = simulated_lab(fake_time)
     with simulated_environment(fake_time):
-        assert find_overloaded_machines(lab_cluster.of_machines(lab_cluster.managers[:1])) == ["manager1"] * slow
+        assert find_overloaded_machines(lab_cluster.of_machines(lab_cluster.managers[:1])) == overloaded
 
 
 def test_unmeasured_recovery_target_makes_the_verdict_unknown() -> None:
@@ -53,29 +65,29 @@ def test_unmeasured_recovery_target_makes_the_verdict_unknown() -> None:
     assert [*find_unknown_causes(context, [], Costs(rpo=3), LabHealth(()))] == []
 
 
-# `has_run` is whether the probe found a container to run in, and `runs` the number of attempts in five seconds.
 # The monitor polls every 0.5 s: the probe runs at 0.5, 2.5 and 4.5 s, or at all ten polls if it finds no container.
-@pytest.mark.parametrize(("has_run", "runs"), [(True, 3), (False, 10)])
+@pytest.mark.parametrize(("finds_container", "attempts"), [(True, 3), (False, 10)], ids=["container", "no container"])
 def test_exec_probe_runs_every_two_seconds_but_retries_sooner_if_it_finds_no_container(
-    has_run: bool, runs: int, fake_time: FakeClock, monkeypatch: pytest.MonkeyPatch
+    finds_container: bool, attempts: int, fake_time: FakeClock, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def wait_and_stop_after_five_seconds(pause: float) -> bool:
         fake_time.sleep(pause)
         return fake_time.now - began > 5.25  # between two polls
 
-    began, probe = fake_time.now, Probe(exec="true", service="web")
-    monitor: Any = Monitor(cluster(), machine("client"), [probe], lambda _: (), Path())
+    began = fake_time.now
+    probe = Probe(exec="true", service="web")
+    monitor: Any = Monitor(cluster(), machine("client"), [probe], resolve_service=lambda _: (), mark_file=Path())
     monitor._stop_event = SimpleNamespace(wait=wait_and_stop_after_five_seconds)
-    monkeypatch.setattr(exec_probe, "run", lambda *_: ("no good", has_run))
+    monkeypatch.setattr(exec_probe, "run", lambda *_: ("no good", finds_container))
     monitor.cluster = SimpleNamespace(clock=Clock())
     with simulated_environment(fake_time):
         monitor._run_exec_probes([probe])
-    assert len(monitor.exec_samples[probe.name]) == runs
+    assert len(monitor.exec_samples[probe.name]) == attempts
 
 
 def test_exec_probe_without_a_recent_sample_is_a_lab_failure() -> None:
-    monitor = Monitor(cluster(), machine("client"), [], lambda _: (), Path())
-    monitor.exec_samples["web: true"] = [Sample(time.time() - 3600, "")]
+    monitor = Monitor(cluster(), machine("client"), [], resolve_service=lambda _: (), mark_file=Path())
+    monitor.exec_samples["web: true"] = [Sample(at=time.time() - 3600, error="")]
     with pytest.raises(LabBroken, match="web: true can no longer be probed"):
         monitor.fresh_samples()
 
@@ -92,18 +104,22 @@ def state(password: str, *, locked: bool = True) -> ClusterState:
 
 
 def test_changed_password_is_reported_without_its_value(monkeypatch: pytest.MonkeyPatch) -> None:
-    read = iter([state("hunter2"), state("hunter2"), state("hunter3")])
-    monkeypatch.setattr(observer, "read_cluster_state", lambda _: next(read))
+    states = iter([state("hunter2"), state("hunter2"), state("hunter3")])
+    monkeypatch.setattr(observer, "read_cluster_state", lambda _: next(states))
     before, same, after = (observer.read_user_objects(machine("manager1")) for _ in range(3))
     assert [*objects.compare_states(before, same, same_ids=True)] == []
     reports = [" ".join((each.text, *each.evidence)) for each in objects.compare_states(before, after, same_ids=True)]
-    # The config's finding shows nothing of its content. The service's names the variable, but not its value.
-    assert [("DB_PASSWORD" in each, "hunter" in each) for each in reports] == [(False, False), (True, False)]
+    config_report, service_report = reports
+    assert "DB_PASSWORD" not in config_report, "nothing of a config's content is shown"
+    assert "DB_PASSWORD" in service_report
+    assert "hunter" not in config_report
+    assert "hunter" not in service_report
 
 
 def test_recreated_swarm_must_keep_its_settings() -> None:
     (reason,) = objects.compare_states(state("a"), state("a", locked=False), same_ids=False)
-    assert (reason.cause, "AutoLockManagers" in reason.text) == (Cause.OBJECTS_CHANGED, True)
+    assert reason.cause == Cause.OBJECTS_CHANGED
+    assert "AutoLockManagers" in reason.text
 
 
 def test_passphrase_in_step_output_is_redacted(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -17,9 +17,8 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.pipeline import docker_failures
 from swarmdrill._internal.pipeline.docker_failures import find_bugs_in_steps
 
-TIMEOUT, LOST = timeout_finding(message("no leader")), difference_finding(message("secret/token is lost"))
-
-
+TIMEOUT = timeout_finding(message("no leader"))
+LOST_SECRET = difference_finding(message("secret/token is lost"))
 DEPLOYMENT: Any = SimpleNamespace(context=SimpleNamespace(cluster=None, monitor=None), required_responses={})
 
 
@@ -28,59 +27,84 @@ def findings(*causes: Cause) -> list[Reason]:
 
 
 @pytest.mark.parametrize(
-    # The load generator's lag in seconds before and during the test, the overloaded nodes, and the expected excuse.
-    ("before", "meanwhile", "slow", "doubt"),
+    # A lag is how many seconds late the load generator sent its requests.
+    ("lag_before", "lag_during", "overloaded_nodes", "explanation"),
     [
-        (0.2, 0, [], "late by 0.20 s"),
-        (0, 0.3, [], "late by 0.30 s"),
-        (0, 0, ["manager1"], "overloaded nodes: manager1"),
+        pytest.param(0.2, 0, [], "late by 0.20 s", id="lag before the test"),
+        pytest.param(0, 0.3, [], "late by 0.30 s", id="lag during the test"),
+        pytest.param(0, 0, ["manager1"], "overloaded nodes: manager1", id="overloaded node"),
     ],
 )
 def test_busy_host_explains_only_timeouts(
-    before: float, meanwhile: float, slow: list[str], doubt: str, monkeypatch: pytest.MonkeyPatch
+    lag_before: float, lag_during: float, overloaded_nodes: list[str], explanation: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    """`confirm_failures` returns the failures as text, or raises if the busy host explains them all."""
     monkeypatch.setattr(attribution, "require_healthy_lab", lambda *_: None)
-    monkeypatch.setattr(attribution, "find_overloaded_machines", lambda _: slow)
-    monkeypatch.setattr(load, "summarize_requests", lambda *_: Requests(9, late=meanwhile))
-    guard = attribution.OverloadGuard(DEPLOYMENT, pace=1, late=before)
-    # `confirm_failures` returns the failures as text, or raises if the busy host explains them all.
-    with pytest.raises(LabBroken, match=f"{doubt}.*no leader"):
-        guard.confirm_failures([TIMEOUT], 0)
-    assert (guard.confirm_failures([TIMEOUT, LOST], 0), guard.confirm_failures([], 0)) == (
-        "no leader; secret/token is lost",
-        "",
-    )
-    slow.clear()
-    # In a lab that is expected to be 4 times slower, the same lag is no excuse.
-    assert attribution.OverloadGuard(DEPLOYMENT, pace=4, late=before).confirm_failures([TIMEOUT], 0) == "no leader"
+    monkeypatch.setattr(attribution, "find_overloaded_machines", lambda _: overloaded_nodes)
+    monkeypatch.setattr(load, "summarize_requests", lambda *_: Requests(sent=9, late=lag_during))
+    guard = attribution.OverloadGuard(DEPLOYMENT, pace=1, late=lag_before)
+    start_time = 0
+
+    with pytest.raises(LabBroken, match=f"{explanation}.*no leader"):
+        guard.confirm_failures([TIMEOUT], start_time)
+    assert guard.confirm_failures([TIMEOUT, LOST_SECRET], start_time) == "no leader; secret/token is lost"
+    assert guard.confirm_failures([], start_time) == ""
+
+    # In a lab that is expected to be 4 times slower, the same lag alone explains nothing.
+    monkeypatch.setattr(attribution, "find_overloaded_machines", lambda _: [])
+    slow_lab_guard = attribution.OverloadGuard(DEPLOYMENT, pace=4, late=lag_before)
+    assert slow_lab_guard.confirm_failures([TIMEOUT], start_time) == "no leader"
 
 
 def test_failed_step_of_a_rollback_may_be_a_timeout() -> None:
     reasons = findings(Cause.NO_LEADER, Cause.STEP_FAILED, Cause.OBJECTS_LOST, Cause.HOT_COPY)
-    # HOT_COPY is only a warning, and is dropped.
-    assert [*map(is_timeout, attribution.rollback_failures(reasons))] == [True, True, False]
+    no_leader, step_failed, objects_lost = attribution.rollback_failures(reasons)  # HOT_COPY, a warning, is dropped
+    assert is_timeout(no_leader)
+    assert is_timeout(step_failed)
+    assert not is_timeout(objects_lost)
 
 
-def test_docker_bug_explains_only_its_own_symptoms(monkeypatch: pytest.MonkeyPatch) -> None:
-    failure = docker_failures.DockerFailure(message("an interface is in the way"), frozenset({Cause.NOT_SERVING}))
+@pytest.fixture
+def docker_bug_that_stops_services(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make the lab report a Docker bug that explains NOT_SERVING, and any known bug in the output of a step."""
+    bug = docker_failures.DockerFailure(message("an interface is in the way"), frozenset({Cause.NOT_SERVING}))
     monkeypatch.setattr(
-        attribution, "read_drill_health", lambda _, __, runs: LabHealth((), (failure, *find_bugs_in_steps(runs)))
+        attribution, "read_drill_health", lambda _, __, runs: LabHealth((), (bug, *find_bugs_in_steps(runs)))
     )
-    # The bug can stop a service, but cannot lose objects. The call raises only if the bug explains every finding.
-    attribution.require_restore_at_fault(None, findings(Cause.NOT_SERVING, Cause.OBJECTS_LOST), [])
+
+
+def is_blamed_on_restore(*causes: Cause) -> bool:
+    """Whether findings with these causes count against a restore, rather than against Docker or the lab."""
+    try:
+        attribution.require_restore_at_fault(None, findings(*causes), [])
+    except LabBroken:
+        return False
+    return True
+
+
+@pytest.mark.usefixtures("docker_bug_that_stops_services")
+def test_docker_bug_explains_only_its_own_symptoms() -> None:
+    assert is_blamed_on_restore(Cause.NOT_SERVING, Cause.OBJECTS_LOST)
     with pytest.raises(LabBroken, match="an interface is in the way"):
         attribution.require_restore_at_fault(None, findings(Cause.NOT_SERVING), [])
-    # A failed step is excused only if its output shows a known bug.
-    interrupted_step: Any = SimpleNamespace(
-        succeeded=False, step=SimpleNamespace(allow_failure=False), phase="restore", machine="m"
+
+
+@pytest.mark.usefixtures("docker_bug_that_stops_services")
+def test_failed_step_is_excused_only_if_its_output_shows_a_known_bug() -> None:
+    step_hit_by_bug: Any = SimpleNamespace(
+        succeeded=False,
+        step=SimpleNamespace(allow_failure=False),
+        phase="restore",
+        machine="manager1",
+        result=SimpleNamespace(output_tail=docker_failures.LOST_LEADERSHIP),
     )
-    interrupted_step.result = SimpleNamespace(output_tail=docker_failures.LOST_LEADERSHIP)
-    attribution.require_restore_at_fault(None, findings(Cause.STEP_FAILED), [])
+    assert is_blamed_on_restore(Cause.STEP_FAILED)
     with pytest.raises(LabBroken, match=docker_failures.LOST_LEADERSHIP):
-        attribution.require_restore_at_fault(None, findings(Cause.STEP_FAILED), [interrupted_step])
+        attribution.require_restore_at_fault(None, findings(Cause.STEP_FAILED), [step_hit_by_bug])
 
 
-def test_conclusive_failure_is_not_a_timeout():
+def test_conclusive_failure_is_not_a_timeout() -> None:
+    node_down = Reason(Cause.NODES_LOST, message("m is down"))
+    assert is_timeout(node_down)
     # `final_after` marks a failure that cannot heal by itself.
-    down = Reason(Cause.NODES_LOST, message("m is down"))
-    assert (is_timeout(down), is_timeout(replace(down, final_after=10))) == (True, False)
+    assert not is_timeout(replace(node_down, final_after=10))

@@ -15,19 +15,13 @@ class Depth(StrEnum):
 
 @dataclass(frozen=True)
 class UpgradeRequest:
-    """The upgrade to rehearse: the engine names to go through (`versions`), and the steps (`moves`).
+    """The upgrade to rehearse, and the limits that it must meet."""
 
-    Args:
-        order, seed: how the steps were generated, for the report.
-        max_outage, max_failed: limits in seconds and in requests; None for no limit.
-        daemon_json: the user's daemon configuration, if any.
-    """
-
-    versions: tuple[str, ...]
-    moves: tuple[Move, ...]
-    order: str = ""
+    versions: tuple[str, ...]  # the engine names to go through, beginning with the current one
+    moves: tuple[Move, ...]  # the steps: which nodes change their version, in order
+    order: str = ""  # how the steps were generated, for the report
     depth: Depth = Depth.QUICK
-    seed: int = 0
-    max_outage: float | None = None
-    max_failed: int | None = None
-    daemon_json: str = field(default="", repr=False)
+    seed: int = 0  # the seed that generated the steps, for the report
+    max_outage: float | None = None  # in seconds; None for no limit
+    max_failed: int | None = None  # the number of failed requests; None for no limit
+    daemon_json: str = field(default="", repr=False)  # the text of the user's daemon.json, if any

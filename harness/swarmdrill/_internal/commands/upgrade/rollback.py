@@ -53,8 +53,7 @@ class RollbackTester:
     overload_guard: OverloadGuard
     original_engine: str
     results: list[RollbackResult]
-    # Whether the old engine read the state in the latest downgrade (`RollbackResult.read`).
-    _old_engine_read_state: bool | None = None
+    _old_engine_read_state: bool | None = None  # whether it loaded every object in the last downgrade; None if unknown
 
     @property
     def _deployment(self) -> Deployment:
@@ -69,9 +68,9 @@ class RollbackTester:
 
     def upgrade_and_test_rollback(self, step_number: int, engine_by_node: Mapping[str, str]) -> bool:
         """Upgrade to `engine_by_node`, then test a downgrade and a restore. Raises ConditionNotMet."""
-        before, _ = back_up_for_rollback(self._deployment)
+        restore_point, _ = back_up_for_rollback(self._deployment)
         self._upgrade(engine_by_node)
-        return self.test_rollback(step_number, before)
+        return self.test_rollback(step_number, restore_point)
 
     def test_restore_of_post_upgrade_backup(self, step_number: int, engine_by_node: Mapping[str, str]) -> bool:
         """Test whether a backup taken after the upgrade restores on the old engine. Raises ConditionNotMet."""
@@ -82,7 +81,8 @@ class RollbackTester:
                 return rollback_failures(failures)
             # The downgrade itself may fail: the restore replaces the state.
             with suppress(ConditionNotMet):
-                if not self._downgrade():  # no problem was reported
+                downgrade_problem = self._downgrade()
+                if not downgrade_problem:
                     wait_for_workload(self._deployment)
             return self._test_restore(restore_point)
 
@@ -106,8 +106,8 @@ class RollbackTester:
         """Downgrade and compare with `before`. Fields that the upgraded engine's API omitted must be back."""
         if problem := self._downgrade():
             # Only an engine that exited shows that it rejected the state.
-            is_installed = {*self.installer.engine_by_node.values()} == {self.original_engine}
-            has_exited = is_installed and not all(map(dockerd_pids, self.installer.cluster.managers))
+            is_downgraded = {*self.installer.engine_by_node.values()} == {self.original_engine}
+            has_exited = is_downgraded and not all(map(dockerd_pids, self.installer.cluster.managers))
             self._old_engine_read_state = False if has_exited else None
             return [timeout_finding(problem)]
         changes = list(find_changes(self._deployment, before))
@@ -116,10 +116,7 @@ class RollbackTester:
         return changes
 
     def _test_restore(self, restore_point: RestorePoint) -> Problems:
-        """Run the user's restore on the original engine, and return its failures.
-
-        Raises LabBroken if the lab or Docker explains them.
-        """
+        """Restore on the original engine; return the failures. Raises LabBroken if the lab or Docker explains them."""
         original = self.original_engine
         if others := [name for name, engine in self.installer.engine_by_node.items() if engine != original]:
             text = message(
@@ -127,26 +124,26 @@ class RollbackTester:
             )
             return [timeout_finding(text)]
         context = self._deployment.context
-        monitor, backup, earlier_runs = context.monitor, context.journal.backups[-1], len(context.step_runner.runs)
-        later_writes = {each.name for each in monitor.timed_writes if backup.ended_at < each.requested_at}
+        monitor, backup = context.monitor, context.journal.backups[-1]
+        earlier_run_count = len(context.step_runner.runs)
+        # The monitor writes to the swarm continuously, and records when it does (`timed_writes`).
+        writes_after_backup = {each.name for each in monitor.timed_writes if backup.ended_at < each.requested_at}
         # Without a leader, keep the previous roles: a restore stops all managers anyway.
         if current_leader(context.cluster):
             context.refresh_roles()
-            if not context.requires_same_ids:  # otherwise a restore that does nothing would pass
+            # This kind of restore recreates the objects. Remove them first, or one that does nothing would pass.
+            if not context.requires_same_ids:
                 target = DisasterTarget(context.roles, tuple(context.request.stacks), restore_point.state)
                 context.assign_roles(cause_disaster(Disaster.STACK_REMOVED, target))
         restored = run_restore(self._deployment, restore_point, managers_run_newer_state=True)
-        # The monitor writes to the swarm continuously. Forget the writes that the restore has rightly undone.
-        monitor.discard_writes(
-            {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
-            - restored.surviving_writes
-        )
-        # An upgrade leaves the user's objects unchanged, so only the monitor's timed writes can prove a restore:
-        # those made after the backup must be gone.
-        if context.requires_same_ids and (surviving := later_writes & restored.surviving_writes):
+        # Forget the writes that the restore has rightly undone.
+        recent_writes = {each.name for each in monitor.timed_writes if each.acknowledged_at >= backup.started_at}
+        monitor.discard_writes(recent_writes - restored.surviving_writes)
+        # An upgrade leaves the user's objects unchanged, so only the loss of the later writes can prove a restore.
+        if context.requires_same_ids and (surviving := writes_after_backup & restored.surviving_writes):
             text = message("the restore had no effect: {n} changes made after the backup still exist", n=len(surviving))
             return [*rollback_failures(restored.findings), difference_finding(text)]
-        require_restore_at_fault(context.cluster, restored.findings, context.step_runner.runs[earlier_runs:])
+        require_restore_at_fault(context.cluster, restored.findings, context.step_runner.runs[earlier_run_count:])
         return rollback_failures(restored.findings)
 
     def _run_and_record(self, method: RollbackMethod, step_number: int, action: Callable[[], Problems]) -> bool:
@@ -158,5 +155,6 @@ class RollbackTester:
                 as_reason = timeout_finding if isinstance(problem, ConditionNotMet) else difference_finding
                 problems = [as_reason(summarize_error(problem))]
             failure = self.overload_guard.confirm_failures(problems, began)
-        self.results.append(RollbackResult(method, step_number, not problems, failure, round(time.time() - began, 1)))
+        seconds = round(time.time() - began, 1)
+        self.results.append(RollbackResult(method, step_number, works=not problems, found=failure, seconds=seconds))
         return not problems

@@ -1,4 +1,4 @@
-"""Rehearse an upgrade in a lab: the steps, the rollbacks and the interruptions."""
+"""Rehearse an upgrade in a lab: upgrade the nodes step by step, then test rollbacks and interrupted upgrades."""
 
 import time
 from collections.abc import Iterator, Mapping, Sequence
@@ -67,17 +67,19 @@ def rehearse_upgrade(drill_request: DrillRequest, cluster: Cluster, client: Mach
             deployment = _deploy(installer, results)
             volumes = _run_preflight(deployment, results)
             images.refresh(cluster.machines)  # a backup that restarts Docker applies a changed daemon.json
-            before = _back_up(deployment)
+            restore_point = _back_up(deployment)
         membership = _read_membership(cluster, volumes, notes.not_covered)
-        began, placements = time.time(), comparison.read_placements(cluster)
+        began = time.time()
+        placements = comparison.read_placements(cluster)
         history = _run_steps(installer, deployment, membership, results)
         results.load = _measure_load(deployment, results.steps, began)
-        results.comparison = _compare_with_baseline(deployment, before, volumes, placements, results)
+        results.comparison = _compare_with_baseline(deployment, restore_point, volumes, placements, results)
         _require_changes_caused_by_upgrade(cluster, results)
         guard = OverloadGuard(deployment, results.speed.pace, results.load.requests.late)
         rollbacks = RollbackTester(installer, guard, request.versions[0], results.rollbacks)
         cut_short = NO_MESSAGE
-        if rollbacks.test_rollback(len(results.steps), before) and request.depth is Depth.FULL:
+        rollback_works = rollbacks.test_rollback(len(results.steps), restore_point)
+        if rollback_works and request.depth is Depth.FULL:
             cut_short = _test_full_depth(rollbacks, history, results)
         images.refresh(cluster.machines)  # a restore can change daemon.json too
         notes.docker += [quoted(each.line) for each in find_bugs_in_logs(read_engine_logs(cluster))]
@@ -177,18 +179,18 @@ def _run_steps(
 ) -> _EngineHistory:
     """Run the planned steps until a node fails to recover."""
     cluster, plan = installer.cluster, results.plan
-    by_role, history = dict[str, Machine](), dict[int, Mapping[str, str]]()
+    machine_by_role: dict[str, Machine] = {}
+    history: dict[int, Mapping[str, str]] = {}
     try:
         for move, version_index in plan.roster.with_target_versions(plan.request.moves):
             # Assign the roles (leader, follower1, ...) again whenever all nodes have the same version.
             if len(set(installer.engine_by_node.values())) == 1:
                 leader = wait_for_leader(cluster)
                 others = (each for each in cluster.machines if each != leader)
-                by_role = dict(zip(plan.roster.roles, (leader, *others), strict=True))
-            machines = [by_role[each] for each in move.who]
-            step = _run_step(
-                installer, deployment, move, machines, plan.request.versions[version_index], results=results
-            )
+                machine_by_role = dict(zip(plan.roster.roles, (leader, *others), strict=True))
+            machines = [machine_by_role[each] for each in move.who]
+            engine = plan.request.versions[version_index]
+            step = _run_step(installer, deployment, move, machines, engine, results=results)
             if step.problem:
                 with suppress(ConditionNotMet):  # the step already reports the outage
                     step = replace(step, members=membership.describe_misnamed_nodes())
@@ -201,9 +203,8 @@ def _run_steps(
                 break
             history[len(results.steps)] = dict(installer.engine_by_node)
     except ConditionNotMet as problem:
-        results.changes += [
-            timeout_finding(message("the swarm cannot be managed: {why}", why=summarize_error(problem)))
-        ]
+        text = message("the swarm cannot be managed: {why}", why=summarize_error(problem))
+        results.changes += [timeout_finding(text)]
     return history
 
 
@@ -217,7 +218,8 @@ def _run_step(
     results: UpgradeResults,
 ) -> UpgradeStep:
     """Change the version of `machines`, check the workload, and measure the step's impact."""
-    cluster, monitor, names = installer.cluster, installer.context.monitor, [machine.name for machine in machines]
+    cluster, monitor = installer.cluster, installer.context.monitor
+    names = [machine.name for machine in machines]
     began, placements = time.time(), comparison.read_placements(cluster)
     includes_leader = current_leader(cluster) in (*names, "")  # an unknown leader may be any of them
     calls: Sequence[Call] = ()
@@ -228,29 +230,32 @@ def _run_step(
             calls = _test_mixed_versions(installer, engine) if move.mixed else ()
             results.notes.docker += [quoted(each.problem) for each in calls if is_secrets_remount_race(each.problem)]
             stage = message("{machines:,} to {version}", machines=names, version=engine)
-            previous_step_failed = any(each.failures for each in results.steps[-1:])
-            failures = comparison.check_workload(deployment, stage, began, after_failure=previous_step_failed)
+            failures = comparison.check_workload(deployment, stage, began, after_failure=_has_last_step_failed(results))
             if move.pause:
                 with trace.step("pause for {seconds} s", seconds=move.pause):
                     time.sleep(move.pause)
     ended = time.time()
     return UpgradeStep(
-        names,
-        engine,
-        round(change.seconds, 1),
-        None if change.leaderless_seconds is None else round(change.leaderless_seconds, 1),
-        change.problem,
-        load.longest_outage_seconds(monitor.management_samples, began, ended),
-        load.summarize_requests(monitor, deployment.required_responses, began, ended, names),
-        failures.get(Cause.DISCOVERY_SPLIT, ""),
-        calls,
-        failures.get(Cause.NOT_SERVING, ""),
-        comparison.count_moved_tasks(placements, comparison.read_placements(cluster)),
-        change.replacement_reason,
-        move.back,
+        machines=names,
+        version=engine,
+        seconds=round(change.seconds, 1),
+        leaderless=None if change.leaderless_seconds is None else round(change.leaderless_seconds, 1),
+        problem=change.problem,
+        unmanaged=load.longest_outage_seconds(monitor.management_samples, began, ended),
+        requests=load.summarize_requests(monitor, deployment.required_responses, began, ended, names),
+        discovery=failures.get(Cause.DISCOVERY_SPLIT, ""),
+        calls=calls,
+        serving=failures.get(Cause.NOT_SERVING, ""),
+        moved=comparison.count_moved_tasks(placements, comparison.read_placements(cluster)),
+        exchanged=change.replacement_reason,
+        back=move.back,
         led=includes_leader,
         failures=failures,
     )
+
+
+def _has_last_step_failed(results: UpgradeResults) -> bool:
+    return bool(results.steps and results.steps[-1].failures)
 
 
 def _test_mixed_versions(installer: DockerInstaller, engine: str) -> Sequence[Call]:
@@ -258,7 +263,8 @@ def _test_mixed_versions(installer: DockerInstaller, engine: str) -> Sequence[Ca
     context, managers = installer.context, installer.cluster.managers
     with_engine = [each for each in managers if installer.engine_by_node[each.name] == engine]
     with_other_engine = [each for each in managers if installer.engine_by_node[each.name] != engine]
-    tested, content_file = (*with_engine[:1], *with_other_engine[:1]), str(context.monitor.mark_file)
+    tested = (*with_engine[:1], *with_other_engine[:1])
+    content_file = str(context.monitor.mark_file)
     return mixed_versions.run_mixed_version_calls(context.cluster, tested, context.roles.client, content_file)
 
 
@@ -271,26 +277,27 @@ def _measure_load(deployment: Deployment, steps: Sequence[UpgradeStep], since: f
 
 def _compare_with_baseline(
     deployment: Deployment,
-    before: RestorePoint,
+    restore_point: RestorePoint,
     volumes: Sequence[str],
     placements: _Placements,
     results: UpgradeResults,
 ) -> ComparisonResult:
     """Compare the upgraded swarm with the baseline, and add the differences to `results.changes`."""
-    cluster, is_complete, unbalanced = deployment.context.cluster, False, list[str]()
+    cluster = deployment.context.cluster
+    is_complete = False
+    unbalanced: list[str] = []
     # Wait only briefly if the last step failed, because that step has already waited until the deadline.
-    seconds = 2 * SETTLE_SECONDS if any(each.failures for each in results.steps[-1:]) else RECOVERY_SECONDS
+    seconds = 2 * SETTLE_SECONDS if _has_last_step_failed(results) else RECOVERY_SECONDS
     try:
         with trace.step("compare the swarm with the baseline"):
-            results.changes += comparison.find_changes(deployment, before.state, seconds=seconds)
+            results.changes += comparison.find_changes(deployment, restore_point.state, seconds=seconds)
             results.changes += comparison.find_lost_volumes(cluster, volumes)
         is_complete = True
         unbalanced = comparison.unbalanced_services(placements, comparison.read_placements(cluster))
     except ConditionNotMet as problem:
-        results.changes += [
-            timeout_finding(message("the swarm's objects cannot be read: {why}", why=summarize_error(problem)))
-        ]
-    return ComparisonResult(is_complete, unbalanced, next(reversed(results.notes.checkpoints), None))
+        text = message("the swarm's objects cannot be read: {why}", why=summarize_error(problem))
+        results.changes += [timeout_finding(text)]
+    return ComparisonResult(is_complete, unbalanced, checkpoint=next(reversed(results.notes.checkpoints), None))
 
 
 def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults) -> None:
@@ -306,25 +313,24 @@ def _require_changes_caused_by_upgrade(cluster: Cluster, results: UpgradeResults
 def _test_full_depth(
     rollback_tester: RollbackTester, engine_history: _EngineHistory, results: UpgradeResults
 ) -> Message:
-    """Test the interruptions, and each rollback from each successful step. Return why it ended early, if it did."""
+    """Test interruptions, and each rollback from each successful step, until one fails. Return any timeout's text."""
     # Test each mix of engine versions once, at the last step that had it. Skip the mix with no upgraded node.
     original = {rollback_tester.original_engine}
     upgraded = {number: engines for number, engines in engine_history.items() if {*engines.values()} != original}
     last_step_by_engines = {tuple(engines.values()): number for number, engines in upgraded.items()}
     step_numbers = sorted(last_step_by_engines.values())
     try:
-        if all(
-            rollback_tester.upgrade_and_test_rollback(each, engine_history[each])
-            for each in step_numbers
-            if each < len(results.steps)
-        ):
-            _test_interruptions(rollback_tester.installer, rollback_tester.overload_guard, results)
-            # These run last, because a failure leaves no swarm to continue with.
-            is_healthy = not any(each.problem for each in results.interruptions)
-            for number in step_numbers:
-                if not is_healthy:
-                    break
-                is_healthy = rollback_tester.test_restore_of_post_upgrade_backup(number, engine_history[number])
+        for number in step_numbers:
+            is_tested = number >= len(results.steps)  # the caller has tested the last step
+            if not is_tested and not rollback_tester.upgrade_and_test_rollback(number, engine_history[number]):
+                return NO_MESSAGE
+        _test_interruptions(rollback_tester.installer, rollback_tester.overload_guard, results)
+        if any(each.problem for each in results.interruptions):
+            return NO_MESSAGE
+        # Restore post-upgrade backups last, because a failure leaves no swarm to continue with.
+        for number in step_numbers:
+            if not rollback_tester.test_restore_of_post_upgrade_backup(number, engine_history[number]):
+                break
     except ConditionNotMet as problem:
         return summarize_error(problem)
     return NO_MESSAGE
@@ -334,8 +340,8 @@ def _test_interruptions(installer: DockerInstaller, overload_guard: OverloadGuar
     if len(installer.cluster.managers) < MIN_MANAGERS_TO_INTERRUPT:
         results.notes.not_covered.append(message("interrupted upgrades (three managers are required)"))
         return
-    interrupter = Interrupter(
-        installer, overload_guard, installer.cluster.followers()[0], results.plan.request.versions[1]
-    )
+    follower = installer.cluster.followers()[0]
+    first_target_version = results.plan.request.versions[1]
+    interrupter = Interrupter(installer, overload_guard, follower, first_target_version)
     results.notes.not_covered += interrupter.skipped_cases()
     results.interruptions += interrupter.run_cases()

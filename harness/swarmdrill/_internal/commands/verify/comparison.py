@@ -56,12 +56,13 @@ def list_manager_objects(cluster: Cluster) -> tuple[dict[str, ManagerListing], d
 
     Raises LabBroken if an engine was killed or hangs, which says nothing about the backup.
     """
-    by_machine, failed = dict[str, ManagerListing](), dict[str, DaemonError]()
+    listings: dict[str, ManagerListing] = {}
+    failed: dict[str, DaemonError] = {}
 
-    def find_problem(machine: Machine) -> Message:
+    def try_to_list(machine: Machine) -> Message:
         try:
-            if machine.name not in by_machine:
-                by_machine[machine.name] = _read_listing(machine)
+            if machine.name not in listings:
+                listings[machine.name] = _read_listing(machine)
         except DaemonError as problem:
             failed[machine.name] = problem
             return summarize_error(problem)
@@ -69,14 +70,14 @@ def list_manager_objects(cluster: Cluster) -> tuple[dict[str, ManagerListing], d
         return NO_MESSAGE
 
     try:
-        cluster.wait_for_each(message("every manager lists its objects"), find_problem, seconds=ELECTION_SECONDS)
+        cluster.wait_for_each(message("every manager lists its objects"), try_to_list, seconds=ELECTION_SECONDS)
     except ConditionNotMet:
         require_healthy_isolated_lab(cluster)
         for problem in failed.values():
             if isinstance(problem, DaemonSilent) and not problem.is_gone:
                 raise problem from None
     errors = {name: summarize_error(problem) for name, problem in sorted(failed.items())}
-    return dict(sorted(by_machine.items())), errors
+    return dict(sorted(listings.items())), errors
 
 
 def require_healthy_isolated_lab(cluster: Cluster) -> None:
@@ -85,15 +86,16 @@ def require_healthy_isolated_lab(cluster: Cluster) -> None:
 
 
 def _read_listing(machine: Machine) -> ManagerListing:
-    engine, objects = machine.engine, dict[ObjectKind, Mapping[str, Row]]()
-    for kind, listed in LIST_ENDPOINTS.items():
-        rows = engine.listed(listed, why=message("list every {kind}", kind=kind.value)).rows()
+    engine = machine.engine
+    objects: dict[ObjectKind, Mapping[str, Row]] = {}
+    for kind, endpoint in LIST_ENDPOINTS.items():
+        rows = engine.listed(endpoint, why=message("list every {kind}", kind=kind.value)).rows()
         objects[kind] = {row["ID"]: row for row in rows}
+    # An engine that cannot read the swarm's state silently omits its networks (moby network_routes.go,
+    # getNetworksList). The requests before and after the list of networks confirm that the state is readable.
     swarm = listing.swarm_info(engine, why=message("read the node's swarm status"))
     if swarm.get("Error") or not (cluster := swarm.get("Cluster")):
         raise EngineRefused(engine.name, "info", swarm.get("Error") or swarm["LocalNodeState"])
-    # An engine silently omits swarm networks if it cannot read them (moby network_routes.go, getNetworksList).
-    # The requests before and after that one have shown that it can.
     objects[ObjectKind.CLUSTER] = {cluster["ID"]: {"Name": cluster["Spec"]["Name"]}}
     return ManagerListing(swarm["NodeID"], objects)
 
@@ -135,6 +137,6 @@ def _describe_changes(stored: StoredObject, row: Row) -> Iterator[Message]:
         "Image": stored.details.get("image", ""),
         "Replicas": stored.details.get("replicas", ""),
     }
-    for column, was in before.items():
-        if column in row and row[column] != str(was):
-            yield message("{field} was {was} and is now {now}", field=column.lower(), now=row[column], was=was)
+    for column, backed_up in before.items():
+        if column in row and row[column] != str(backed_up):
+            yield message("{field} was {was} and is now {now}", field=column.lower(), now=row[column], was=backed_up)

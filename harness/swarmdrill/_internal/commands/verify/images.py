@@ -1,5 +1,6 @@
 """Provide the images of a backup's services: the supplied ones, and for the rest a stand-in (the lab's own image)."""
 
+import re
 import shlex
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
@@ -13,22 +14,17 @@ from swarmdrill._internal.lab.swarm.cluster import WORKLOAD_IMAGE, Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 LOAD_SECONDS = 300
-_ID_DIGITS = 64
 # Update all tasks at once, and do not roll back to the digest if a stand-in fails.
 UPDATE_OPTIONS = ("--update-parallelism=0", "--update-failure-action=continue")
 
 
 @dataclass(frozen=True)
 class LabImages:
-    """The sources of the services' images in the lab.
+    """The state of the services' images in the lab."""
 
-    `matched_by_digest` were loaded exactly as the services refer to them. `stand_ins` are the missing names that were
-    given to the lab's own image. `absent` are missing too, but cannot be used as tags: image ids, for example.
-    """
-
-    matched_by_digest: Collection[str] = ()
-    stand_ins: Collection[str] = ()
-    absent: Collection[str] = ()
+    matched_by_digest: Collection[str] = ()  # loaded exactly as the services refer to them
+    stand_ins: Collection[str] = ()  # missing, so the lab's own image was tagged with their names
+    absent: Collection[str] = ()  # missing, and not usable as tags: image ids, for example
 
 
 def image_name(service: StoredObject) -> str:
@@ -49,29 +45,29 @@ def load_images(cluster: Cluster, services: Sequence[StoredObject], archives: Se
     """Load the archives, and tag a stand-in for each image that is missing. Raises UsageProblem for a bad archive."""
     why = message("load a service image")
     references = sorted({str(each.details["image"]) for each in services} - {""})
-    exact, stand_ins, absent = set[str](), set[str](), set[str]()
+    exact_matches, stand_ins, absent = set[str](), set[str](), set[str]()
 
     def provide(machine: Machine) -> None:
-        def has(image: str) -> bool:
+        def has_image(image: str) -> bool:
             return machine.engine.docker("image", "inspect", "--format={{.Id}}", "--", image, why=why).done
 
         load_archives(machine, archives)
-        present = set(filter(has, references))
-        exact.update(present)
+        present = set(filter(has_image, references))
+        exact_matches.update(present)
         names = sorted({each.partition("@")[0] for each in references if each not in present})
         # Check all names before tagging any, because `shop` and `shop:latest` are one image.
-        missing = [name for name in names if not has(name)]
+        missing = [name for name in names if not has_image(name)]
         for name in missing:
             tagged = not _is_image_id(name) and machine.engine.docker("tag", "--", WORKLOAD_IMAGE, name, why=why).done
             (stand_ins if tagged else absent).add(name)
 
     with trace.phase("load the services' images on the nodes"):
         cluster.on_each(provide, cluster.managers)
-    return LabImages(exact, stand_ins, absent)
+    return LabImages(exact_matches, stand_ins, absent)
 
 
 def _is_image_id(name: str) -> bool:
-    return name.startswith("sha256:") or (len(name) == _ID_DIGITS and not name.strip("0123456789abcdef"))
+    return name.startswith("sha256:") or bool(re.fullmatch("[0-9a-f]{64}", name))
 
 
 def unpin_image_digest(manager: Machine, service: StoredObject, images: LabImages) -> Message:

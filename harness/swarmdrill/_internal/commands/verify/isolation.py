@@ -30,10 +30,7 @@ class OutboundTraffic:
 
 
 def isolate(cluster: Cluster, members: Mapping[Machine, BackedUpManager]) -> None:
-    """Give each machine its backed-up manager's host name and address, and block outbound traffic.
-
-    Raises CommandFailed.
-    """
+    """Give each machine its backup's host name and address, and block outbound traffic. Raises CommandFailed."""
     lab_addresses = [machine.address for machine in cluster.machines]
     backup_addresses = [member.address for member in members.values()]
 
@@ -99,10 +96,11 @@ def read_outbound_traffic(cluster: Cluster) -> OutboundTraffic:
     logs = cluster.on_each(read_packet_log, cluster.machines)
 
     def addresses_with(status: str) -> dict[str, list[str]]:
-        return {
-            name: addresses
-            for name, lines in logs.items()
-            if (addresses := [line.split()[2] for line in lines if line.split()[1] == status])
-        }
+        by_machine: dict[str, list[str]] = {}
+        for name, lines in logs.items():
+            for _time, line_status, *addresses in map(str.split, lines):
+                if line_status == status:
+                    by_machine.setdefault(name, []).extend(addresses)
+        return by_machine
 
-    return OutboundTraffic(addresses_with("tried"), addresses_with("passed"))
+    return OutboundTraffic(tried=addresses_with("tried"), passed=addresses_with("passed"))

@@ -21,7 +21,7 @@ class _RunMetrics:
         verdicts = self.gauge("verdict", "1 for the verdict of the last run, 0 for the others", "verdict")
         for each in BackupVerdict:
             verdicts.labels(each.value).set(each is verdict)
-        self.written = self.gauge(
+        self.backup_time = self.gauge(
             "backup_timestamp_seconds", "When the newest file of a backup was written", "backup", "node"
         )
 
@@ -32,13 +32,13 @@ class _RunMetrics:
 def write(result: Verification, file: Path) -> None:
     """Write the verdict, the run's time and each backup's times."""
     metrics = _RunMetrics(result.looked, result.verdict, offline=result.offline)
-    expires = metrics.gauge(
+    certificate_expiry = metrics.gauge(
         "certificate_end_timestamp_seconds", "When the certificate in a backup expires", "backup", "node"
     )
     for backup in result.backups:
-        metrics.written.labels(backup.backup, backup.node).set(backup.written.timestamp())
+        metrics.backup_time.labels(backup.backup, backup.node).set(backup.written.timestamp())
         if backup.certificate_until:
-            expires.labels(backup.backup, backup.node).set(backup.certificate_until.timestamp())
+            certificate_expiry.labels(backup.backup, backup.node).set(backup.certificate_until.timestamp())
     write_to_textfile(str(file), metrics.registry)
 
 
@@ -46,7 +46,7 @@ def write_for_drill(result: DrillVerification, file: Path) -> None:
     """Write the verdict and the run's time, and the sizes and durations that were measured."""
     metrics = _RunMetrics(result.issued, result.verdict, offline=False)
     if result.backup_written:
-        metrics.written.labels(result.backup, "").set(result.backup_written.timestamp())
+        metrics.backup_time.labels(result.backup, "").set(result.backup_written.timestamp())
     for name, description, value in (
         ("backup_size_bytes", "Size of the backup's files", result.backup_bytes),
         ("restored_size_bytes", "Size of the listed volumes after the restore", result.restored_bytes),

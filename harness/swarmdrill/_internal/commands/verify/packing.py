@@ -14,8 +14,9 @@ from swarmdrill._internal.backup.inspector.state_files import StateFiles
 
 def repack_state(files: StateFiles) -> bytes:
     """Return an archive of the state directory, without any other files in the backup."""
-    source, root = files.place
-    packed, hard_link_targets = BytesIO(), dict[str, str]()
+    source, root = files.place  # the backup (an archive or directory), and the state directory's path in it
+    packed = BytesIO()
+    hard_link_targets: dict[str, str] = {}
     with tarfile.open(fileobj=packed, mode="w:gz", compresslevel=1) as target:
         for path, mtime, open_file, size, link in _list_files(source, root):
             if path not in files.contents:
@@ -56,6 +57,7 @@ def _list_files(source: Archive, root: str) -> Iterator[tuple[str, float, Callab
                 yield str(path.relative_to(top)), info.st_mtime, partial(_open_binary, path), info.st_size, ""
         return
     for member in archives.stream_members(source):
-        packed = PurePosixPath(member.path)
-        if (member.is_file or member.link_target) and packed.is_relative_to(root or "."):
-            yield str(packed.relative_to(root or ".")), member.modified_at, member.open, member.size, member.link_target
+        path_in_archive = PurePosixPath(member.path)
+        if (member.is_file or member.link_target) and path_in_archive.is_relative_to(root or "."):
+            relative_path = str(path_in_archive.relative_to(root or "."))
+            yield relative_path, member.modified_at, member.open, member.size, member.link_target

@@ -38,21 +38,14 @@ class BackedUpManager:
 
 @dataclass(frozen=True)
 class RestorePlan:
-    """The managers to restore (`members`), and how to restore them. `others` has the addresses of the managers without
-    a backup. `together` is the joint assessment of all backups, including those that are not restored.
-
-    Args:
-        forced: whether --force-new-cluster is used, because too few managers are backed up for a quorum.
-        engine: the newest Docker version among the backed-up managers; empty if unknown.
-        locked: whether any backup is from a swarm with autolock, and so needs an unlock key.
-    """
+    """The managers to restore, and how to restore them."""
 
     members: tuple[BackedUpManager, ...]
-    forced: bool
-    others: tuple[str, ...]
-    engine: str
-    locked: bool
-    together: BackupSet | None
+    forced: bool  # whether --force-new-cluster is used, because too few managers are backed up for a quorum
+    others: tuple[str, ...]  # the addresses of the managers without a backup
+    engine: str  # the newest Docker version among the backed-up managers; empty if unknown
+    locked: bool  # whether any backup is from a swarm with autolock, and so needs an unlock key
+    together: BackupSet | None  # the joint assessment of all backups, including those that are not restored
 
     @property
     def objects(self) -> tuple[StoredObject, ...]:
@@ -78,10 +71,14 @@ def plan_restore(
 
     Raises UsageProblem for a worker's backup, backups of two swarms, two backups of one manager, or no usable backup.
     """
-    pairs = [(each, inspection) for each, inspection in zip(files, inspections, strict=True) if inspection.is_good]
-    backup_set = assess_backup_set(list(zip(files, inspections, strict=True)), unlock_keys)
-    _require_restorable(inspections, backup_set, bool(pairs))
-    members = tuple(BackedUpManager(_host_name(each), _manager_address(each), state, each) for state, each in pairs)
+    backups = list(zip(files, inspections, strict=True))
+    backup_set = assess_backup_set(backups, unlock_keys)
+    _require_restorable(inspections, backup_set)
+    members = tuple(
+        BackedUpManager(_host_name(inspection), _manager_address(inspection), state_files, inspection)
+        for state_files, inspection in backups
+        if inspection.is_good
+    )
     has_quorum = backup_set is None or backup_set.has_quorum
     newest = max(members, key=_log_position)
     chosen = members if has_quorum else (newest,)
@@ -89,16 +86,16 @@ def plan_restore(
     backed_up = {member.address for member in members}
     all_addresses = [_without_port(each.address) for each in state.members] if state else []
     return RestorePlan(
-        chosen,
-        not has_quorum,
-        tuple(address for address in all_addresses if address not in backed_up),
-        max((manager_engine_version(member.inspection) for member in chosen), key=parse_version),
-        any(inspection.locked for inspection in inspections),
-        backup_set,
+        members=chosen,
+        forced=not has_quorum,
+        others=tuple(address for address in all_addresses if address not in backed_up),
+        engine=max((manager_engine_version(member.inspection) for member in chosen), key=parse_version),
+        locked=any(inspection.locked for inspection in inspections),
+        together=backup_set,
     )
 
 
-def _require_restorable(inspections: Sequence[Inspection], backup_set: BackupSet | None, any_good: bool) -> None:
+def _require_restorable(inspections: Sequence[Inspection], backup_set: BackupSet | None) -> None:
     if backup_set and not backup_set.of_one_swarm:
         raise UsageProblem(message("these are backups of different swarms: verify each swarm separately"))
     if backup_set and backup_set.twice:  # the managers that have more than one backup
@@ -107,7 +104,7 @@ def _require_restorable(inspections: Sequence[Inspection], backup_set: BackupSet
             "there are several backups of {managers:,}: specify one per manager, or use --latest", managers=names
         )
         raise UsageProblem(problem)
-    if not any_good:
+    if not any(each.is_good for each in inspections):
         reasons = [message("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in inspections]
         raise UnrestorableBackup(message("no backup can be restored: {reasons:;}", reasons=reasons))
     if any(each.is_good and each.locked and each.state is None for each in inspections):
@@ -130,13 +127,10 @@ def _host_name(inspection: Inspection) -> str:
 
 
 def _manager_address(inspection: Inspection) -> str:
-    """Return the manager's advertised address, from its settings if the state cannot be opened.
-
-    Raises UsageProblem unless it is IPv4, the only kind that labs have.
-    """
+    """Return the manager's advertised address. Raises UsageProblem unless it is IPv4, the only kind that labs have."""
     members = inspection.state.members if inspection.state else ()
     own = [each.address for each in members if inspection.identity and each.node_id == inspection.identity.node_id]
-    address = _without_port(own[0] if own else inspection.address)
+    address = _without_port(own[0] if own else inspection.address)  # from its settings if the state is unreadable
     if not _is_ipv4(address):
         name = inspection.name
         text = message(
@@ -201,7 +195,8 @@ def check_expected_objects(names: Sequence[str], objects: Sequence[StoredObject]
     present |= {f"stack={each.stack}" for each in objects if each.stack}
     kinds = {"stack", *map(str, ObjectKind)}
     for name in names:
-        if name.partition("=")[0] not in kinds or not name.partition("=")[2]:
+        kind, _, object_name = name.partition("=")
+        if kind not in kinds or not object_name:
             text = message("--expect {name!r}: expected KIND=NAME, such as stack=web or secret=tls", name=name)
             raise UsageProblem(text)
     return {name: name in present for name in names}
@@ -212,9 +207,11 @@ def uncommitted_object_ids(restore_plan: RestorePlan, unlock_keys: Sequence[byte
 
     A new leader commits such a change or drops it, and either is right (Raft paper, section 5.4.2).
     """
-    committed = max((each.inspection.state.index for each in restore_plan.members if each.inspection.state), default=0)
     members = restore_plan.members
-    longer = (each for each in members if each.inspection.log and each.inspection.log.last_index > committed)
-    changes = (change for each in longer for change in read_changes(each.files, unlock_keys=unlock_keys))
-    uncommitted = (change for change in changes if change.index > committed)
+    commit_index = max((each.inspection.state.index for each in members if each.inspection.state), default=0)
+    with_longer_log = (
+        each for each in members if each.inspection.log and each.inspection.log.last_index > commit_index
+    )
+    changes = (change for each in with_longer_log for change in read_changes(each.files, unlock_keys=unlock_keys))
+    uncommitted = (change for change in changes if change.index > commit_index)
     return frozenset(change.object.id for change in uncommitted if isinstance(change.object, StoredObject))

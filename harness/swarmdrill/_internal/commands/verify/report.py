@@ -51,8 +51,7 @@ class InspectedBackup:
     node: Text
     address: Text
     written: datetime
-    # Whether it was copied while Docker was running.
-    hot: bool
+    hot: bool  # whether it was copied while Docker was running
     locked: bool
     objects: int | None
     cluster: Text
@@ -144,8 +143,7 @@ class Verification:
 
     verdict: BackupVerdict
     offline: bool
-    # When the verification ran.
-    looked: datetime
+    looked: datetime  # when the verification ran
     engine: str
     backups: Sequence[InspectedBackup] = ()
     problems: Sequence[Text] = ()
@@ -174,12 +172,12 @@ def format_result(result: Verification) -> Iterator[str]:
     if engine := result.engine:
         yield message("a restore would use Docker {engine}", engine=engine) if result.offline else f"Docker {engine}"
     if result.objects:
-        kinds: dict[str, list[str]] = {}
+        names_by_kind: dict[str, list[str]] = {}
         for each in result.objects:
             name = f"{each.name} ({localized(each.problem)})" if each.problem else each.name
-            kinds.setdefault(each.kind, []).append(name)
+            names_by_kind.setdefault(each.kind, []).append(name)
         yield message("restored objects:")
-        yield from (f"  {kind:8} {', '.join(names)}" for kind, names in kinds.items())
+        yield from (f"  {kind:8} {', '.join(names)}" for kind, names in names_by_kind.items())
     if idle := [each for each in result.objects if each.runs is False]:
         yield message("restored, but cannot run in this lab:")
         yield from (f"  {each.name}: {lack.kind}: {localized(lack.what)}" for each in idle for lack in each.lacks)

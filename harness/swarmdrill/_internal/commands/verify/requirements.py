@@ -20,41 +20,36 @@ _NANO_CPUS_PER_CPU = 10**9
 
 @dataclass(frozen=True)
 class ServiceNeeds:
-    """A service's requirements of a node. They contain no secrets.
-
-    Args:
-        platforms: the alternatives, such as `linux/amd64`. An empty part matches anything.
-        networks: network ids.
-        generic_resources: their kinds, such as `gpu`. This is a service's only way to get devices.
-        cpus, memory: reservations, in nano-CPUs and bytes.
-    """
+    """A service's requirements of a node. They contain no secrets."""
 
     constraints: Sequence[str] = ()
-    platforms: Sequence[str] = ()
+    platforms: Sequence[str] = ()  # alternatives, such as `linux/amd64`; an empty part matches anything
     bind_paths: Sequence[str] = ()
     volume_drivers: Sequence[str] = ()
-    networks: Sequence[str] = ()
+    networks: Sequence[str] = ()  # ids
     log_driver: str = ""
-    generic_resources: Sequence[str] = ()
-    cpus: int = 0
-    memory: int = 0
+    generic_resources: Sequence[str] = ()  # their kinds, such as `gpu`; a service's only way to get devices
+    cpus: int = 0  # reserved, in nano-CPUs
+    memory: int = 0  # reserved, in bytes
 
 
 def service_needs(service: Document) -> ServiceNeeds:
     task = service["Spec"]["TaskTemplate"]
-    placement, reserved = task.get("Placement") or {}, (task.get("Resources") or {}).get("Reservations") or {}
+    placement = task.get("Placement") or {}
+    reserved = (task.get("Resources") or {}).get("Reservations") or {}
     mounts = (task.get("ContainerSpec") or {}).get("Mounts") or ()
-    drivers = (((each.get("VolumeOptions") or {}).get("DriverConfig") or {}).get("Name") for each in mounts)
+    driver_configs = ((each.get("VolumeOptions") or {}).get("DriverConfig") or {} for each in mounts)
+    drivers = [each["Name"] for each in driver_configs if each.get("Name")]
     return ServiceNeeds(
-        placement.get("Constraints") or [],
-        [f"{each.get('OS', '')}/{each.get('Architecture', '')}" for each in placement.get("Platforms") or ()],
-        [each["Source"] for each in mounts if each.get("Type") == "bind"],
-        [*filter(None, drivers), *("CSI" for each in mounts if each.get("Type") == "cluster")],
-        [each["Target"] for each in task.get("Networks") or service["Spec"].get("Networks") or ()],
-        (task.get("LogDriver") or {}).get("Name", ""),
-        [spec["Kind"] for each in reserved.get("GenericResources") or () for spec in each.values()],
-        reserved.get("NanoCPUs", 0),
-        reserved.get("MemoryBytes", 0),
+        constraints=placement.get("Constraints") or [],
+        platforms=[f"{each.get('OS', '')}/{each.get('Architecture', '')}" for each in placement.get("Platforms") or ()],
+        bind_paths=[each["Source"] for each in mounts if each.get("Type") == "bind"],
+        volume_drivers=drivers + ["CSI" for each in mounts if each.get("Type") == "cluster"],
+        networks=[each["Target"] for each in task.get("Networks") or service["Spec"].get("Networks") or ()],
+        log_driver=(task.get("LogDriver") or {}).get("Name", ""),
+        generic_resources=[spec["Kind"] for each in reserved.get("GenericResources") or () for spec in each.values()],
+        cpus=reserved.get("NanoCPUs", 0),
+        memory=reserved.get("MemoryBytes", 0),
     )
 
 
@@ -78,22 +73,19 @@ class NodeResources:
 
 @dataclass(frozen=True)
 class BackedUpNodes:
-    """The nodes in a backup, and the ids of those that were restored in the lab.
-
-    `engines` has the other nodes' engines, by node id. A restored node's is unknown: it now reports the lab's engine.
-    """
+    """The nodes in a backup. `engines` omits the restored ones, because they now report the lab's engine."""
 
     nodes: Sequence[StoredObject]
-    restored_ids: Collection[str]
-    engines: Mapping[str, EngineTraits]
+    restored_ids: Collection[str]  # the nodes that were restored in the lab
+    engines: Mapping[str, EngineTraits]  # by node id
 
 
 def unmet_requirements(
     needs: ServiceNeeds, lab: NodeResources, nodes: BackedUpNodes, network_drivers: Mapping[str, str]
 ) -> list[UnmetRequirement]:
     """List why no task of a service can start in the lab. `network_drivers` is keyed by network id."""
-    placement, plugins = _unmet_placement(needs, lab, nodes), _unmet_plugins(needs, lab, network_drivers)
-    unmet = (*placement, *plugins, *_unmet_resources(needs, lab))
+    unmet = [*_unmet_placement(needs, lab, nodes), *_unmet_plugins(needs, lab, network_drivers)]
+    unmet += _unmet_resources(needs, lab)
     return [UnmetRequirement(kind, what) for kind, what in dict.fromkeys(unmet)]
 
 
@@ -108,15 +100,15 @@ def _unmet_placement(
         if all(node.details["availability"] != "active" for node in fitting):
             yield RequirementKind.AVAILABILITY, message("drained or paused: {nodes:,}", nodes=fitting)
         return
-    answers = [(node, meets_constraints(node, backup.engines.get(node.id), constraints)) for node in backup.nodes]
-    if others := sorted(node.name for node, answer in answers if answer):
+    results = [(node, meets_constraints(node, backup.engines.get(node.id), constraints)) for node in backup.nodes]
+    if others := sorted(node.name for node, is_met in results if is_met):
         what = message(
             "no lab node satisfies {wanted:,}; matching nodes in the backup: {nodes:,}",
             wanted=constraints,
             nodes=others,
         )
         yield RequirementKind.CONSTRAINT_HERE, what
-    elif any(answer is None for _, answer in answers):
+    elif any(is_met is None for _, is_met in results):
         what = message("no lab node satisfies {wanted:,}, but the original managers might", wanted=constraints)
         yield RequirementKind.CONSTRAINT_HERE, what
     else:
@@ -126,15 +118,16 @@ def _unmet_placement(
 
 def meets_constraints(node: StoredObject, engine: EngineTraits | None, constraints: Sequence[str]) -> bool | None:
     """Whether the node meets all constraints; None if that depends on an `engine` that is unknown."""
-    answers = [_meets_constraint(node, engine, Constraint.parse(each)) for each in constraints]
-    if False in answers:
+    results = [_meets_constraint(node, engine, Constraint.parse(each)) for each in constraints]
+    if False in results:
         return False
-    return None if None in answers else True
+    return None if None in results else True
 
 
 def _meets_constraint(node: StoredObject, engine: EngineTraits | None, constraint: Constraint) -> bool | None:
     if constraint.key == "node.ip":
-        return _is_in_network(str(node.details["address"]), constraint.value) is (constraint.operator == "==")
+        must_be_inside = constraint.operator == "=="
+        return _is_in_network(str(node.details["address"]), constraint.value) is must_be_inside
     attributes = {"node.id": node.id, ROLE: str(node.details["role"])}
     attributes |= {LABEL + key: value for key, value in node.labels.items()}
     if engine:

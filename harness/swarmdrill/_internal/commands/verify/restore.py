@@ -46,31 +46,28 @@ _EXTRACT_SPARSE = "tar --extract --gzip --sparse --same-owner --file=- --directo
 
 @dataclass
 class VerifyJob:
-    """The input and output of a `verify` run in a lab. `unlock_keys` are by manager address. `unsettled` has the ids
-    of the objects that had uncommitted changes when the backup was taken.
-
-    The run sets `found` to the result of the restore, or `refused` to the error if it rejects the user's input.
-    """
+    """The input and output of a `verify` run in a lab."""
 
     plan: RestorePlan
-    images: tuple[Path, ...] = ()
-    unlock_keys: Mapping[str, str] = field(default_factory=dict, repr=False)
-    unsettled: Collection[str] = ()
-    found: "RestoredBackup | None" = None
-    refused: UsageProblem | None = None
+    images: tuple[Path, ...] = ()  # `docker save` archives
+    unlock_keys: Mapping[str, str] = field(default_factory=dict, repr=False)  # by manager address
+    unsettled: Collection[str] = ()  # the ids of the objects that had uncommitted changes at backup time
+    found: "RestoredBackup | None" = None  # set by the run
+    refused: UsageProblem | None = None  # set by the run if it rejects the user's input
 
 
 class RestoredBackup:
     """Restores the backups of a `VerifyJob` in a lab. `run` stores the results in the public attributes."""
 
     def __init__(self, job: VerifyJob, cluster: Cluster) -> None:
-        self._plan, self._cluster, self._images, self._keys = job.plan, cluster, job.images, job.unlock_keys
+        self._plan, self._cluster = job.plan, cluster
+        self._image_archives, self._unlock_keys = job.images, job.unlock_keys
         self._members = dict(zip(cluster.managers, job.plan.members, strict=True))
-        self._unsettled = job.unsettled
+        self._uncommitted_ids = job.unsettled
         self.findings: list[Reason] = []
         self.notes: list[Message] = []
         self.objects: list[RestoredObject] = []
-        self.traffic = OutboundTraffic({}, {})
+        self.traffic = OutboundTraffic(tried={}, passed={})
         self.not_checked: list[NotChecked] = []
         self.advice: dict[str, str] = {}
         self.recording = ""
@@ -83,7 +80,7 @@ class RestoredBackup:
         """Restore the backup and check the swarm. Raises LabBroken if the lab fails."""
         cluster = self._cluster
         services = [each for each in self._plan.objects if each.kind is ObjectKind.SERVICE]
-        images = load_images(cluster, services, self._images)
+        images = load_images(cluster, services, self._image_archives)
         if names := sorted(images.stand_ins):
             note = message(
                 "a stand-in replaces these unavailable images: {names:,} (supply them with --images DIR)", names=names
@@ -109,7 +106,7 @@ class RestoredBackup:
         """Start the managers. Unlock them all at once, because the command returns only when there is a quorum."""
 
         def unlock(machine: Machine) -> Reason | None:
-            key = self._keys[self._members[machine].address]
+            key = self._unlock_keys[self._members[machine].address]
             reply = machine.engine.typed("swarm unlock", stdin=f"{key}\n", why=message("the backup is locked"))
             text = message("{machine} cannot be unlocked: {why}", machine=machine, why=reply.text)
             return None if reply.done else Reason(Cause.NODES_LOST, text, machine.name)
@@ -156,9 +153,11 @@ class RestoredBackup:
                 self.findings.append(Reason(Cause.WRONG_MACHINE, text, machine.name))
         names = {machine.name: member.name for machine, member in self._members.items()}
         by_manager = {name: by_machine[machine] for machine, name in names.items() if machine in by_machine}
-        for restored, problem in compare_objects(self._plan.objects, by_manager) if by_manager else ():
+        if not by_manager:
+            return
+        for restored, problem in compare_objects(self._plan.objects, by_manager):
             self.objects.append(restored)
-            if problem and restored.id in self._unsettled:
+            if problem and restored.id in self._uncommitted_ids:
                 note = message("{what}: that change was still being replicated at backup time", what=problem)
                 self.notes.append(note)
             elif problem:
@@ -180,15 +179,14 @@ class RestoredBackup:
         self.notes += filter(None, (unpin_image_digest(manager, each, images) for each in startable.values()))
         stand_ins = [id_ for id_, each in startable.items() if image_name(each) in images.stand_ins]
         names = {id_: each.name for id_, each in startable.items()}
-        idle = ServiceStartup(names, stand_ins, node_ids, self._plan.task_ids).find_idle_services(cluster, manager)
+        startup = ServiceStartup(names, stand_ins, restored_node_ids=node_ids, stale_task_ids=self._plan.task_ids)
+        idle = startup.find_idle_services(cluster, manager)
         unmet = {each.id: [*_missing_image(each, images), *blockers[each.id]] for each in services}
+        for id_, startup_failure in idle.items():
+            unmet[id_].append(startup_failure)
+        is_running = {id_: id_ in startable and id_ not in idle for id_ in should_run}
         self.objects = [
-            replace(
-                each,
-                runs=(each.id in startable and each.id not in idle) if each.id in should_run else None,
-                lacks=(*unmet.get(each.id, ()), *([idle[each.id]] if each.id in idle else [])),
-            )
-            for each in self.objects
+            replace(each, runs=is_running.get(each.id), lacks=tuple(unmet.get(each.id, ()))) for each in self.objects
         ]
 
 

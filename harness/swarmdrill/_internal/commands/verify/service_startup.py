@@ -4,6 +4,7 @@ import json
 import shlex
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
+from operator import itemgetter
 
 from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObject
 from swarmdrill._internal.base.errors import ConditionNotMet
@@ -32,18 +33,20 @@ _LOG_DRIVER_ERROR = "failed to initialize logging driver"
 
 
 def _engine_traits_json(node: Document) -> str:
-    described = node.get("Description") or {}
-    platform, labels = described.get("Platform") or {}, (described.get("Engine") or {}).get("Labels") or {}
+    description = node.get("Description") or {}
+    platform = description.get("Platform") or {}
+    labels = (description.get("Engine") or {}).get("Labels") or {}
     return json.dumps([platform.get("OS", ""), platform.get("Architecture", ""), labels])
 
 
+# List endpoints with extra columns. A column holds only text, so structured values are encoded as JSON.
 _SERVICE_NEEDS_ENDPOINT = replace(
     SERVICES, columns={**SERVICES.columns, "Needs": lambda each: json.dumps(asdict(service_needs(each)))}
 )
 _NODE_TRAITS_ENDPOINT = replace(NODES, columns={"ID": NODES.columns["ID"], "Traits": _engine_traits_json})
 _TASKS_ENDPOINT = replace(
     TASKS,
-    columns={**TASKS.columns, "Made": lambda each: each["CreatedAt"], "Error": lambda t: t["Status"].get("Err", "")},
+    columns={**TASKS.columns, "Made": itemgetter("CreatedAt"), "Error": lambda task: task["Status"].get("Err", "")},
 )
 
 
@@ -79,21 +82,20 @@ def _read_resources(machine: Machine, paths: Sequence[str]) -> NodeResources:
     script = "\n".join(f"if [ -e {shlex.quote(path)} ]; then echo {number}; fi" for number, path in enumerate(paths))
     existing = [paths[int(number)] for number in machine.run(script, why=_WHY).stdout.split()] if paths else []
     # The engines of a lab have no labels.
-    return NodeResources(EngineTraits(system, architecture, {}), plugins, existing, cpus, memory)
+    return NodeResources(EngineTraits(system, architecture, labels={}), plugins, existing, cpus, memory)
 
 
 @dataclass
 class ServiceStartup:
     """Waits for the services in `name_by_id` to start, and explains why some stay idle.
 
-    Stand-in services run the lab's own image, because theirs is missing. Stale tasks are those stored in the backup.
     The general `wait_for_services` does not fit: it would take stale tasks' errors for new ones, and has no stand-ins.
     """
 
     name_by_id: Mapping[str, str]
-    stand_in_service_ids: Collection[str]
+    stand_in_service_ids: Collection[str]  # these run a stand-in (the lab's own image), because theirs is missing
     restored_node_ids: Collection[str]
-    stale_task_ids: Collection[str]
+    stale_task_ids: Collection[str]  # the tasks stored in the backup
     _tasks: Sequence[Row] | None = field(default=None, init=False)
     # The tasks with a container, according to the nodes. A manager also lists those that ran at backup time.
     _tasks_with_container: Collection[str] = field(default=(), init=False)
@@ -119,7 +121,7 @@ class ServiceStartup:
             return answer
         self._tasks = answer.value
         containers = cluster.on_each(list_task_containers, cluster.managers).values()
-        self._tasks_with_container = {each.task_id for own in containers for each in own}
+        self._tasks_with_container = {each.task_id for on_node in containers for each in on_node}
         idle = (each for each in self.name_by_id if not self._is_running(each))
         if pending := [self.name_by_id[each] for each in idle if not self._permanent_failure(each)]:
             return NotYet(message("not running: {names:,}", names=pending))
@@ -129,8 +131,8 @@ class ServiceStartup:
         """Return the tasks created since the restore, on lab nodes or unassigned, newest first."""
         own = (task for task in self._tasks or () if task["ServiceID"] == service)
         new = (task for task in own if task["ID"] not in self.stale_task_ids)
-        here = (task for task in new if task["NodeID"] in ("", *self.restored_node_ids))
-        return sorted(here, key=lambda task: task["Made"], reverse=True)
+        in_lab = (task for task in new if task["NodeID"] in ("", *self.restored_node_ids))
+        return sorted(in_lab, key=lambda task: task["Made"], reverse=True)
 
     def _is_running(self, service: str) -> bool:
         listed = self._tasks or ()
@@ -140,11 +142,12 @@ class ServiceStartup:
     def _permanent_failure(self, service: str) -> UnmetRequirement | None:
         """Return a task's failure if a retry would fail the same way."""
         for task in self._new_tasks(service):
-            error, complete = task["Error"], task["CurrentState"] == "Complete"
+            error = task["Error"]
             if _LOG_DRIVER_ERROR in error:
                 return UnmetRequirement(RequirementKind.LOG_DRIVER, error)
-            has_failed = complete or any(marker in error for marker in (*_NOT_IN_IMAGE_ERRORS, *_EXIT_ERRORS))
-            if service in self.stand_in_service_ids and has_failed:
+            is_complete = task["CurrentState"] == "Complete"
+            has_ended = is_complete or any(marker in error for marker in (*_NOT_IN_IMAGE_ERRORS, *_EXIT_ERRORS))
+            if service in self.stand_in_service_ids and has_ended:
                 return _stand_in_failure(error or task["CurrentState"].lower())
             if any(marker in error for marker in _NOT_IN_IMAGE_ERRORS):
                 return UnmetRequirement(RequirementKind.OTHER, error)

@@ -24,23 +24,38 @@ from swarmdrill._internal.pipeline.outcome import Costs, DrillOutcome, Outage, S
 from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_drill
 
 DISASTER = Disaster.STACK_REMOVED
-REASON = StoredReason("hot-copy", Severity.WARNING, DISASTER, "manager1", "docker ran", ("tar: <wal> changed", "twice"))
-# Times are in seconds. `Outage` takes the total time, the longest time, and whether it ended. `changes` counts the
-# writes after the backup. `more_than` is how long the drill waited for a recovery that never came.
+REASON = StoredReason(
+    "hot-copy", Severity.WARNING, DISASTER, "manager1", text="docker ran", evidence=("tar: <wal> changed", "twice")
+)
+# A trial is one run of a disaster. Times are in seconds. `changes` counts the writes after the backup. `more_than` is
+# how long the drill waited for a recovery that never came.
 PASSED_TRIAL = DrillOutcome(
     DISASTER,
     DrillVerdict.RESTORES,
-    (REASON,),
-    Costs(rto=10.0, changes=4, changes_lost=1, rpo=2.0, management=Outage(5, 5, True), services=Outage(7, 7, True)),
-    (StoredPhase("leader", 0, 9),),
+    reasons=(REASON,),
+    measured=Costs(
+        rto=10.0,
+        changes=4,
+        changes_lost=1,
+        rpo=2.0,
+        management=Outage(total=5, longest=5, ended=True),
+        services=Outage(total=7, longest=7, ended=True),
+    ),
+    phases=(StoredPhase("leader", began=0, ended=9),),
     artifacts={"manager1": "a" * 64},
     images={"shop:1": f"sha256:{'c' * 64}"},
 )
 FAILED_TRIAL = DrillOutcome(
     DISASTER,
     DrillVerdict.DOES_NOT,
-    measured=Costs(more_than=90.0, changes=4, rpo=4.0, management=Outage(9, 9, True), services=Outage(9, 9, False)),
-    phases=(StoredPhase("leader", 0, 77),),
+    measured=Costs(
+        more_than=90.0,
+        changes=4,
+        rpo=4.0,
+        management=Outage(total=9, longest=9, ended=True),
+        services=Outage(total=9, longest=9, ended=False),
+    ),
+    phases=(StoredPhase("leader", began=0, ended=77),),
     artifacts={"manager1": "b" * 64},
     images={"shop:1": f"sha256:{'d' * 64}"},
 )
@@ -69,9 +84,8 @@ def test_evidence_is_translated_except_for_quoted_output(certify: Certify) -> No
 
 
 def test_each_trial_has_a_chart_a_verdict_and_digests(certify: Certify) -> None:
-    html = page.render(
-        CERTIFICATE_ADAPTER.validate_json(CERTIFICATE_ADAPTER.dump_json(certify(PASSED_TRIAL, FAILED_TRIAL)))
-    )
+    stored_json = CERTIFICATE_ADAPTER.dump_json(certify(PASSED_TRIAL, FAILED_TRIAL))
+    html = page.render(CERTIFICATE_ADAPTER.validate_json(stored_json))
     assert re.findall(r"<title>from the first step of the restore, (.*)</title>", html) == [
         "trial 1: 9.0 s",
         "trial 2: 77.0 s",
@@ -94,6 +108,7 @@ def test_each_trial_has_a_chart_a_verdict_and_digests(certify: Certify) -> None:
         "management outage during backups: median 7.0 s, lowest 5.0 s, highest 9.0 s",
         "degraded service during backups: median more than 8.0 s, lowest 7.0 s, highest more than 9.0 s",
     ],
+    ids=["RTO", "RPO", "management outage", "degraded service"],
 )
 def test_every_figure_has_median_and_range(certify: Certify, line: str) -> None:
     document = certify(PASSED_TRIAL, FAILED_TRIAL)
@@ -105,13 +120,19 @@ def test_every_figure_has_median_and_range(certify: Certify, line: str) -> None:
 @pytest.mark.parametrize(
     # `figures` has one measurement per trial, and `expected` the median, lowest and highest. ">" marks a lower bound.
     ("figures", "expected"),
-    [("1 2 >9", "2 1 >9"), ("1 >2 9", ">2 1 >9"), (">1 2 9", ">2 >1 >9"), (">2 2 2", "2 2 >2"), ("1 >3", ">2 1 >3")],
+    [
+        pytest.param("1 2 >9", "2 1 >9", id="highest is a bound"),
+        pytest.param("1 >2 9", ">2 1 >9", id="median is a bound"),
+        pytest.param(">1 2 9", ">2 >1 >9", id="lowest is a bound"),
+        pytest.param(">2 2 2", "2 2 >2", id="a bound sorts after equal values"),
+        pytest.param("1 >3", ">2 1 >3", id="median of a value and a bound"),
+    ],
 )
 def test_measurement_ended_by_a_timeout_is_a_lower_bound(figures: str, expected: str) -> None:
-    def read(text: str) -> list[Measurement]:
-        return [Measurement(float(each.lstrip(">")), each.startswith(">")) for each in text.split()]
+    def parse(text: str) -> list[Measurement]:
+        return [Measurement(float(each.lstrip(">")), is_lower_bound=each.startswith(">")) for each in text.split()]
 
-    assert median_and_range(read(figures), len(figures.split())) == Spread(*read(expected))
+    assert median_and_range(parse(figures), len(figures.split())) == Spread(*parse(expected))
 
 
 def test_trial_that_lost_every_write_has_an_unbounded_rpo(certify: Certify) -> None:
@@ -122,23 +143,23 @@ def test_trial_that_lost_every_write_has_an_unbounded_rpo(certify: Certify) -> N
 def test_an_older_certificate_is_read_and_shown(certify: Certify) -> None:
     stored = json.loads(CERTIFICATE_ADAPTER.dump_json(certify(PASSED_TRIAL)))
     del stored["disasters"][0]["each_trial"], stored["reasons"][0]["evidence"]
-    for added in ("services", "nodes", "not_checked", "unknown_causes"):
-        del stored["disasters"][0][added]
+    for newer_field in ("services", "nodes", "not_checked", "unknown_causes"):
+        del stored["disasters"][0][newer_field]
     html = page.render(CERTIFICATE_ADAPTER.validate_python(stored))
     assert html.count("<svg") == 1
     assert "a" * 64 in html
 
 
 def test_japanese_page_has_no_untranslated_text(certify: Certify) -> None:
-    def english(text: str) -> list[str]:
+    def english_phrases(text: str) -> list[str]:
         """Return the English phrases of two or more words, outside of markup, code and quoted output."""
-        ours = re.sub(r"<(style|pre|code)>.*?</\1>|<[^>]*>|docker ran|swarmdrill \S+", "|", text, flags=re.DOTALL)
-        return re.findall(r"[A-Za-z]{2,} [a-z]{2,}", re.sub(r"`.*?`", "", ours))
+        prose = re.sub(r"<(style|pre|code)>.*?</\1>|<[^>]*>|docker ran|swarmdrill \S+", "|", text, flags=re.DOTALL)
+        return re.findall(r"[A-Za-z]{2,} [a-z]{2,}", re.sub(r"`.*?`", "", prose))
 
     for document in (certify(PASSED_TRIAL, FAILED_TRIAL), certify(PASSED_TRIAL)):
-        assert english(page.render(document))
-        assert english(page.render(document, "ja")) == []
-        assert english(output.format_certificate(document, Path(), "ja")) == []
+        assert english_phrases(page.render(document))
+        assert english_phrases(page.render(document, "ja")) == []
+        assert english_phrases(output.format_certificate(document, Path(), "ja")) == []
     assert '<html lang="ja">' in page.render(document, "ja")
 
 
@@ -156,6 +177,6 @@ def test_advice_unchecked_items_and_unknown_causes_are_in_every_output(certify: 
 def test_page_shows_services_of_the_worst_trial_and_collapses_evidence(certify: Certify) -> None:
     bad = replace(FAILED_TRIAL, services=[BeforeAfter("<web>", "3/3", "2/3", ok=False)])
     good = replace(PASSED_TRIAL, services=[BeforeAfter("<web>", "3/3", "3/3", ok=True)])
-    unfolded = re.sub("(?s)<details>.*?</details>", "", page.render(certify(good, bad, good)))
-    assert "<td>&lt;web&gt;</td><td>3/3</td><td>✗ 2/3</td>" in unfolded
-    assert "<pre>" not in unfolded
+    visible_html = re.sub("(?s)<details>.*?</details>", "", page.render(certify(good, bad, good)))
+    assert "<td>&lt;web&gt;</td><td>3/3</td><td>✗ 2/3</td>" in visible_html
+    assert "<pre>" not in visible_html

@@ -20,7 +20,7 @@ from swarmdrill._internal.commands.upgrade.preflight.facts import (
 from swarmdrill._internal.host.tools import parse_version
 
 LIVE_RESTORE_ADVICE = message("Remove live-restore from daemon.json: Docker cannot start in swarm mode with it.")
-_NO_TEMPLATES = message("not checked: the service definitions are incomplete")
+_INCOMPLETE_SERVICES = message("not checked: the service definitions are incomplete")
 # SwarmKit renews a certificate when half to four fifths of its life are over; one that lasts 90 days has 18 left then.
 CERTIFICATE_WARNING_PERIOD = timedelta(days=14)
 MAX_BACKUP_AGE = timedelta(days=1)
@@ -36,8 +36,7 @@ _OPTIONS_SINCE = {
     "27": ("ContainerSpec.OomScoreAdj", "TmpfsOptions.Options"),
     "29": ("Resources.SwapBytes", "Resources.MemorySwappiness"),
 }
-# The last major version whose options are in that table.
-_NEWEST_LISTED_VERSION = 29
+_FIRST_UNLISTED_VERSION = (30,)  # the first Docker version whose options are not in that table
 _CLUSTER_VOLUMES_SINCE = "23"
 # These reject existing networks whose subnet has host bits (moby#47331; fixed by moby#47482).
 _STRICT_SUBNET_VERSIONS = ("25.0.0", "25.0.1", "25.0.2", "25.0.3")
@@ -64,13 +63,13 @@ class RiskMatch:
 
 @dataclass(frozen=True)
 class Check:
-    """One check's result: what it `found`, advice unless it passed, and the name of the checked source (`of`)."""
+    """The outcome of one preflight check. Only a check that did not pass has `advice`."""
 
     id: str
     result: CheckResult
     found: Message
     advice: Message = NO_MESSAGE
-    of: str = ""
+    of: str = ""  # the name of what was checked, such as "backup" or a Docker version
     risk: RiskMatch | None = None
 
     @property
@@ -86,17 +85,17 @@ def run_preflight_checks(facts: SwarmFacts, *targets: str) -> Iterator[Check]:
     if facts.nodes:
         results = [_check_quorum(facts), _check_same_versions(facts), _check_availability(facts)]
     else:
-        results = [*_compose_file_limitations(facts)]
+        results = [*_compose_file_limitations(facts)]  # only a Compose file has no nodes
     results += [_check_subnets(facts, targets), _check_replicas(facts)]
     if facts.backups:
         results += [_check_backups(facts), _check_certificates(facts)]
     if not _has_task_templates(facts):
-        results += [Check(name, CheckResult.UNKNOWN, _NO_TEMPLATES) for name in ("constraints", "updates")]
+        results += [Check(name, CheckResult.UNKNOWN, _INCOMPLETE_SERVICES) for name in ("constraints", "updates")]
     else:
         results.append(_check_pinned_services(facts))
         if facts.nodes:
             results.append(_check_updates(facts))
-    if facts.asked is not None:  # the response to `docker info`, which only a Docker context provides
+    if facts.asked is not None:
         results += [_check_live_restore(facts.asked), _certificates_not_checked()]
     if targets:
         oldest = min(targets, key=parse_version)
@@ -160,15 +159,20 @@ def _check_certificates(facts: SwarmFacts) -> Check:
     return Check("certificates", result, finding, advice)
 
 
+def _newest_node_version(facts: SwarmFacts) -> str:
+    return max(map(engine_version, facts.nodes), key=parse_version, default="")
+
+
 def _check_downgrade(facts: SwarmFacts, target: str) -> Iterator[Check]:
-    current, target_parts = max(map(engine_version, facts.nodes), key=parse_version, default=""), parse_version(target)
+    current, target_parts = _newest_node_version(facts), parse_version(target)
+    # Compare only as many parts as the target has: 28.1.2 to "28" is not a downgrade.
     if parse_version(current)[: len(target_parts)] > target_parts:
         finding = message("{version} is older than Docker {current} on your nodes", version=target, current=current)
         yield Check("downgrade", CheckResult.WARNING, finding, message("Rehearse it: the rules describe upgrades."))
 
 
 def _check_options(facts: SwarmFacts, target: str) -> Check:
-    """Check that the target supports every option in use. An older engine drops the others on the next write."""
+    """Check that the target version supports every option in use. An engine drops unknown options when it writes."""
     version = parse_version(target)
     newer_options = [
         path for since, paths in _OPTIONS_SINCE.items() if version < parse_version(since) for path in paths
@@ -181,12 +185,12 @@ def _check_options(facts: SwarmFacts, target: str) -> Check:
         finding = message("Docker {version} does not support {things:,}", version=target, things=unsupported)
         advice = message("choose a version that supports these features; an older engine discards them (moby#38014)")
         return Check("known", CheckResult.ERROR, finding, advice)
-    current = max(map(engine_version, facts.nodes), key=parse_version, default="")
-    if parse_version(current) >= (_NEWEST_LISTED_VERSION + 1,) and version < parse_version(current):
+    current = _newest_node_version(facts)
+    if parse_version(current) >= _FIRST_UNLISTED_VERSION and version < parse_version(current):
         finding = message("not checked: the service options of Docker {version} are not known", version=current)
         return Check("known", CheckResult.UNKNOWN, finding)
     if newer_options and not _has_task_templates(facts):
-        return Check("known", CheckResult.UNKNOWN, _NO_TEMPLATES)
+        return Check("known", CheckResult.UNKNOWN, _INCOMPLETE_SERVICES)
     finding = message("no known option requires a version newer than {version}", version=target)
     return Check("known", CheckResult.PASSING, finding)
 
@@ -198,7 +202,7 @@ def _is_field_set(value: Any, path: str) -> bool:
     if not isinstance(value, Mapping):
         return False
     parent, _, name = path.partition(".")
-    unset = (None,) if parent == "Resources" else (None, 0, "")  # zero disables swap
+    unset = (None,) if parent == "Resources" else (None, 0, "")  # in Resources, 0 is a setting: it disables swap
     is_set_here = isinstance(value.get(parent), Mapping) and value[parent].get(name) not in unset
     return is_set_here or any(_is_field_set(each, path) for each in value.values())
 
@@ -256,7 +260,8 @@ def _check_subnets(facts: SwarmFacts, targets: Sequence[str]) -> Check:
     # Skip local networks: an engine lists its own bridge with its address, which has host bits.
     for network in (each for each in facts.networks if each.get("Scope") != "local"):
         for subnet in subnets(network):
-            if str(ipaddress.ip_interface(subnet).ip) != str(ipaddress.ip_interface(subnet).network[0]):
+            interface = ipaddress.ip_interface(subnet)
+            if str(interface.ip) != str(interface.network.network_address):
                 with_host_bits.append(message("{name} ({subnet})", name=network["Name"], subnet=subnet))
     if with_host_bits:
         advice = message(
@@ -282,11 +287,11 @@ def _check_replicas(facts: SwarmFacts) -> Check:
 
 
 def _check_pinned_services(facts: SwarmFacts) -> Check:
-    results = [(each["Spec"]["Name"], facts.is_pinned(each)) for each in facts.services if constraints(each)]
-    if pinned := [name for name, result in results if result]:
+    pin_states = [(each["Spec"]["Name"], facts.is_pinned(each)) for each in facts.services if constraints(each)]
+    if pinned := [name for name, is_pinned in pin_states if is_pinned]:
         advice = message("Plan for downtime while their nodes are upgraded. Keep constraints that protect local data.")
         return Check("constraints", CheckResult.WARNING, message("pinned to one node: {names:,}", names=pinned), advice)
-    if unknown := [name for name, result in results if result is None]:
+    if unknown := [name for name, is_pinned in pin_states if is_pinned is None]:
         finding = message("placement depends on the nodes: {names:,}", names=unknown)
         return Check("constraints", CheckResult.UNKNOWN, finding)
     return Check("constraints", CheckResult.PASSING, message("no service is pinned to one node"))

@@ -24,9 +24,9 @@ def check_live_restore(config: Document, source: str) -> Iterator[Check]:
 
 def check_client_min_api(clients: Sequence[str], min_api: str, source: str) -> Check | None:
     """Return an error if any client, given as NAME=API, is older than `min_api`."""
-    if old := [each for each in clients if parse_version(each.rpartition("=")[2]) < parse_version(min_api)]:
+    if too_old := [each for each in clients if parse_version(each.rpartition("=")[2]) < parse_version(min_api)]:
         finding = message(
-            "the engine requires API {oldest} or later and rejects {clients:,}", oldest=min_api, clients=old
+            "the engine requires API {oldest} or later and rejects {clients:,}", oldest=min_api, clients=too_old
         )
         return Check("clients", CheckResult.ERROR, finding, message("Upgrade these clients first."), source)
     return None

@@ -16,18 +16,16 @@ from swarmdrill._internal.lab.machines.daemon_json import adapt_for_lab
 def check_with_engine(
     release: EngineRelease, containers: Containers, daemon_json: str, clients: Sequence[str]
 ) -> Iterator[Check]:
-    """Check the text of daemon.json and the clients (NAME=API). Either may be empty.
-
-    Builds the engine's node image if it is missing. Raises LabBroken if that fails.
-    """
-    source, config = f"Docker {release.name}", json.loads(daemon_json) if daemon_json else None
+    """Check the text of daemon.json and the clients (NAME=API). Either may be empty. Raises LabBroken."""
+    source = f"Docker {release.name}"
+    config = json.loads(daemon_json) if daemon_json else None
     if (daemon_json or clients) and not containers.answers():
-        why = message("not checked: this needs a running Docker Engine on this host")
-        yield from configuration.check_without_engine(release.name, config, clients, why)
+        skip_reason = message("not checked: this needs a running Docker Engine on this host")
+        yield from configuration.check_without_engine(release.name, config, clients, skip_reason)
         return
     if config is not None:
         yield from configuration.check_live_restore(config, source)
-        image = containers.prepare(release)
+        image = containers.prepare(release)  # builds the engine's node image if it is missing
         if error := engine_probe.try_daemon_json(image, containers.host, daemon_json, release.version):
             finding = message("the engine cannot run a swarm with it: {error}", error=error)
             advice = message("Fix daemon.json first. Keep the same data directory and storage driver.")
@@ -39,14 +37,14 @@ def check_with_engine(
             yield Check("host-settings", CheckResult.UNKNOWN, line, of=source)
     if clients:
         components = engine_probe.probe_components(containers.prepare(release), containers.host)
-        oldest = configuration.effective_min_api(components.oldest_api, release.version, config or {})
-        rejected = configuration.check_client_min_api(clients, oldest, source)
-        yield rejected or _check_client_max_api(clients, oldest, components.newest_api, source)
+        min_api = configuration.effective_min_api(components.oldest_api, release.version, config or {})
+        too_old_error = configuration.check_client_min_api(clients, min_api, source)
+        yield too_old_error or _check_client_max_api(clients, min_api, components.newest_api, source)
 
 
 def _check_client_max_api(clients: Sequence[str], min_api: str, max_api: str, source: str) -> Check:
     finding = message("the engine supports API {oldest} to {newest}", oldest=min_api, newest=max_api)
-    if new := [each for each in clients if parse_version(each.rpartition("=")[2]) > parse_version(max_api)]:
-        advice = message("Check that {clients:,} can negotiate an older API version.", clients=new)
+    if too_new := [each for each in clients if parse_version(each.rpartition("=")[2]) > parse_version(max_api)]:
+        advice = message("Check that {clients:,} can negotiate an older API version.", clients=too_new)
         return Check("clients", CheckResult.WARNING, finding, advice, source)
     return Check("clients", CheckResult.PASSING, finding, of=source)

@@ -15,29 +15,19 @@ _LAB_SOURCE = message("lab")
 
 @dataclass(frozen=True)
 class SwarmFacts:
-    """A swarm's nodes, services and networks in Engine API format. The field `of` names their source. If the source is
-    a Docker context, `asked` is its `/info` response. If it is a set of backups, `agree` says whether they are
-    consistent.
-
-    Args:
-        volumes: the names of the cluster volumes.
-        backups: the inspected backups, if they are the source.
-        unresolved: the Compose settings that depend on an unset variable.
-        cluster_volumes: the cluster volumes with all their fields.
-        state_bytes: the size of the swarm's objects in a Raft snapshot, if the source is a backup.
-    """
+    """A swarm's objects in Engine API format, read from one source: a lab, Docker context, Compose file or backups."""
 
     nodes: Documents
     services: Documents
     networks: Documents
-    asked: Document | None = None
-    of: str = _LAB_SOURCE
-    volumes: Sequence[str] = ()
-    backups: Sequence[Inspection] = ()
-    agree: bool = True
-    unresolved: Sequence[str] = ()
+    asked: Document | None = None  # the `/info` response, if the source is a Docker context
+    of: str = _LAB_SOURCE  # the source's name, for reports
+    volumes: Sequence[str] = ()  # the names of the cluster volumes
+    backups: Sequence[Inspection] = ()  # empty unless the source is a set of backups
+    agree: bool = True  # whether those backups can be restored together
+    unresolved: Sequence[str] = ()  # the Compose settings that depend on an unset variable
     cluster_volumes: Documents = ()
-    state_bytes: int | None = None
+    state_bytes: int | None = None  # the size of the swarm's objects in a Raft snapshot; known only from backups
 
     @property
     def is_unreadable(self) -> bool:
@@ -46,12 +36,14 @@ class SwarmFacts:
 
     def is_pinned(self, service: Document) -> bool | None:
         """Whether at most one node can run the service; None if that depends on unknown nodes."""
-        required = {each.key for each in map(Constraint.parse, constraints(service)) if each.operator == "=="}
-        if required & {"node.id", HOSTNAME}:
+        parsed = map(Constraint.parse, constraints(service))
+        equality_keys = {each.key for each in parsed if each.operator == "=="}
+        if equality_keys & {"node.id", HOSTNAME}:
             return True
         if not self.nodes:
-            return None if required else False
-        return sum(satisfies_constraints(node, constraints(service)) for node in self.nodes) <= 1
+            return None if equality_keys else False
+        eligible_nodes = [node for node in self.nodes if satisfies_constraints(node, constraints(service))]
+        return len(eligible_nodes) <= 1
 
 
 def lookup(document: Any, path: str) -> Any:
@@ -75,17 +67,15 @@ def engine_version(node: Document) -> str:
 
 
 def satisfies_constraints(node: Document, required: Sequence[str]) -> bool:
-    """Whether a node meets placement constraints.
-
-    Constraints on the platform or IP address are taken as met, so that they never make a service look pinned.
-    """
+    """Whether a node meets placement constraints."""
     return all(_satisfies_constraint(node, Constraint.parse(each)) for each in required)
 
 
 def _satisfies_constraint(node: Document, constraint: Constraint) -> bool:
     path = {"node.id": "ID", HOSTNAME: "Description.Hostname", ROLE: "Spec.Role"}.get(constraint.key)
     actual = lookup(node, path) if path else None
-    for prefix, labels in ((LABEL, "Spec.Labels"), ("engine.labels.", "Description.Engine.Labels")):
+    for prefix, labels_path in ((LABEL, "Spec.Labels"), ("engine.labels.", "Description.Engine.Labels")):
         if constraint.key.startswith(prefix):
-            actual = (lookup(node, labels) or {}).get(constraint.key.removeprefix(prefix), "")
+            actual = (lookup(node, labels_path) or {}).get(constraint.key.removeprefix(prefix), "")
+    # Take other constraints (platform, IP address) as met, so that they never make a service look pinned.
     return actual is None or constraint.accepts(actual)

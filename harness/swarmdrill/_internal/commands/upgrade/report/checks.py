@@ -19,7 +19,7 @@ _GENERAL, _NOT_CHECKED, _PASSED = message("Before any upgrade:"), message("Not c
 
 
 def exit_status(checks: Sequence[Check]) -> ExitStatus:
-    """Return FAILED on an error, or else LAB_BROKE if the rules or a requested check cannot give an answer."""
+    """Return FAILED on an error; LAB_BROKE if a requested check did not run or the rules do not cover the target."""
     if any(each.result is CheckResult.ERROR for each in checks):
         return ExitStatus.FAILED
     is_unknown = any(each.is_requested_but_unchecked or each.id == COVERAGE for each in checks)
@@ -33,7 +33,8 @@ def format_answer(checks: Sequence[Check], target_version: str) -> Iterator[str]
 
 def format_checks(checks: Sequence[Check], *, show_passed: bool = True) -> Iterator[str]:
     """Yield the checks with their advice, under headings and the most severe first."""
-    for heading in (_MUST_FIX, _AFFECTED, _WHOLE_SWARM, _GENERAL, _NOT_CHECKED, *([_PASSED] if show_passed else ())):
+    problem_headings = [_MUST_FIX, _AFFECTED, _WHOLE_SWARM, _GENERAL, _NOT_CHECKED]
+    for heading in [*problem_headings, _PASSED] if show_passed else problem_headings:
         if section := [each for each in checks if _heading(each) == heading]:
             yield from ("", localized(heading))
         for check in section:
@@ -41,11 +42,13 @@ def format_checks(checks: Sequence[Check], *, show_passed: bool = True) -> Itera
 
 
 def _answer(checks: Sequence[Check], version: str) -> Message:
-    if errors := sum(each.result is CheckResult.ERROR for each in checks):
+    if error_count := len([each for each in checks if each.result is CheckResult.ERROR]):
         if not version:
-            return message("✗ Do not upgrade yet. Problems to fix first: {number}.", number=errors)
+            return message("✗ Do not upgrade yet. Problems to fix first: {number}.", number=error_count)
         return message(
-            "✗ Do not upgrade to Docker {version} yet. Problems to fix first: {number}.", version=version, number=errors
+            "✗ Do not upgrade to Docker {version} yet. Problems to fix first: {number}.",
+            version=version,
+            number=error_count,
         )
     if not version:
         return message("✓ The general checks found nothing that blocks an upgrade.")
@@ -57,11 +60,11 @@ def _answer(checks: Sequence[Check], version: str) -> Message:
             version=version,
             checks=unchecked,
         )
-    if risks := sum(bool(each.risk) for each in checks):
+    if risks := [each for each in checks if each.risk]:
         return message(
             "! Nothing is certain to break on Docker {version}. Known risks to review: {number}.",
             version=version,
-            number=risks,
+            number=len(risks),
         )
     return message("✓ No known risk of Docker {version} applies to what was checked.", version=version)
 

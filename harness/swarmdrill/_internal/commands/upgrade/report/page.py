@@ -47,9 +47,9 @@ def remove(directory: Path) -> str:
 
     Raises UsageProblem if a file with one of the report's file names was not written by swarmdrill.
     """
-    last = (directory / JSON).read_bytes() if (directory / JSON).is_file() else b""
+    previous_report = (directory / JSON).read_bytes() if (directory / JSON).is_file() else b""
     owned_files.remove_documents(directory, (JSON, HTML, MARKDOWN, ENVELOPE))
-    return hashlib.sha256(last).hexdigest() if last else ""
+    return hashlib.sha256(previous_report).hexdigest() if previous_report else ""
 
 
 def write(outcome: UpgradeOutcome, directory: Path, signing_key: Path) -> None:
@@ -66,20 +66,19 @@ def write(outcome: UpgradeOutcome, directory: Path, signing_key: Path) -> None:
         "who": step_title,
         "no_return": rollback_summary(outcome),
     }
-    parts = {
+    files = {
         JSON: UPGRADE_ADAPTER.dump_json(outcome, indent=2) + b"\n",
         HTML: environment.get_template("upgrade.html").render(outcome=outcome, style=style, **variables).encode(),
         MARKDOWN: "\n".join([*map(localized, _markdown(outcome)), ""]).encode(),
     }
     private_key = signature.read_private_key(signing_key)
-    signed = signature.sign_envelope(json.loads(parts[JSON]), parts, private_key, signature.UPGRADE_PREDICATE)
+    signed = signature.sign_envelope(json.loads(files[JSON]), files, private_key, signature.UPGRADE_PREDICATE)
     directory.mkdir(parents=True, exist_ok=True)
-    for name, content in (*parts.items(), (ENVELOPE, signed)):
+    for name, content in (*files.items(), (ENVELOPE, signed)):
         (directory / name).write_bytes(content)
 
 
 def verdict_line(outcome: UpgradeOutcome) -> str:
-    """Return the decision as a heading. A GO that rests on assumptions says so."""
     if outcome.verdict is Decision.GO and outcome.assumptions:
         return message("✓ GO, with assumptions")
     return DECISION_LABELS[outcome.verdict]
@@ -93,20 +92,23 @@ def step_title(step: UpgradeStep) -> str:
 
 def rollback_summary(outcome: UpgradeOutcome) -> str:
     """Say after which steps a rollback works, or name the first step after which none does. Empty if unknown."""
+    tested_steps = {rollback.after for rollback in outcome.way_back}
     if (number := outcome.point_of_no_return) is not None:
         step = message("step {number}", number=number)
         if number:
             step = message("step {number} ({who})", number=number, who=step_title(outcome.steps[number - 1]))
-        if not {each.after for each in outcome.way_back}.issuperset(range(1, number)):
+        if not tested_steps.issuperset(range(1, number)):
             step = message("{step} or earlier (not all earlier steps were tested)", step=step)
         return message("Point of no return: {when}. No tested rollback works after it.", when=step)
-    steps = sorted({each.after for each in outcome.way_back if each.works})
-    if len(steps) < len(outcome.steps):
-        others = message("no rollback is known to work after other steps")
-        if {each.after for each in outcome.way_back} == {*steps}:
-            others = message("other steps were not tested")
-        return message("Rollback works after step {steps:,}; {others}.", steps=steps, others=others) if steps else ""
-    return message("Rollback works after every step.") if steps else ""
+    reversible_steps = {rollback.after for rollback in outcome.way_back if rollback.works}
+    if not reversible_steps:
+        return ""
+    if len(reversible_steps) >= len(outcome.steps):
+        return message("Rollback works after every step.")
+    others = message("no rollback is known to work after other steps")
+    if tested_steps == reversible_steps:
+        others = message("other steps were not tested")
+    return message("Rollback works after step {steps:,}; {others}.", steps=sorted(reversible_steps), others=others)
 
 
 def describe_step_impact(step: UpgradeStep) -> str:
@@ -146,8 +148,8 @@ def _mixed_version_lines(outcome: UpgradeOutcome) -> Iterator[str]:
         managers = message("an upgraded manager (none had the old version)")
         if outcome.tested_mixed_versions:
             managers = message("managers of either version")
-        tried, refused = outcome.call_count, len(outcome.failed_calls)
-        yield message("{tried} commands were run on {by}; {refused} failed", tried=tried, by=managers, refused=refused)
+        total, failed = outcome.call_count, len(outcome.failed_calls)
+        yield message("{tried} commands were run on {by}; {refused} failed", tried=total, by=managers, refused=failed)
     yield from _failed_call_lines(outcome)
 
 
@@ -182,11 +184,12 @@ def _comparison_lines(outcome: UpgradeOutcome) -> Iterator[str]:
 
 
 def _rollback_lines(outcome: UpgradeOutcome) -> Iterator[str]:
-    for each in sorted(outcome.way_back, key=lambda each: each.after):
-        detail = message("{seconds:.0f} s", seconds=each.seconds) if each.works else each.found
-        mark, method = "✓" if each.works else "✗", ROLLBACK_METHOD_LABELS[each.way]
+    for rollback in sorted(outcome.way_back, key=lambda each: each.after):
+        mark = "✓" if rollback.works else "✗"
+        detail = message("{seconds:.0f} s", seconds=rollback.seconds) if rollback.works else rollback.found
+        step, method = rollback.after, ROLLBACK_METHOD_LABELS[rollback.way]
         yield message(
-            "{mark} rollback after step {after}, {way}: {seen}", mark=mark, after=each.after, way=method, seen=detail
+            "{mark} rollback after step {after}, {way}: {seen}", mark=mark, after=step, way=method, seen=detail
         )
 
 
@@ -210,8 +213,8 @@ def terminal_summary(outcome: UpgradeOutcome, directory: Path) -> Iterator[str]:
     yield message("upgrade: {name}, {order}", name=outcome.name, order=outcome.order)
     shown = (each for each in outcome.checks if each.result is not CheckResult.PASSING or each.id == KNOWN_RISKS)
     yield from (f"  {format_check(each)}" for each in shown)
-    for part in (_step_lines, _failed_call_lines, _comparison_lines, _rollback_lines, _interruption_lines):
-        yield from (f"  {localized(line)}" for line in part(outcome))
+    for render in (_step_lines, _failed_call_lines, _comparison_lines, _rollback_lines, _interruption_lines):
+        yield from (f"  {localized(line)}" for line in render(outcome))
     yield from (f"  {localized(line)}" for line in not_checked_lines(outcome.not_checked))
     yield message("  not covered:")
     yield from (f"    {localized(each)}" for each in outcome.not_covered)
@@ -232,7 +235,7 @@ def _markdown(outcome: UpgradeOutcome) -> Iterator[str]:
     lab = ", ".join(f"{name} {value}" for name, value in outcome.lab.items())
     issued = f"{outcome.issued:%Y-%m-%d %H:%M UTC}"
     yield message("\nDrilled on {issued}, {order}, {lab}.", issued=issued, order=outcome.order, lab=lab)
-    parts = {
+    sections = {
         message("Preflight checks"): map(format_check, outcome.checks),
         message("Impact of each step"): _step_lines(outcome),
         message("While versions are mixed"): _mixed_version_lines(outcome),
@@ -242,7 +245,7 @@ def _markdown(outcome: UpgradeOutcome) -> Iterator[str]:
         message("Not covered"): [*not_checked_lines(outcome.not_checked), *outcome.not_covered],
         message("Engines"): [f"{name}: {source}" for name, source in outcome.engines.items()],
     }
-    for title, texts in parts.items():
+    for title, texts in sections.items():
         yield f"\n## {localized(title)}\n"
         yield from [f"- {markdown.escape(localized(each))}" for each in texts] or [message("Not tested.")]
     yield message("\nRepeat it: {repeat}", repeat=markdown.code(outcome.repeat))

@@ -23,21 +23,22 @@ def render_plan(
     request: UpgradeRequest, size: SwarmSize, urls: Sequence[str], restored_swarm: SwarmCopy | None = None
 ) -> Iterator[str]:
     """Yield the lines of the plan: a heading, the tree of stages, and the --moves option that repeats it."""
-    first, is_full = request.versions[0], request.depth is Depth.FULL
+    original = request.versions[0]
+    is_full = request.depth is Depth.FULL
     rollbacks = [
-        message("downgrade to {version}, keeping the state", version=first),
-        message("restore the pre-upgrade backup on {version}", version=first),
-        *([message("restore a post-upgrade backup on {version}", version=first)] if is_full else []),
+        message("downgrade to {version}, keeping the state", version=original),
+        message("restore the pre-upgrade backup on {version}", version=original),
+        *([message("restore a post-upgrade backup on {version}", version=original)] if is_full else []),
     ]
-    stages: list[tuple[Message, Sequence[Message]]] = [
+    rollback_title = (
+        message("test rollback from every step") if is_full else message("test rollback from the last step")
+    )
+    stages: list[tuple[Message, Sequence[Message]]] = [  # (title, children)
         (message("deploy the stack and probe {pages:,}", pages=urls), ()),
         (message("run preflight checks and take a backup"), ()),
         (message("upgrade under load, checking the swarm after each step"), [*_describe_steps(request, size)]),
         (message("compare all objects and acknowledged writes with the baseline"), ()),
-        (
-            message("test rollback from every step") if is_full else message("test rollback from the last step"),
-            rollbacks,
-        ),
+        (rollback_title, rollbacks),
     ]
     if restored_swarm:
         stages[0] = message("restore the backup in an isolated lab: {nodes}", nodes=restored_swarm.describe_nodes()), ()
@@ -47,42 +48,44 @@ def render_plan(
     swarm = message("managers: {managers}, workers: {workers}", managers=size.managers, workers=size.workers)
     order, seed = str(request.order), request.seed
     yield message("Docker {way} ({swarm}), {order}, seed {seed}", way=versions, swarm=swarm, order=order, seed=seed)
-    branch, last, trunk = map(localized, _TREE_PREFIXES)
+    branch, last_branch, trunk = map(localized, _TREE_PREFIXES)
     for number, (text, children) in enumerate(stages, 1):
-        connector, child_indent = (last, "    ") if number == len(stages) else (branch, trunk)
+        connector, child_indent = (last_branch, "    ") if number == len(stages) else (branch, trunk)
         yield f"{connector}{localized(text)}"
         for position, child in enumerate(children, 1):
-            yield f"{child_indent}{last if position == len(children) else branch}{localized(child)}"
+            yield f"{child_indent}{last_branch if position == len(children) else branch}{localized(child)}"
     yield message("repeat this plan: --moves={moves}", moves=format_moves(request.moves))
 
 
 def _describe_steps(request: UpgradeRequest, size: SwarmSize) -> Iterator[Message]:
     """Describe each upgrade step, and the election that it causes.
 
-    Once the leader has been upgraded, any manager may lead. Roles are assigned again when all versions match.
+    Steps name nodes by role, such as `leader`. Once the leader has been upgraded, it is unknown which manager leads,
+    until all nodes run the same version and the roles are assigned again.
     """
-    version_index, leader_is_known = dict.fromkeys(size.roles, 0), True
-    for move, number in size.with_target_versions(request.moves):
-        if len(set(version_index.values())) == 1:
+    version_index_by_role = dict.fromkeys(size.roles, 0)
+    leader_is_known = True
+    for move, version_index in size.with_target_versions(request.moves):
+        if len(set(version_index_by_role.values())) == 1:
             leader_is_known = True
-        after = [
-            _describe_elections(move, size, leader_is_known=leader_is_known),
-            *([message("then test management commands")] if move.mixed else []),
-            *([message("a pause of {seconds} s", seconds=move.pause)] if move.pause else []),
-        ]
-        version = request.versions[number]
+        after = [_describe_elections(move, size, leader_is_known=leader_is_known)]
+        if move.mixed:
+            after.append(message("then test management commands"))
+        if move.pause:
+            after.append(message("a pause of {seconds} s", seconds=move.pause))
+        version = request.versions[version_index]
         if move.back:
             yield message("{who:,} back to {version}: {after:;}", who=move.who, version=version, after=after)
         else:
             yield message("{who:,} to {version}: {after:;}", who=move.who, version=version, after=after)
-        version_index |= dict.fromkeys(move.who, number)
+        version_index_by_role |= dict.fromkeys(move.who, version_index)
         if LEADER in move.who:
             leader_is_known = False
 
 
 def _describe_elections(move: Move, size: SwarmSize, *, leader_is_known: bool) -> Message:
     managers = [each for each in move.who if each not in size.worker_roles]
-    if 2 * len(managers) >= size.managers and managers:
+    if managers and 2 * len(managers) >= size.managers:  # the others are too few for a quorum
         return message("one election, with a management outage")
     if managers and not leader_is_known:
         return message("an election, if that node is the leader by then")

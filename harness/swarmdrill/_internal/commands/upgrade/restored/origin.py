@@ -27,7 +27,7 @@ from swarmdrill._internal.pipeline.execution.roles import MachineRoles, wait_for
 from swarmdrill._internal.pipeline.execution.steps import StepRun
 
 _ROUTE_SCRIPT_PATH = "/usr/local/sbin/backup-addresses"
-_DROP_IN = "/etc/systemd/system/docker.service.d/backup-addresses.conf"
+_SYSTEMD_DROP_IN = "/etc/systemd/system/docker.service.d/backup-addresses.conf"
 _DATA_NOT_COVERED = message("volume data, plugins, standalone containers and updates in progress")
 _SCRIPTS_NOT_COVERED = message("your backup scripts (the rollback restores a cold copy of the lab's managers)")
 _TRAFFIC_NOT_COVERED = message(
@@ -45,11 +45,13 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
     managers = [*restored]
     # Isolate through the provider, outside the machines, so that replacement machines are isolated too.
     network.isolate(context.drill.lab, cluster.lab)
-    route = partial(route_backup_addresses, backup_addresses={m: each.address for m, each in restored.items()})
-    installer.unlock_key, installer.prepare_replacement = swarm_copy.unlock_key, route
+    backup_addresses = {machine: manager.address for machine, manager in restored.items()}
+    add_routes = partial(route_backup_addresses, backup_addresses=backup_addresses)
+    installer.unlock_key = swarm_copy.unlock_key
+    installer.prepare_replacement = add_routes
 
     def adapt_network() -> None:
-        cluster.on_each(route, context.roles.all_machines)
+        cluster.on_each(add_routes, context.roles.all_machines)
         cluster.on_each(use_lab_data_path_address, managers)
 
     cluster.on_each(Machine.wipe_engine, cluster.machines)
@@ -59,8 +61,8 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
     with restoring_managers(cluster, restored, adapt_network, start_managers, force_options) as reply:
         if reply is not None:
             reply.or_raise()
-        registered = partial(_poll_restored_managers, managers, swarm_copy)
-        cluster.wait(message("the restored managers are ready"), registered, seconds=ELECTION_SECONDS)
+        poll_managers = partial(_poll_restored_managers, managers, swarm_copy)
+        cluster.wait(message("the restored managers are ready"), poll_managers, seconds=ELECTION_SECONDS)
     with trace.phase("replace the other nodes with stand-ins"):
         _remove_absent_nodes(cluster.of_machines(managers), swarm_copy)
         _join_stand_ins(cluster, [each for each in cluster.machines if each not in restored], swarm_copy)
@@ -71,10 +73,8 @@ def restore_swarm_copy(swarm_copy: SwarmCopy, installer: DockerInstaller) -> lis
 
 
 def use_lab_data_path_address(machine: Machine) -> None:
-    """Make a restored, stopped manager use its lab address for overlay traffic.
-
-    The kernel drops VXLAN packets that do not come from the address that their sender advertises.
-    """
+    """Make a restored, stopped manager use its lab address for overlay traffic."""
+    # The kernel drops VXLAN packets that do not come from the address that their sender advertises.
     file = shlex.quote(f"{machine.swarm_dir()}/docker-state.json")
     settings = json.loads(machine.shell.quietly(f"cat {file}"))
     machine.shell.quietly(f"cat > {file}", json.dumps({**settings, "DataPathAddr": machine.address}))
@@ -91,12 +91,12 @@ def route_backup_addresses(machine: Machine, backup_addresses: Mapping[Machine, 
             f"iptables -w -t nat -C {rule} 2>/dev/null || iptables -w -t nat -I {rule}",
         ]
     # Connections keep the lab's source address: the host would masquerade one that overlaps its Docker networks.
-    lines += [
-        f"ip route replace {to}/32 via {other.address}" for other, to in backup_addresses.items() if other != machine
-    ]
+    for other, backup_address in backup_addresses.items():
+        if other != machine:
+            lines.append(f"ip route replace {backup_address}/32 via {other.address}")
     machine.shell.quietly(f"cat > {_ROUTE_SCRIPT_PATH} && sh -e {_ROUTE_SCRIPT_PATH}", "\n".join(lines))
     unit = f"[Service]\nExecStartPre=/bin/sh -e {_ROUTE_SCRIPT_PATH}\n"
-    machine.shell.quietly(f"cat > {_DROP_IN} && systemctl daemon-reload", unit)
+    machine.shell.quietly(f"cat > {_SYSTEMD_DROP_IN} && systemctl daemon-reload", unit)
 
 
 def require_overlay_traffic(baseline: Observation) -> None:
@@ -115,11 +115,11 @@ def _poll_restored_managers(managers: Sequence[Machine], swarm_copy: SwarmCopy) 
 
 
 def _remove_absent_nodes(cluster: Cluster, swarm_copy: SwarmCopy) -> None:
-    manager, present = cluster.managers[0], {each.node_id for each in swarm_copy.restore.members}
-    for node in (each for each in wait_for_members(cluster) if each.id not in present):
+    manager = cluster.managers[0]
+    restored_ids = {each.node_id for each in swarm_copy.restore.members}
+    for node in (each for each in wait_for_members(cluster) if each.id not in restored_ids):
         what = message("{machine} is removed after its demotion", machine=node.hostname)
-        # Only managers have a reachability.
-        if node.reachability:
+        if node.reachability:  # only managers have one
             manager.engine.typed(f"node demote {shlex.quote(node.id)}", why=what).or_raise()
         remove = partial(membership.remove, shlex.quote(node.id), through=manager, force=True)
         cluster.wait(what, partial(conditions.poll_reply, remove, lambda reply: reply.done), seconds=READY_SECONDS)
@@ -149,17 +149,17 @@ class AutoStartingProcedure:
     baseline: Observation
 
     def backup(self, cast: MachineRoles) -> tuple[StepRun, ...]:  # `cast` says which machine has which role
-        return self._start(self.steps.backup(cast))
+        return self._resume_swarm(self.steps.backup(cast))
 
     def restore(self, cast: MachineRoles) -> tuple[StepRun, ...]:
-        return self._start(self.steps.restore(cast))
+        return self._resume_swarm(self.steps.restore(cast))
 
-    def _start(self, runs: tuple[StepRun, ...]) -> tuple[StepRun, ...]:
+    def _resume_swarm(self, runs: tuple[StepRun, ...]) -> tuple[StepRun, ...]:
         cluster, services = self.installer.cluster, self.baseline.services or {}
         self.installer.start(cluster.managers)
         # Tasks stopped with the engines. Only the restart policy `any` without a limit is sure to bring them back.
         stopped = (name for name, each in services.items() if each.running and not each.always_restarts)
-        if needing_restart := [name for name in stopped if name != PROBE_SERVICE]:  # the monitor restarts that
+        if needing_restart := [name for name in stopped if name != PROBE_SERVICE]:  # the monitor restarts its probe
             cluster.wait_ready()
             restart_services(cluster, needing_restart)
         return runs

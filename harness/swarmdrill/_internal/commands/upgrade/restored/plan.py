@@ -23,17 +23,13 @@ MAX_MANAGERS, MAX_WORKERS = 7, 8
 
 @dataclass(frozen=True)
 class SwarmCopy:
-    """The plan to copy a swarm into a lab.
-
-    `nodes` maps each lab machine to the backed-up node that it represents, with the restored managers first. `images`
-    are `docker save` archives with the services' images.
-    """
+    """The plan to copy a backed-up swarm into a lab."""
 
     restore: RestorePlan
-    nodes: Mapping[str, Document]
+    nodes: Mapping[str, Document]  # the backed-up node that each lab machine represents, restored managers first
     facts: SwarmFacts = field(repr=False)
     unlock_key: str = field(default="", repr=False)
-    images: tuple[Path, ...] = ()
+    images: tuple[Path, ...] = ()  # `docker save` archives with the services' images
 
     def count_nodes(self, role: str) -> int:
         return sum(name.startswith(role) for name in self.nodes)
@@ -49,7 +45,8 @@ class SwarmCopy:
 
     def coverage_notes(self) -> Iterator[Message]:
         """Yield a note on the nodes that the lab replaces with stand-ins, and on those that it omits."""
-        if stand_ins := [*map(hostname, self.nodes.values())][len(self.restore.members) :]:
+        hostnames = [hostname(node) for node in self.nodes.values()]
+        if stand_ins := hostnames[len(self.restore.members) :]:
             yield message("the local state of {nodes:,} (new nodes with the same labels stand in)", nodes=stand_ins)
         if absent := [hostname(each) for each in self.facts.nodes if each not in self.nodes.values()]:
             yield message("nodes without a stand-in: {nodes:,}", nodes=sorted(absent))
@@ -73,13 +70,13 @@ def assign_nodes(
     Raises UsageProblem if no lab can represent the swarm.
     """
     by_id = {each["ID"]: each for each in sorted(facts.nodes, key=hostname)}
-    if not by_id.keys() >= {*restored_manager_ids}:
+    if any(each not in by_id for each in restored_manager_ids):
         raise UsageProblem(message("A backed-up manager is no longer in the swarm. Leave its backup out."))
     managers = [by_id.pop(each) for each in restored_manager_ids]
     managers += [each for each in by_id.values() if each["Spec"]["Role"] == "manager"]
     managers = managers[: max(MAX_MANAGERS, len(restored_manager_ids))]
-    others = [each for each in by_id.values() if each["Spec"]["Role"] == "worker"]
-    chosen = _choose_workers(facts, managers, others, workers)
+    all_workers = [each for each in by_id.values() if each["Spec"]["Role"] == "worker"]
+    chosen = _choose_workers(facts, managers, all_workers, workers)
     if not any(map(is_active, (*managers, *chosen))):
         raise UsageProblem(message("No lab node would accept tasks: all are drained or paused. Check --workers."))
     by_role = {"manager": managers, "worker": chosen}
@@ -90,25 +87,25 @@ def _choose_workers(
     facts: SwarmFacts, managers: Sequence[Document], workers: Sequence[Document], count: int | None
 ) -> list[Document]:
     """Prefer the workers that let the most services run, then those with labels that no other has."""
-    runnable = {
+    services_by_node = {
         node["ID"]: {each["Spec"]["Name"] for each in facts.services if satisfies_constraints(node, constraints(each))}
         for node in (*managers, *workers)
     }
     # Include workers that are listed as down: a cold backup can record that while the managers stop.
-    candidates, chosen = [*filter(is_active, workers)], list[Document]()
+    candidates = [*filter(is_active, workers)]
+    chosen: list[Document] = []
 
-    def gain(node: Document) -> tuple[int, bool, bool]:
-        """Return the number of services that the node newly lets run, and whether it adds labels or a second node."""
+    def benefits(node: Document) -> tuple[int, bool, bool]:
+        """Return what adding this worker would gain, the most important benefit first."""
         active = [*filter(is_active, managers), *chosen]
-        return (
-            len(runnable[node["ID"]].difference(*(runnable[each["ID"]] for each in active))),
-            all(each["Spec"]["Labels"] != node["Spec"]["Labels"] for each in chosen),
-            len(active) < 2,  # overlay traffic needs two nodes
-        )
+        new_services = services_by_node[node["ID"]].difference(*(services_by_node[each["ID"]] for each in active))
+        has_new_labels = all(each["Spec"]["Labels"] != node["Spec"]["Labels"] for each in chosen)
+        is_needed_for_overlay = len(active) < 2  # overlay traffic needs two nodes
+        return len(new_services), has_new_labels, is_needed_for_overlay
 
     while candidates and len(chosen) < (MAX_WORKERS if count is None else count):
-        best = max(candidates, key=lambda node: (gain(node), node["Status"]["State"] != "down"))
-        if count is None and not any(gain(best)):
+        best = max(candidates, key=lambda node: (benefits(node), node["Status"]["State"] != "down"))
+        if count is None and not any(benefits(best)):
             break
         candidates.remove(best)
         chosen.append(best)

@@ -27,19 +27,22 @@ from swarmdrill._internal.pipeline.health import require_healthy_lab
 from swarmdrill._internal.pipeline.recovery import wait_for_services
 
 _WHY = message("adapt the services to the lab")
+_LAB_DRIVERS = ("overlay", "bridge", "host")  # the network drivers that work in a lab
 
 
 def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
     """Start as many services as possible, and return notes on what is not covered. Raises LabBroken if none starts."""
-    services, active_ids = _list_services(cluster), swarm_copy.active_service_ids()
+    services = _list_services(cluster)
+    active_ids = swarm_copy.active_service_ids()
     lab = _read_lab_resources(cluster, swarm_copy, [*services.values()])
-    skipped, services_by_note = dict[str, str](), defaultdict[Message, list[str]](list)
+    skipped: dict[str, str] = {}  # the reason, by service name
+    services_by_note = defaultdict[Message, list[str]](list)
     for name, service in services.items():
         if why := specs.skip_reason(service, lab, was_active=service["ID"] in active_ids):
             skipped[name] = why
             _update_service(cluster, service, specs.spec_without_tasks)
         else:
-            _update_service(cluster, service, lambda each: specs.adapt_spec(each, lab)[0])
+            _update_service(cluster, service, lambda current: specs.adapt_spec(current, lab)[0])  # the spec only
             _, notes = specs.adapt_spec(service, lab)
             for note in notes:
                 services_by_note[note].append(name)
@@ -60,13 +63,13 @@ def start_services(cluster: Cluster, swarm_copy: SwarmCopy) -> list[Message]:
 
 
 def restart_services(cluster: Cluster, names: Collection[str]) -> None:
-    def forced(service: Document) -> specs.Spec:
+    def spec_with_forced_update(service: Document) -> specs.Spec:
         task = service["Spec"]["TaskTemplate"]
         return {**service["Spec"], "TaskTemplate": {**task, "ForceUpdate": task.get("ForceUpdate", 0) + 1}}
 
     for name, service in _list_services(cluster).items():
         if name in names:
-            _update_service(cluster, service, forced)
+            _update_service(cluster, service, spec_with_forced_update)
 
 
 def _list_services(cluster: Cluster, **filters: str) -> dict[str, Document]:
@@ -94,22 +97,23 @@ def _read_lab_resources(cluster: Cluster, swarm_copy: SwarmCopy, services: Seque
     cluster.on_each(partial(load_archives, archives=swarm_copy.images), cluster.machines)
     # The lab's own nginx is not the user's image of that name.
     ignored = {"", WORKLOAD_IMAGE, WORKLOAD_IMAGE.partition(":")[0]}
-    names = {*map(specs.image_name, services)} - ignored if swarm_copy.images else ()
+    image_names = {*map(specs.image_name, services)} - ignored if swarm_copy.images else ()
     inspect = partial(manager.engine.docker, "image", "inspect", "--format={{.Id}}", "--", why=_WHY)
     mounts = (one for each in services for one in lookup(each, "Spec.TaskTemplate.ContainerSpec.Mounts") or ())
     paths = {each["Source"] for each in mounts if each.get("Type", "bind") == "bind"}
     list_existing = f'for path in {shlex.join(paths)}; do [ ! -e "$path" ] || printf "%s\\n" "$path"; done'
     return specs.LabResources(
-        swarm_copy.nodes,
-        [name for name in names if inspect(name).done],
-        manager.shell.quietly(list_existing).splitlines(),
-        {each.id for each in swarm_copy.restore.objects if each.details.get("driver") in ("overlay", "bridge", "host")},
+        nodes=swarm_copy.nodes,
+        images=[name for name in image_names if inspect(name).done],
+        bind_paths=manager.shell.quietly(list_existing).splitlines(),
+        network_ids={each.id for each in swarm_copy.restore.objects if each.details.get("driver") in _LAB_DRIVERS},
     )
 
 
 def _wait_for_startup(cluster: Cluster, names: Collection[str]) -> dict[str, str]:
     """Return the last task error of each service that does not start all its tasks."""
-    observer, latest = Observer(cluster, time.time(), read_only=True), dict[str, Service]()
+    observer = Observer(cluster, time.time(), read_only=True)
+    latest: dict[str, Service] = {}  # each service as last observed
 
     def has_started(name: str, service: Service) -> bool:
         return name not in names or bool(service.completed) or len(service.running) >= max(service.wanted, 1)

@@ -16,7 +16,7 @@ Spec = dict[str, Any]
 _RESERVED_PORTS = (22, 29999)
 _LOCAL_LOG_DRIVERS = ("json-file", "local", "journald", "none")
 # A restart delay this long marks a periodic job, which has no running task most of the time.
-_SCHEDULE_NANOSECONDS = 60 * 10**9
+_PERIODIC_JOB_DELAY_NS = 60 * 10**9
 _UPDATE_ALL_AT_ONCE = {"Parallelism": 0, "FailureAction": "continue", "Order": "stop-first"}
 
 
@@ -53,7 +53,7 @@ def skip_reason(service: Document, lab: LabResources, *, was_active: bool) -> Me
         return message("it is a job")
     if lookup(mode, "Replicated.Replicas") == 0 or not (was_active or always_restarts(service)):
         return message("it had no running task at backup time")
-    if (lookup(service, "Spec.TaskTemplate.RestartPolicy.Delay") or 0) >= _SCHEDULE_NANOSECONDS:
+    if (lookup(service, "Spec.TaskTemplate.RestartPolicy.Delay") or 0) >= _PERIODIC_JOB_DELAY_NS:
         return message("its restart delay is a minute or more")
     return NO_MESSAGE if lab.eligible_machines(service) else message("no lab node satisfies its constraints")
 
@@ -76,7 +76,8 @@ def adapt_spec(service: Document, lab: LabResources) -> tuple[Spec, list[Message
     """
     spec: Spec = deepcopy(service["Spec"])
     task = spec["TaskTemplate"]
-    spec["UpdateConfig"], task["ForceUpdate"] = dict(_UPDATE_ALL_AT_ONCE), task.get("ForceUpdate", 0) + 1
+    spec["UpdateConfig"] = dict(_UPDATE_ALL_AT_ONCE)
+    task["ForceUpdate"] = task.get("ForceUpdate", 0) + 1
     notes = [*_translate_placement(spec, service, lab), *_drop_unavailable(spec, lab)]
     if image_name(service) in lab.images:
         task["ContainerSpec"]["Image"] = image_name(service)
@@ -88,7 +89,8 @@ def adapt_spec(service: Document, lab: LabResources) -> tuple[Spec, list[Message
 
 def _translate_placement(spec: Spec, service: Document, lab: LabResources) -> Iterator[Message]:
     """Keep the constraints on labels and roles, which the lab shares, and turn the others into lab host names."""
-    placement, eligible = spec["TaskTemplate"].setdefault("Placement", {}), lab.eligible_machines(service)
+    placement = spec["TaskTemplate"].setdefault("Placement", {})
+    eligible = lab.eligible_machines(service)
     portable = [each for each in constraints(service) if Constraint.parse(each).key.startswith((LABEL, ROLE))]
     matching = (name for name, node in lab.nodes.items() if satisfies_constraints(node, portable))
     excluded = [name for name in matching if name not in eligible]
@@ -127,6 +129,7 @@ def _is_mountable(mount: Document, lab: LabResources) -> bool:
 
 
 def _drop_reserved_ports(spec: Spec) -> bool:
+    """Remove the ports that the lab uses itself. Return whether there were any."""
     ports = lookup(spec, "EndpointSpec.Ports") or []
     free = [each for each in ports if each.get("PublishedPort") not in _RESERVED_PORTS]
     if free != ports:

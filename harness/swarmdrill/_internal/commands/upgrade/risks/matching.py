@@ -1,8 +1,7 @@
 """Match the rules on known upgrade risks against swarms and daemon.json, and report the results as preflight checks.
 A subject is what a rule is tested on: a service, network, volume, daemon or the whole swarm.
 
-Each test gives True, False or None (cannot be determined). A source (`of`) is where the subjects were read, such as a
-backup.
+A source is where the subjects were read, such as a backup. Each test gives True, False or None (undetermined).
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -43,14 +42,12 @@ def check_risks(
     rule_set: RuleSet,
     target_version: str,
     swarms: Sequence[SwarmFacts],
-    daemon_config: Document | None = None,
+    daemon_config: Document | None = None,  # the content of daemon.json, if given
     previous_version: str = "",
 ) -> Iterator[Check]:
     """Yield an error for each certain match, a warning for each possible one, and what could not be checked.
 
-    Args:
-        daemon_config: the content of daemon.json, if given.
-        previous_version: the version before this step of the upgrade; by default, what the nodes run.
+    `previous_version` is the version before this step of the upgrade; by default, what the nodes run.
     """
     min_api = effective_min_api(rule_set.default_min_api(target_version), target_version, daemon_config or {})
     config_values = {"config": [*(daemon_config or ())], **config_attributes(daemon_config or {})}
@@ -58,7 +55,7 @@ def check_risks(
     # A Compose file and daemon.json have no nodes, so they borrow those of another source.
     known_nodes = next((each.nodes for each in readable if each.nodes), ())
 
-    def check(
+    def match_rules(
         subjects: Iterable[Subject], source: str, nodes: Sequence[Document], config: Mapping[str, Value]
     ) -> list[Check]:
         shared = {"min_api": min_api, **node_attributes(nodes, target_version, previous_version), **config}
@@ -69,21 +66,23 @@ def check_risks(
         # Skip swarm-wide rules here if another source has the nodes, because that one reports them.
         if known_nodes and not facts.nodes:
             subjects = [each for each in subjects if each.kind != "swarm"]
-        yield from check(subjects, facts.of, facts.nodes or known_nodes, config_values)
+        yield from match_rules(subjects, facts.of, facts.nodes or known_nodes, config_values)
         if facts.asked:
-            # `asked` is the response to `docker info`. Pass no config: daemon.json is reported once, below.
+            # Pass no config: daemon.json is reported once, below.
             daemon = Subject("daemon", facts.asked["Name"], {"storage_driver": facts.asked.get("Driver")})
-            yield from check([daemon], message("storage driver of {node}", node=daemon.name), facts.nodes, {})
+            yield from match_rules(
+                [daemon], message("storage driver of {node}", node=daemon.name), facts.nodes, config={}
+            )
     engine = f"Docker {target_version}"
     if daemon_config is not None:
         storage_driver = config_values.get("config.storage-driver", ())
         daemon = Subject("daemon", message("all nodes"), {"storage_driver": storage_driver})
-        yield from check([daemon], "daemon.json", known_nodes, config_values)
+        yield from match_rules([daemon], "daemon.json", known_nodes, config_values)
     else:
         text = message("daemon settings were not checked; add --daemon-json")
         yield Check(KNOWN_RISKS, CheckResult.UNKNOWN, text, of=engine)
     if not readable:
-        yield from (each for each in check([whole_swarm_subject()], engine, (), config_values) if each.risk)
+        yield from (each for each in match_rules([whole_swarm_subject()], engine, (), config_values) if each.risk)
         yield _services_not_checked(rule_set, target_version)
     if disabled := [name for name, rule in rule_set.rules.items() if not rule.when]:
         yield Check(KNOWN_RISKS, CheckResult.UNKNOWN, message("disabled rules: {names:,}", names=disabled), of=engine)
@@ -95,7 +94,7 @@ def _services_not_checked(rule_set: RuleSet, target_version: str) -> Check:
     text = message(
         "your services and networks were not checked against {number} known risks; "
         "add a readable --backup, --check-context or --stack",
-        number=sum(bool(each.when) and each.kind not in ("daemon", "swarm") for each in in_range),
+        number=len([rule for rule in in_range if rule.when and rule.kind not in ("daemon", "swarm")]),
     )
     return Check(KNOWN_RISKS, CheckResult.UNKNOWN, text, of=f"Docker {target_version}")
 
@@ -142,7 +141,7 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
     if (in_range := matches(target, rule.versions)) is False:
         return
     certain: list[str] = []
-    possible: dict[tuple[str, ...], list[str]] = {}
+    possible: dict[tuple[str, ...], list[str]] = {}  # subject names, grouped by the unknown values they depend on
     for subject in sorted((each for each in subjects if each.kind == rule.kind), key=lambda each: each.name):
         applies, exempt = _condition_holds(rule.when, subject), _condition_holds(rule.unless, subject)
         if applies is False or exempt:
@@ -165,7 +164,7 @@ def _check_rule(rule: Rule, target: str, subjects: Sequence[Subject], source: st
             symptom=rule.symptom,
         )
         names = [name for group in possible.values() for name in group]
-        undetermined = [*dict.fromkeys(each for group in possible for each in group)]
+        undetermined = [*dict.fromkeys(value for unknown_values in possible for value in unknown_values)]
         risk = RiskMatch(rule.kind, names, rule.symptom, undetermined)
         yield Check(rule.id, CheckResult.WARNING, text, _advice(rule), source, risk)
 
@@ -188,12 +187,12 @@ def _alternative_holds(tests: Mapping[str, Sequence[str]], subject: Subject) -> 
 
 
 def _unknown_attributes(rule: Rule, subject: Subject) -> tuple[str, ...]:
-    """Describe the unknown values on which the match depends."""
-    # Narrow it down: the undecided conditions, their undecided alternatives, and those alternatives' undecided tests.
-    undecided = (each for each in (rule.when, rule.unless, rule.certain) if _condition_holds(each, subject) is None)
-    alternatives = (each for condition in undecided for each in condition if _alternative_holds(each, subject) is None)
-    tests = (test for each in alternatives for test in each.items())
-    names = {name for name, patterns in tests if _alternative_holds({name: patterns}, subject) is None}
+    """Describe the attributes whose tests are undetermined, and leave a whole condition of the rule undetermined."""
+    names: set[str] = set()
+    for condition in (rule.when, rule.unless, rule.certain):
+        if _condition_holds(condition, subject) is None:
+            for tests in (each for each in condition if _alternative_holds(each, subject) is None):
+                names |= {name for name in tests if _alternative_holds({name: tests[name]}, subject) is None}
     return tuple(dict.fromkeys(_ATTRIBUTE_DESCRIPTIONS.get(name, name) for name in sorted(names)))
 
 
@@ -203,8 +202,8 @@ def _format_with_unknowns(names: Sequence[str], unknown: Sequence[str]) -> Messa
 
 
 def _advice(rule: Rule) -> Message:
-    remedy, version, source = rule.remedy, rule.reproduced, rule.source
-    if version:
+    remedy, source = rule.remedy, rule.source
+    if version := rule.reproduced:
         return message(
             "{remedy} Reproduced on {version}. Source: {source}", remedy=remedy, version=version, source=source
         )

@@ -21,13 +21,17 @@ _VERSION = re.compile(r"v?(\d{1,9}(?:\.\d{1,9})*)(?:[-+~_].*)?")
 def all_of(results: Iterable[bool | None]) -> bool | None:
     """Three-valued AND."""
     distinct = set(results)
-    return False if False in distinct else None if None in distinct else True
+    if False in distinct:
+        return False
+    return None if None in distinct else True
 
 
 def any_of(results: Iterable[bool | None]) -> bool | None:
     """Three-valued OR."""
     distinct = set(results)
-    return True if True in distinct else None if None in distinct else False
+    if True in distinct:
+        return True
+    return None if None in distinct else False
 
 
 def is_version_range(pattern: str) -> bool:
@@ -39,8 +43,9 @@ def is_empty_range(pattern: str) -> bool:
     """Whether the bounds contradict each other, as in `>=29, <28`."""
     bounds = [*map(parse_version, range_bounds(pattern))]
     # If the range has any version, its lowest is zero, a bound, or the next version after a bound. Try those.
-    candidates = [(0,), *bounds, *((*each[:-1], each[-1] + 1) for each in bounds)]
-    return all(_in_range(".".join(map(str, (*each, 0, 0))), pattern) is False for each in candidates)
+    successors = [(*bound[:-1], bound[-1] + 1) for bound in bounds]
+    candidates = [".".join(map(str, parts)) + ".0.0" for parts in ((0,), *bounds, *successors)]
+    return all(_in_range(version, pattern) is False for version in candidates)
 
 
 def as_text(value: object) -> str:
@@ -53,20 +58,19 @@ def is_exclusion(pattern: str) -> bool:
 
 
 def matches(value: Value, patterns: Sequence[str]) -> bool | None:
-    """Whether the value, or any item of it, matches one of the patterns and none of the exclusions (`!GLOB`).
-
-    If there are only exclusions, everything else matches.
-    """
+    """Whether the value, or any item of it, matches one of the patterns and none of the exclusions (`!GLOB`)."""
     if value is None:
         return None
     excluded = [each[1:] for each in patterns if is_exclusion(each)]
-    included = [each for each in patterns if not is_exclusion(each)] or (["*"] if excluded else [])
+    included = [each for each in patterns if not is_exclusion(each)]
+    if excluded and not included:
+        included = ["*"]  # with only exclusions, everything else matches
     texts = [as_text(value)] if isinstance(value, str | bool) else value
+    remaining = [text for text in texts if not any(fnmatchcase(text, glob) for glob in excluded)]
     return any_of(
-        _in_range(text, each) if is_version_range(each) else fnmatchcase(text, each)
-        for text in texts
-        if not any(fnmatchcase(text, each) for each in excluded)
-        for each in included
+        _in_range(text, pattern) if is_version_range(pattern) else fnmatchcase(text, pattern)
+        for text in remaining
+        for pattern in included
     )
 
 
@@ -110,14 +114,15 @@ def split_image(reference: str) -> tuple[str, str, str]:
 def image_registry(repository: str) -> str:
     """Return the host, with its port, from which a repository is pulled."""
     first, slash, _ = _DOCKER_HUB_PREFIX.sub("", repository).partition("/")
-    return first if slash and ({".", ":"} & {*first} or first == "localhost") else DOCKER_HUB
+    is_host_name = "." in first or ":" in first or first == "localhost"
+    return first if slash and is_host_name else DOCKER_HUB
 
 
 def matches_image(repository: str, tag: str, digest: str, patterns: Sequence[str]) -> bool | None:
     """Whether an image matches any of the patterns, which may include Docker Hub's prefix, a tag and a digest."""
 
     def matches_one(pattern: str) -> bool | None:
-        # The colon in `registry:5000*` is not the start of a tag.
+        # Try the whole pattern as a repository first: the colon in `registry:5000*` is not the start of a tag.
         if _matches_repository(repository, pattern):
             return True
         name, wanted_tag, wanted_digest = split_image(pattern)

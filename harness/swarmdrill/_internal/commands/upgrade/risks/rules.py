@@ -32,35 +32,27 @@ Condition = Sequence[Mapping[str, Sequence[str]]]
 
 @dataclass(frozen=True)
 class Rule:
-    """A known risk for objects of one `kind`, on the target `versions`.
-
-    `when` selects objects and `unless` exempts them. A match is an error if `certain` holds, otherwise a warning.
-    `reproduced` is the Docker version on which a lab showed the symptom; empty if none has.
-    """
+    """A known risk of some Docker versions."""
 
     id: str
-    kind: str
-    versions: Sequence[str]
-    when: Condition
-    unless: Condition
-    certain: Condition
+    kind: str  # of the objects that it applies to, such as "service"
+    versions: Sequence[str]  # the ranges of affected target versions
+    when: Condition  # selects objects; empty if the rule is disabled
+    unless: Condition  # exempts selected objects
+    certain: Condition  # a match is an error if this holds, otherwise a warning
     symptom: str
     remedy: str
     source: str
-    reproduced: str
+    reproduced: str  # the Docker version on which a lab showed the symptom; empty if none has
 
 
 @dataclass(frozen=True)
 class RuleSet:
-    """The loaded rules, by id.
+    """The contents of all loaded rule files."""
 
-    `covered_versions` are the ranges of Docker versions for which the rules are complete. `min_api_by_version` maps a
-    Docker version to the oldest API version that it and later releases accept by default.
-    """
-
-    rules: dict[str, Rule]
-    covered_versions: list[str]
-    min_api_by_version: dict[str, str]
+    rules: dict[str, Rule]  # by id
+    covered_versions: list[str]  # the ranges of Docker versions for which the rules are complete
+    min_api_by_version: dict[str, str]  # the oldest API that a Docker version and later ones accept by default
 
     def default_min_api(self, version: str) -> str:
         earlier = (each for each in self.min_api_by_version if parse_version(each) <= parse_version(version))
@@ -75,10 +67,10 @@ class RuleSet:
 
 def load_rules(files: Sequence[Path] = ()) -> RuleSet:
     """Load the built-in rules, then `files`. A later file replaces rules with the same id. Raises UsageProblem."""
-    loaded = RuleSet({}, [], {})
+    loaded = RuleSet(rules={}, covered_versions=[], min_api_by_version={})
     for file in (BUILT_IN_RULES_FILE, *sorted(BUILT_IN_RULES_DIRECTORY.glob("*.toml")), *files):
         content = load_toml(file)
-        with _locating_errors(str(file)):
+        with _prefixing_errors(str(file)):
             _require_known(content, ("rule", "covers", "min_api"))
             if not content:
                 raise UsageProblem(message("{field} is missing", field="[[rule]]"))
@@ -93,7 +85,7 @@ def _parse_rules(tables: object, loaded_rules: Mapping[str, Rule]) -> dict[str, 
         raise _wrong_value_error("rule", "[[rule]]")
     rules = {}
     for number, table in enumerate(tables, 1):
-        with _locating_errors(f"rule {table.get('id', number)}"):
+        with _prefixing_errors(f"rule {table.get('id', number)}"):
             is_disabling = table == {"id": table.get("id"), "when": False}
             rule = _disable_rule(_parse_text(table, "id"), loaded_rules) if is_disabling else _parse_rule(table)
             if rule.id in rules:
@@ -140,7 +132,7 @@ def _parse_condition(field: str, value: object, kind: str) -> Condition:
     alternatives = _as_list(value)
     if not all(isinstance(each, dict) for each in alternatives):
         raise _wrong_value_error(field, message("a mapping"))
-    with _locating_errors(field):
+    with _prefixing_errors(field):
         tables = [dict(_flatten(each)) for each in alternatives]
         for name in (name for table in tables for name in table):
             _require_known_key(name, kind)
@@ -171,10 +163,10 @@ def _parse_patterns(field: str, value: object) -> list[str]:
     if value == [] or not all(isinstance(each, str | int) for each in _as_list(value)):
         raise _wrong_value_error(field, message("a string"))
     patterns = [as_text(each) for each in _as_list(value)]
-    # Validate whatever looks like a version range. An image pattern cannot be negated with `!`, because it has several
-    # parts; a rule uses `unless` for that.
-    included = patterns if field == "image" else [each for each in patterns if not is_exclusion(each)]
-    if ranges := [each for each in included if each.lstrip().startswith(tuple("<=>!~^"))]:
+    # Reject a pattern that starts like a version range but is not one. Exclusions (`!GLOB`) are exempt, except for
+    # `image`: its patterns have several parts and cannot be negated, so a rule must use `unless`.
+    candidates = patterns if field == "image" else [each for each in patterns if not is_exclusion(each)]
+    if ranges := [each for each in candidates if each.lstrip().startswith(("<", "=", ">", "!", "~", "^"))]:
         _parse_ranges(field, ranges)
     choices = ATTRIBUTE_CHOICES.get(field)
     if choices and not all(matches(choices, [each.lstrip("!")]) for each in patterns):
@@ -194,8 +186,8 @@ def _parse_ranges(field: str, value: object) -> list[str]:
 
 def _parse_min_api(table: object) -> dict[str, str]:
     if isinstance(table, dict) and all(
-        is_version_range(f"={first}") and isinstance(api, str) and re.fullmatch(r"1\.\d+", api)
-        for first, api in table.items()
+        is_version_range(f"={version}") and isinstance(api, str) and re.fullmatch(r"1\.\d+", api)
+        for version, api in table.items()
     ):
         return table
     raise _wrong_value_error("min_api", '{ "29.3" = "1.40" }')
@@ -216,7 +208,7 @@ def _wrong_value_error(field: str, expected: str) -> UsageProblem:
 
 
 @contextmanager
-def _locating_errors(location: str) -> Iterator[None]:
+def _prefixing_errors(location: str) -> Iterator[None]:
     try:
         yield
     except UsageProblem as problem:

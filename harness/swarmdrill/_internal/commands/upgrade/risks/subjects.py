@@ -46,9 +46,8 @@ class Subject:
     kind: str
     name: str
     attributes: Mapping[str, Value]
-    # The digest of a service's image. Rules can test it only as a part of `image`.
-    digest: str = ""
-    # The Engine API's objects, by the first part of the field paths that refer to them.
+    digest: str = ""  # of a service's image; rules can test it only as a part of `image`
+    # Engine API objects for field paths: `container.Mounts`, for example, is looked up in documents["container"].
     documents: Document = field(default_factory=dict, repr=False)
 
 
@@ -84,7 +83,7 @@ def node_attributes(nodes: Sequence[Document], target_version: str, previous_ver
     return {
         "current_version": versions or None,
         "target_version": target_version,
-        # Without nodes, these two are empty (no match) rather than None (possible match).
+        # Without nodes, `direction` and `architecture` are empty (no match) rather than None (possible match).
         "direction": ["upgrade" if each < target else "downgrade" for each in current if each != target],
         "architecture": [*filter(None, (lookup(each, "Description.Platform.Architecture") for each in nodes))],
         "multi_node": len(nodes) > 1 if nodes else None,
@@ -143,7 +142,8 @@ def _mounted_volumes(facts: SwarmFacts) -> Iterator[Document]:
 def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
     container = lookup(spec, "TaskTemplate.ContainerSpec") or {}
     repository, tag, _ = split_image(container.get("Image", ""))
-    api_version = dict(each.partition("=")[::2] for each in container.get("Env") or ()).get("DOCKER_API_VERSION")
+    env_entries = (each.partition("=") for each in container.get("Env") or ())
+    api_version = {name: value for name, _, value in env_entries}.get("DOCKER_API_VERSION")
     mounts = [each for each in container.get("Mounts") or () if each.get("Source")]
     binds = [each for each in mounts if each.get("Type") == "bind"]
     volumes = [each for each in mounts if each.get("Type") == "volume"]
@@ -153,7 +153,7 @@ def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
         "registry": image_registry(repository),
         "network_count": str(len(_network_ids(spec))),
         "tag": tag or "latest",
-        "mode": next(iter(spec["Mode"])).replace("Job", "-job").lower(),
+        "mode": next(iter(spec["Mode"])).replace("Job", "-job").lower(),  # GlobalJob becomes global-job
         "scaled_to_zero": lookup(spec, "Mode.Replicated.Replicas") == 0,
         "restart": lookup(spec, "TaskTemplate.RestartPolicy.Condition") or "any",
         "publish_mode": [each.get("PublishMode") or "ingress" for each in lookup(spec, "EndpointSpec.Ports") or ()],
@@ -163,9 +163,7 @@ def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
         "api_too_old": matches(api_version or (), [f"<{min_api}"]),
         "local_volume": any(map(_is_local, volumes)),
         "anonymous_volume": any(each.get("Type") == "volume" and _is_local(each) for each in unnamed),
-        "writable_bind": any(
-            not (each.get("ReadOnly") or f"{each['Source']}/".startswith(_SYSTEM_PATHS)) for each in binds
-        ),
+        "writable_bind": any(not each.get("ReadOnly") and not _is_system_path(each["Source"]) for each in binds),
         "volume_type": [*filter(None, map(_filesystem_type, volumes))],
     }
 
@@ -173,6 +171,10 @@ def _service_attributes(spec: Document, min_api: str) -> dict[str, Value]:
 def _exposes_docker_socket(bind: Document) -> bool:
     source: str = posixpath.normpath(bind["Source"])
     return source.endswith("/docker.sock") or source in ("/run", "/var/run")
+
+
+def _is_system_path(path: str) -> bool:
+    return f"{path}/".startswith(_SYSTEM_PATHS)
 
 
 def _filesystem_type(volume: Document) -> str:

@@ -18,7 +18,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 from swarmdrill._internal.pipeline.execution.roles import MachineRoles
 
 COPY_SECONDS = 86400
-_SOURCE = "/source"
+_MOUNT_POINT = "/source"
 
 
 def container_name(lab: Lab, machine_name: str) -> str:
@@ -26,18 +26,16 @@ def container_name(lab: Lab, machine_name: str) -> str:
 
 
 def copy_backup(request: RealBackupRequest, roles: MachineRoles) -> None:
-    """Copy each part of the backup to where the restore steps expect it.
-
-    Raises LabBroken if that fails, or if the backup changes during the copy.
-    """
-    machines, lab = {each.name: each for each in roles.all_machines}, roles.cluster.lab
+    """Copy the backup to where the restore steps expect it. Raises LabBroken if that fails or the backup changes."""
+    machines = {each.name: each for each in roles.all_machines}
+    lab = roles.cluster.lab
     sftp = request.drill.drill.servers.sftp
     with trace.phase("copy the backup into the lab"):
         for part in request.parts:
             if part.kind == "s3":
                 script = files("swarmdrill._internal.pipeline") / "on_machines/fill-bucket"
                 program = script.read_text(encoding="utf-8")
-                command = ("python3", "-Ic", program, _SOURCE, f"{s3.FILER_URL}/buckets/{part.target}/")
+                command = ("python3", "-Ic", program, _MOUNT_POINT, f"{s3.FILER_URL}/buckets/{part.target}/")
                 _run_helper(lab, part, f"--network=container:{container_name(lab, part.machine)}", *command)
             else:
                 owner = sftp.user if sftp and part.kind == "sftp" else ""
@@ -55,7 +53,7 @@ def _copy_files(lab: Lab, part: BackupPart, machine: Machine, owner: str) -> Non
     resolve = f"cd ~{owner} && realpath --canonicalize-missing -- {shlex.quote(part.target)}"
     target = PurePosixPath(machine.shell.quietly(resolve).removesuffix("\n"))
     machine.run(f"mkdir -p {shlex.quote(str(target.parent))}")
-    copy = ("cp", "--archive", "--no-target-directory", _SOURCE, f"/proc/1/root{target}")
+    copy = ("cp", "--archive", "--no-target-directory", _MOUNT_POINT, f"/proc/1/root{target}")
     _run_helper(lab, part, "--network=none", *copy)
     if owner:
         # The user's copy may be read-only, but tools such as restic write a lock file.
@@ -77,5 +75,5 @@ def _run_helper(lab: Lab, part: BackupPart, network_option: str, *command: str) 
 def _read_only_mount(source: Path) -> str:
     """Return the value for `docker run --mount`, which Docker parses as CSV."""
     line = io.StringIO()
-    csv.writer(line).writerow(("type=bind", f"source={source.resolve()}", f"target={_SOURCE}", "readonly"))
+    csv.writer(line).writerow(("type=bind", f"source={source.resolve()}", f"target={_MOUNT_POINT}", "readonly"))
     return line.getvalue().removesuffix("\r\n")

@@ -22,9 +22,10 @@ from swarmdrill._internal.pipeline.data.nodes import READ_SECONDS
 from swarmdrill._internal.pipeline.execution.background import read_watcher_log, start_watcher
 from swarmdrill._internal.pipeline.request.drill_file import Query
 
-_QUERY_SECONDS, _OUTPUT_BYTES = 300, 300
+_QUERY_TIMEOUT_SECONDS = 300
+_MAX_OUTPUT_BYTES = 300
 _QUERY_FILE = "/run/swarmdrill-query"
-# PostgreSQL, MySQL and SQLite.
+# The errors of PostgreSQL, MySQL and SQLite.
 _MISSING_TABLE = re.compile(r"relation \S+ does not exist|Table \S+ doesn't exist|no such table")
 _NUMBER = re.compile(r"-?\d+(\.\d+)?", re.ASCII)
 # An awk program that reads each file's birth and change time. It prints 0 if there are no files, 1 if all were created
@@ -36,6 +37,7 @@ BEGIN { count = split(lifetimes, limits) }
 found == 2 { exit }
 END { print found + 0 }
 """
+_CONTENT_BY_CODE = (VolumeContent.EMPTY, VolumeContent.OWN_FILES, VolumeContent.RESTORED_FILES)
 # File times come from a clock that can lag by a few milliseconds.
 _CLOCK_LAG_SECONDS = 0.02
 
@@ -73,6 +75,7 @@ def classify_files_command(path: str, lifetimes: Sequence[tuple[float, float]], 
 
     `lifetimes` are the (start, end) Unix times of the tasks that mounted it. A file created outside them was restored.
     """
+    # An `ignored` pattern with a leading or inner slash is relative to `path`. Any other matches at every depth.
     patterns = [f"{path}/{each.strip('/')}" if "/" in each.rstrip("/") else f"*/{each.strip('/')}" for each in ignored]
     skipped = "".join(f" -path {shlex.quote(each)} -prune -o" for each in patterns)
     # A running task ends at infinity. Pass awk a finite time in the far future instead.
@@ -88,8 +91,11 @@ def listed_mounts(declared: DeclaredData) -> list[Mount]:
     """Return each service's mount of the volumes and binds that `data` lists, including an image's VOLUME."""
     names = declared.resolve_stores(*declared.data.volumes, *declared.data.binds)
     mounts = [each for each in declared.mounts if each.name in names]
-    of_images = (name.partition(":") for name in sorted(names - {each.name for each in mounts}))
-    return [*mounts, *(Mount("volume", f"{service}:{path}", service, target=path) for service, _, path in of_images)]
+    # The remaining names have the form SERVICE:PATH, and refer to a VOLUME of the service's image.
+    for name in sorted(names - {each.name for each in mounts}):
+        service, _, path = name.partition(":")
+        mounts.append(Mount("volume", f"{service}:{path}", service, target=path))
+    return mounts
 
 
 class DataReader:
@@ -145,8 +151,8 @@ class DataReader:
         for mount, task in mounted_by:
             machine = self._cluster.machine(task.machine)
             containers = _inspect_containers(machine)
-            own = (each for container in containers if container["Id"] == task.id for each in container["Mounts"])
-            path = next((each["Source"] for each in own if each["Destination"].rstrip("/") == mount.target), "")
+            task_mounts = next((each["Mounts"] for each in containers if each["Id"] == task.id), ())
+            path = next((each["Source"] for each in task_mounts if each["Destination"].rstrip("/") == mount.target), "")
             content = self._classify(machine, path, containers) if path else VolumeContent.NOT_MOUNTED
             yield RestoredVolume(name, task.service, task.machine, content, self._is_queried(mount))
         if not mounted_by:
@@ -166,21 +172,21 @@ class DataReader:
         if self._contents.get((machine.name, path)) is not VolumeContent.RESTORED_FILES:
             tasks = (each for each in containers if "com.docker.swarm.task.id" in (each["Config"]["Labels"] or {}))
             lifetimes = [_lifetime(each) for each in tasks if any(one["Source"] == path for one in each["Mounts"])]
-            lifetimes += [(0.0, self._copy_began), *_lifetimes_of_removed(machine, path)]
+            # Files from before the copy of the backup were not restored either, so treat that time as a lifetime.
+            lifetimes += [(0.0, self._copy_began), *_removed_task_lifetimes(machine, path)]
             command = classify_files_command(path, lifetimes, self._declared.data.ignore)
-            contents = (VolumeContent.EMPTY, VolumeContent.OWN_FILES, VolumeContent.RESTORED_FILES)
-            self._contents[machine.name, path] = contents[int(machine.shell.quietly(command, timeout=READ_SECONDS))]
+            code = int(machine.shell.quietly(command, timeout=READ_SECONDS))
+            self._contents[machine.name, path] = _CONTENT_BY_CODE[code]
         return self._contents[machine.name, path]
 
     def _is_queried(self, mount: Mount) -> bool:
         """Whether a query with a `min` or `max_age` checks this mount, and no other."""
         declared = self._declared
         writable = {each.name for each in declared.mounts if each.service == mount.service and not each.read_only}
-        return any(
-            (declared.stores_for_query(query) or writable) == {mount.name}
-            for query in declared.data.queries
-            if (query.min, query.max_age) != (None, None) and mount.service in declared.resolve_services(query.service)
-        )
+        queries = (each for each in declared.data.queries if each.min is not None or each.max_age is not None)
+        on_service = (each for each in queries if mount.service in declared.resolve_services(each.service))
+        # A query that names no volume is taken to check all of its service's writable mounts.
+        return any((declared.stores_for_query(each) or writable) == {mount.name} for each in on_service)
 
     def _run_query(self, number: int, tasks: Sequence[RunningContainer]) -> Iterator[RestoredQuery]:
         query, name = self._declared.data.queries[number], f"data.queries.{number}"
@@ -188,7 +194,8 @@ class DataReader:
         if not (service_tasks := [each for each in tasks if each.service == service]):
             yield RestoredQuery(name, service, "", QueryOutcome.NO_TASK)
         for task in service_tasks:
-            outcome, status = self._outcomes.get((number, task.id)), 0
+            status = 0
+            outcome = self._outcomes.get((number, task.id))
             if outcome is None or outcome not in (QueryOutcome.MET, QueryOutcome.NO_EXPECTATION):
                 status, output, error = self._execute(name, query, task)
                 outcome = judge_error(error) if status else judge_output(query, output, self._copy_began)
@@ -198,11 +205,13 @@ class DataReader:
     def _execute(self, name: str, query: Query, task: RunningContainer) -> tuple[int, str, str]:
         """Return a query's exit code and the start of its output and errors. The rest is discarded on the node."""
         machine = self._cluster.machine(task.machine)
-        keep_start = f"{{ head --bytes={_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
+        keep_start = f"{{ head --bytes={_MAX_OUTPUT_BYTES} > {_QUERY_FILE}.out; cat > /dev/null; }}"
         line = f'exec {task.id} sh -c "$(cat)" 2>{_QUERY_FILE}.err | {keep_start}; echo "${{PIPESTATUS[0]}}"'
-        reply = machine.engine.typed(line, why=message("read the data"), timeout=_QUERY_SECONDS, stdin=query.exec)
+        reply = machine.engine.typed(
+            line, why=message("read the data"), timeout=_QUERY_TIMEOUT_SECONDS, stdin=query.exec
+        )
         output = machine.shell.quietly(f"cat {_QUERY_FILE}.out")
-        error = machine.shell.quietly(f"head --bytes={_OUTPUT_BYTES} {_QUERY_FILE}.err")
+        error = machine.shell.quietly(f"head --bytes={_MAX_OUTPUT_BYTES} {_QUERY_FILE}.err")
         self._log.write(f"{name} on {task.machine} (exit {reply.stdout.strip()})", output + error)
         return int(reply.stdout), output, error
 
@@ -220,7 +229,7 @@ def watch_removed_containers(machine: Machine) -> None:
     start_watcher(machine, "watch-containers", machine.data_root())
 
 
-def _lifetimes_of_removed(machine: Machine, path: str) -> Iterator[tuple[float, float]]:
+def _removed_task_lifetimes(machine: Machine, path: str) -> Iterator[tuple[float, float]]:
     for each in map(json.loads, read_watcher_log(machine, "watch-containers")):
         if path in each["paths"]:
             yield datetime.fromisoformat(each["created"]).timestamp(), datetime.fromisoformat(each["ended"]).timestamp()

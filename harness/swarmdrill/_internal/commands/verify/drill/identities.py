@@ -28,14 +28,12 @@ class Identity:
 
 @dataclass(frozen=True)
 class BackedUpNode:
-    """A node that the backup's swarm state lists. `found_on` is the lab machine whose part of the backup holds this
-    node's own state directory; it is empty if there is no such machine.
-    """
+    """A node that the backup's swarm state lists."""
 
     role: str
     identity: Identity
-    found_on: str = ""
-    engine: str = ""
+    found_on: str = ""  # the lab machine whose part of the backup holds this node's own state directory, if any
+    engine: str = ""  # its Docker version
 
 
 def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[bytes]) -> list[BackedUpNode]:
@@ -55,10 +53,10 @@ def read_backed_up_nodes(parts: Sequence[BackupPart], unlock_keys: Sequence[byte
     machine_by_node_id = {min(ids): machine for machine, ids in node_ids_by_machine.items() if len(ids) == 1}
     return [
         BackedUpNode(
-            str(node.details["role"]),
-            Identity(node.name, _usable_address(advertised.get(node.id) or str(node.details["address"]))),
-            machine_by_node_id.get(node.id, ""),
-            str(node.details["engine"]).partition("+")[0],
+            role=str(node.details["role"]),
+            identity=Identity(node.name, _usable_address(advertised.get(node.id) or str(node.details["address"]))),
+            found_on=machine_by_node_id.get(node.id, ""),
+            engine=str(node.details["engine"]).partition("+")[0],
         )
         for node in newest.state.of_kind(ObjectKind.NODE)
     ]
@@ -93,7 +91,8 @@ def assign_identities(
 ) -> dict[str, Identity]:
     """Return each lab node's identity. Raises UsageProblem if two nodes would share a name or an address."""
     sections = {name: declared.get(name, NodeSection()) for name in lab_nodes}
-    unassigned, matched = sorted(backed_up, key=lambda each: each.identity.hostname), dict[str, Identity]()
+    unassigned = sorted(backed_up, key=lambda each: each.identity.hostname)
+    matched: dict[str, Identity] = {}
     # Match in three passes: by whose state the machine's backup holds, then by host name, then by role alone.
     for is_match in (
         lambda name, node: node.found_on == name,
@@ -106,14 +105,14 @@ def assign_identities(
                 unassigned.remove(node)
     identities = {}
     for name, section in sections.items():
-        found = matched.get(name, Identity(section.hostname or name))
-        identities[name] = Identity(found.hostname, found.address or section.address or "")
+        identity = matched.get(name, Identity(section.hostname or name))
+        identities[name] = Identity(identity.hostname, identity.address or section.address or "")
     _require_distinct(identities)
     return identities
 
 
 def _require_distinct(identities: Mapping[str, Identity]) -> None:
-    owners = {name: name for name in (*identities, CLIENT)}
+    owners = {name: name for name in (*identities, CLIENT)}  # the lab machine that has each host name or address
     for name, identity in identities.items():
         if not _HOSTNAME.fullmatch(identity.hostname):
             raise UsageProblem(message("{machine}: {name!r} is not a host name", machine=name, name=identity.hostname))

@@ -21,17 +21,15 @@ _POLL_SECONDS = 3
 class ImageSupplier:
     """Makes each restored service's image available in the lab, as soon as the restored swarm lists the service.
 
-    A missing image is replaced by a stand-in: the lab's built-in image, tagged with its name. An image's digest is
-    removed from the service, because `docker load` does not restore digests. `stand_ins` and `unpinned` map the
-    affected services to their image names. Images for which `is_in_backup` is true are left alone: the restore must
-    bring them back.
+    A missing image is replaced by a stand-in: the lab's built-in image, tagged with its name. Digests are removed from
+    services, because `docker load` does not restore them. Images that `is_in_backup` accepts are left to the restore.
     """
 
     def __init__(self, cluster: Cluster, services: Collection[str], is_in_backup: Callable[[str], bool]) -> None:
         self._cluster, self._pending, self._is_in_backup = cluster, set(services), is_in_backup
         self._stand_in_images: set[str] = set()
-        self.stand_ins: dict[str, str] = {}
-        self.unpinned: dict[str, str] = {}
+        self.stand_ins: dict[str, str] = {}  # the replaced images' names, by service
+        self.unpinned: dict[str, str] = {}  # the names of the images whose digest was removed, by service
 
     @contextmanager
     def running(self) -> Iterator[None]:
@@ -64,7 +62,8 @@ class ImageSupplier:
                     return
 
     def _supply_service(self, manager: Machine, service: Document) -> None:
-        name, image = service["Spec"]["Name"], (service["Spec"]["TaskTemplate"].get("ContainerSpec") or {}).get("Image")
+        name = service["Spec"]["Name"]
+        image = (service["Spec"]["TaskTemplate"].get("ContainerSpec") or {}).get("Image")
         if not image or self._is_in_backup(image) or is_lab_registry(registry_of(image)):
             return
         tag = image.partition("@")[0]
@@ -83,5 +82,7 @@ class ImageSupplier:
             self.unpinned[name] = tag
 
     def _is_on_any_node(self, image: str) -> bool:
-        argv, why = ("image", "inspect", "--format={{.Id}}", "--", image), message("load a service image")
-        return any(node.engine.docker(*argv, why=why).done for node in self._cluster.machines)
+        argv = ("image", "inspect", "--format={{.Id}}", "--", image)
+        return any(
+            node.engine.docker(*argv, why=message("load a service image")).done for node in self._cluster.machines
+        )

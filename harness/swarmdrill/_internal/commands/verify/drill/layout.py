@@ -3,7 +3,7 @@
 import os
 import time
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path, PurePosixPath
 from typing import Literal
 
@@ -17,15 +17,12 @@ _CLOCK_SKEW_SECONDS = 3600
 
 @dataclass(frozen=True)
 class BackupPart:
-    """A file or directory of the backup, and its `target` on `machine`: a path, or the name of a bucket.
+    """A file or directory of the backup, and where in the lab it must be copied."""
 
-    An SFTP target that is not absolute is in the home directory of the server's user.
-    """
-
-    kind: Literal["keep", "sftp", "s3"]
+    kind: Literal["keep", "sftp", "s3"]  # "keep" is a path on a node
     source: Path
     machine: str
-    target: str
+    target: str  # a bucket's name or a path; a relative SFTP path is in the home directory of the server's user
 
 
 @dataclass(frozen=True)
@@ -46,14 +43,14 @@ def find_parts(root: Path, drill: Drill, node_names: Mapping[str, str]) -> list[
     Raises UsageProblem if the drill has no destination, or `root` has files but no part.
     """
     server_parts = [*_server_parts(root, drill)]
-    node_parts = [each for name, machine in node_names.items() for each in _kept_parts(root / name, machine, drill)]
+    node_parts = [each for name, machine in node_names.items() for each in _node_parts(root / name, machine, drill)]
     if not server_parts and not drill.keep:
         raise UsageProblem(
             message("The drill does not say where its backups go. Add keep, servers.sftp or servers.s3.buckets.")
         )
     parts = [each for each in (*node_parts, *server_parts) if each.source.exists()]
     if len(server_parts) == 1 and not (drill.keep and parts):
-        return [BackupPart(server_parts[0].kind, root, CLIENT, server_parts[0].target)]
+        return [replace(server_parts[0], source=root)]
     if not parts and measure_backup(root).files:
         expected = [str(each.source.relative_to(root)) for each in (*node_parts, *server_parts)]
         raise UsageProblem(message("{path} has none of these: {names:,}", path=root, names=expected))
@@ -68,7 +65,7 @@ def _server_parts(root: Path, drill: Drill) -> Iterator[BackupPart]:
         yield BackupPart("s3", root / "s3" / bucket, CLIENT, bucket)
 
 
-def _kept_parts(directory: Path, machine: str, drill: Drill) -> Iterator[BackupPart]:
+def _node_parts(directory: Path, machine: str, drill: Drill) -> Iterator[BackupPart]:
     """Yield a part for each of the drill's `keep` paths, from one node's `directory`.
 
     With several `keep` paths, /srv/backup is read from DIRECTORY/srv/backup. If /srv/backup is the only path, it is

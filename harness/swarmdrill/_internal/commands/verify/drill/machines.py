@@ -43,6 +43,7 @@ def create_empty_machines(request: RealBackupRequest, cluster: Cluster, client: 
     network.isolate(request.drill.drill.lab, cluster.lab)
     firewall.allow_foreign_addresses(registry.provider_of_lab(cluster.lab).host, cluster.lab.plan())
     identities = request.identities
+    lab_addresses = {each.name: each.address for each in (*cluster.machines, client)}
 
     def prepare(machine: Machine) -> None:
         units.write(machine, _SCRIPT, identity_script(machine.name, identities, lab_addresses))
@@ -52,7 +53,6 @@ def create_empty_machines(request: RealBackupRequest, cluster: Cluster, client: 
         if machine != client:
             machine.wipe_engine()
 
-    lab_addresses = {each.name: each.address for each in (*cluster.machines, client)}
     with trace.phase("empty the nodes, and give them their production names and addresses"):
         cluster.on_each(prepare, (*cluster.machines, client))
         cluster.wait_engines(cluster.machines)
@@ -83,19 +83,17 @@ def identity_script(name: str, identities: Mapping[str, Identity], lab_addresses
 
 
 def _choose_leader_and_follower(request: RealBackupRequest, managers: list[str]) -> tuple[str, str]:
-    """Return the managers that run the steps with `on: leader` and `on: any-follower`.
-
-    The role that takes the backup goes to a manager that holds the backup's files.
-    """
+    """Return the managers that run the steps with `on: leader` and `on: any-follower`."""
     machines_with_backup = {each.machine for each in request.parts}
-    first, *others = sorted(managers, key=lambda name: name not in machines_with_backup)
-    is_made_by_follower = any(step.on == On.ANY_FOLLOWER for step in request.drill.drill.backup)
+    # The role that takes the backup goes to the `preferred` manager: one that holds the backup's files, if any does.
+    preferred, *others = sorted(managers, key=lambda name: name not in machines_with_backup)
+    follower_takes_backup = any(step.on == On.ANY_FOLLOWER for step in request.drill.drill.backup)
     if not others:
-        return first, ""
-    return (others[0], first) if is_made_by_follower else (first, others[0])
+        return preferred, ""
+    return (others[0], preferred) if follower_takes_backup else (preferred, others[0])
 
 
 def provision_machines(request: RealBackupRequest, roles: MachineRoles, listed_paths: list[str]) -> None:
     """Set up the machines as replacements after a disaster. `listed_paths` are left for the restore to fill."""
-    excluded = ["/"] if request.drill.drill.strict else listed_paths
+    excluded = ["/"] if request.drill.drill.strict else listed_paths  # strict mode leaves every path to the restore
     provisioning.provision(request.drill, roles, roles.all_machines, stacks=request.stacks, excluded_paths=excluded)

@@ -26,7 +26,8 @@ from swarmdrill._internal.pipeline.request.drill_file import Probe
 from swarmdrill._internal.pipeline.stacks.resolved import Model, section
 
 # Probe rarely and wait long: these probes measure no outage, and real pages are slower than those with test data.
-_PROBE_SLOWDOWN, _PROBE_TIMEOUT_SECONDS = 10, 15
+_PROBE_SLOWDOWN = 10
+_PROBE_TIMEOUT_SECONDS = 15
 _MISSING_BIND = "bind source path does not exist: "
 # Unmet requirements that are not blamed on the lab. The first two are faults of the restored swarm, and bind paths are
 # judged by the tasks' errors instead.
@@ -52,8 +53,8 @@ class RealBackupObserver(Observer):
             roles.cluster,
             roles.client,
             request.drill.drill.probes,
-            lambda name: [*self._declared.resolve_services(name), name],
-            roles.cluster.lab.directory / "mark",
+            resolve_service=lambda name: [*self._declared.resolve_services(name), name],
+            mark_file=roles.cluster.lab.directory / "mark",
             interval_factor=_PROBE_SLOWDOWN,
             timeout_seconds=_PROBE_TIMEOUT_SECONDS,
         )
@@ -87,13 +88,15 @@ class RealBackupObserver(Observer):
         machines = [name for name, host in observation.hosts.items() if host.running]
         with trace.hiding_command_output(), trace.polling():
             data = self._read_section("data", partial(self.data.read, machines, self._images.stand_ins))
-        expectations = replace(expectations, volumes=data[0], queries=data[1]) if data else expectations
+        if data:
+            volumes, queries = data
+            expectations = replace(expectations, volumes=volumes, queries=queries)
         return replace(observation, expectations=expectations, unread=dict(self._read_errors))
 
     def _read_expectations(self, observation: Observation) -> Expectations:
         restored = {each["Spec"]["Name"]: each for each in self._services}
         # Look for blockers again only when another of the drill's services has appeared.
-        if restored.keys() & self._declared.images.keys() - self._blockers.keys():
+        if any(name in self._declared.images and name not in self._blockers for name in restored):
             self._blockers = self._find_blockers(self.cluster.machine(observation.leader))
         services = {}
         for stack_name, stack in self._request.stacks.items():
@@ -113,15 +116,12 @@ class RealBackupObserver(Observer):
         """Return what to expect of a service, given its definition in the stack file (`model`) and the lab's limits."""
         name, spec = service["Spec"]["Name"], service["Spec"]
         tasks = [each for each in self._tasks if each["ServiceID"] == service["ID"]]
-        waiting = [
-            each["Status"].get("Err", "")
-            for each in tasks
-            if each["Status"]["State"] == "pending" and each["DesiredState"] == "running"
+        waiting = [each for each in tasks if each["Status"]["State"] == "pending" and each["DesiredState"] == "running"]
+        errors = [each["Status"].get("Err", "") for each in waiting]
+        lacks_nodes = len({each.hostname for each in observation.members or ()}) > len(observation.hosts)
+        placement_errors = [
+            text for text in errors if "insufficient resources" in text or (lacks_nodes and "no suitable node" in text)
         ]
-        has_fewer_nodes = len({each.hostname for each in observation.members or ()}) > len(observation.hosts)
-        unplaceable = sum(
-            "insufficient resources" in each or (has_fewer_nodes and "no suitable node" in each) for each in waiting
-        )
         state = (observation.services or {})[name]
         blocker = self._blockers.get(name, NO_MESSAGE)
         if (image := self._images.stand_ins.get(name)) is not None:
@@ -132,9 +132,13 @@ class RealBackupObserver(Observer):
             blocker = message("Its log driver cannot reach its server from the lab")
         container = spec["TaskTemplate"].get("ContainerSpec") or {}
         is_server = bool(container.get("Healthcheck") or (spec.get("EndpointSpec") or {}).get("Ports"))
-        has_completed = any(each["Status"]["State"] == "complete" for each in tasks)
-        has_replicas = section(model, "deploy").get("replicas") != 0
-        return ExpectedService(has_replicas, not is_server, blocker, unplaceable, has_completed)
+        return ExpectedService(
+            has_replicas=section(model, "deploy").get("replicas") != 0,
+            may_exit=not is_server,
+            lacks=blocker,
+            unplaceable=len(placement_errors),
+            has_completed=any(each["Status"]["State"] == "complete" for each in tasks),
+        )
 
     def _describe_missing_bind(self, spec: Document, task_error: str) -> Message:
         """Return a message if a task failed because the lab lacks a bind path; otherwise an empty message.
@@ -153,8 +157,9 @@ class RealBackupObserver(Observer):
         """Return what each service needs that no lab has, by name."""
         objects = [*_read_nodes_and_networks(manager)]
         hostnames = {each.hostname for each in self._request.identities.values()}
-        in_lab = [each.id for each in objects if each.kind is ObjectKind.NODE and each.name in hostnames]
-        unmet, blockers = find_startup_blockers(self.cluster, manager, objects, in_lab), {}
+        lab_node_ids = [each.id for each in objects if each.kind is ObjectKind.NODE and each.name in hostnames]
+        unmet = find_startup_blockers(self.cluster, manager, objects, lab_node_ids)
+        blockers = {}
         for service in self._services:
             lacks = [each.what for each in unmet.get(service["ID"], ()) if each.kind not in _NOT_LAB_LIMITS]
             constraints = service_needs(service).constraints
@@ -166,7 +171,9 @@ class RealBackupObserver(Observer):
 
     def _find_published_port(self, probe: Probe) -> tuple[str, bool]:
         """Return the restored service that a network probe reaches, and whether that is through the ingress mesh."""
-        for spec in (each["Spec"] for each in self._services if probe.url and probe_counts.targets_lab_machine(probe)):
+        if not probe.url or not probe_counts.targets_lab_machine(probe):
+            return "", False
+        for spec in (each["Spec"] for each in self._services):
             for port in (spec.get("EndpointSpec") or {}).get("Ports") or ():
                 if (port.get("PublishedPort"), port.get("Protocol", "tcp")) == (probe_counts.port_of(probe), "tcp"):
                     return spec["Name"], port.get("PublishMode") != "host"
@@ -187,8 +194,8 @@ class RealBackupObserver(Observer):
         for probe, name in names.items():
             if probe.service:
                 problem, _ = exec_probe.run(self.cluster, probe, self._monitor.resolve_service(probe.service))
-                # One response is required. Its error is stored without a machine name.
-                results[name] = ProbeResult(int(not problem), 1, {"": problem} if problem else {})
+                problems = {"": problem} if problem else {}  # an exec probe's error has no machine name
+                results[name] = ProbeResult(good=0 if problem else 1, wanted=1, problems=problems)
         return results
 
     def _count_required_responses(self, probe: Probe, observation: Observation) -> int:
@@ -197,7 +204,7 @@ class RealBackupObserver(Observer):
         if not service or "{node}" not in probe.url:
             return 1
         hosts: Sequence[str] = [task.machine for task in (observation.services or {})[service].running]
-        return max(len({*(observation.eligible_machines if is_mesh else hosts)}), 1)
+        return max(len(set(observation.eligible_machines if is_mesh else hosts)), 1)
 
 
 def _read_nodes_and_networks(manager: Machine) -> Iterator[StoredObject]:
@@ -206,6 +213,8 @@ def _read_nodes_and_networks(manager: Machine) -> Iterator[StoredObject]:
         spec, address = node["Spec"], node["Status"].get("Addr", "")
         hostname = (node.get("Description") or {}).get("Hostname", "")
         details = {"role": spec["Role"], "availability": spec["Availability"], "address": address}
-        yield StoredObject(ObjectKind.NODE, node["ID"], hostname, 0, labels=spec.get("Labels") or {}, details=details)
+        labels = spec.get("Labels") or {}
+        yield StoredObject(ObjectKind.NODE, node["ID"], hostname, version=0, labels=labels, details=details)
     for network in manager.engine.listed(NETWORKS.full_documents, why=why).documents():
-        yield StoredObject(ObjectKind.NETWORK, network["Id"], network["Name"], 0, details={"driver": network["Driver"]})
+        details = {"driver": network["Driver"]}
+        yield StoredObject(ObjectKind.NETWORK, network["Id"], network["Name"], version=0, details=details)

@@ -141,7 +141,8 @@ class PrivateLog:
                     old.unlink()
         descriptor, name = tempfile.mkstemp(".log", time.strftime("verify-%Y%m%dT%H%M%SZ-", time.gmtime()), directory)
         os.close(descriptor)
-        self.path, self.concealer, self._is_diverting = Path(name), concealer, False
+        self.path, self.concealer = Path(name), concealer
+        self._is_diverting = False
 
     def write(self, title: str, text: str = "") -> None:
         """Append an entry. A full disk is not an error here, because the lab must still be removed."""
@@ -159,10 +160,7 @@ class PrivateLog:
             trace.TRACE.filter = None
 
     def start_diverting(self) -> None:
-        """From now on, log the events' content here and conceal it in reports.
-
-        Call this before a secret or the backup enters the lab.
-        """
+        """Start logging events here and concealing them in reports. Call before secrets or the backup enter the lab."""
         assert trace.TRACE.filter == self._divert, "the session runs within `filtering_events`"
         self._is_diverting = True
 

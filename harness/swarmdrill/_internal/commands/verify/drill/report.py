@@ -18,10 +18,10 @@ from swarmdrill._internal.judge.wording import advice_lines, not_checked_lines
 from swarmdrill._internal.pipeline import signature
 
 NAME, ENVELOPE = "verification.json", "verification.dsse.json"
-_CLOSED = ConfigDict(extra="forbid")
+_FORBID_EXTRA = ConfigDict(extra="forbid")
 
 
-@dataclass(frozen=True, config=_CLOSED)
+@dataclass(frozen=True, config=_FORBID_EXTRA)
 class Finding:
     """A failure or a warning. `id` is one of the reasons of `certify`."""
 
@@ -31,7 +31,7 @@ class Finding:
     is_warning: bool = False
 
 
-@dataclass(frozen=True, config=_CLOSED, kw_only=True)
+@dataclass(frozen=True, config=_FORBID_EXTRA, kw_only=True)
 class DrillVerification:
     """The result of `verify --drill`. A measurement is None if the run did not get that far.
 
@@ -84,9 +84,8 @@ class DrillVerification:
 def write_signed(result: DrillVerification, directory: Path, key: Path) -> None:
     """Write the result and its signature, which `verify-certificate` checks."""
     content, private_key = result.to_json(), signature.read_private_key(key)
-    envelope = signature.sign_envelope(
-        json.loads(content), {NAME: content}, private_key, signature.VERIFICATION_PREDICATE
-    )
+    predicate = signature.VERIFICATION_PREDICATE
+    envelope = signature.sign_envelope(json.loads(content), {NAME: content}, private_key, predicate)
     directory.mkdir(parents=True, exist_ok=True)
     (directory / NAME).write_bytes(content)
     (directory / ENVELOPE).write_bytes(envelope)

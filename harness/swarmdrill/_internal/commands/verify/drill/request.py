@@ -26,18 +26,14 @@ from swarmdrill._internal.pipeline.stacks.loading import load_stack
 
 @dataclass(frozen=True, repr=False)
 class RealBackupRequest:
-    """A backup to restore. `drill` holds the real passwords, so this has no `repr` and is never written anywhere.
-
-    `identities` has each lab node's production host name and address. `storage` has the host's directories in which the
-    lab's machines keep their files.
-    """
+    """A backup to restore. `drill` holds the real passwords, so this has no `repr` and is never written anywhere."""
 
     drill: LoadedDrill
     stacks: Mapping[str, ComposeFile]
     parts: Sequence[BackupPart]
     size: BackupSize
-    identities: Mapping[str, Identity]
-    storage: Sequence[Path]
+    identities: Mapping[str, Identity]  # each lab node's production host name and address
+    storage: Sequence[Path]  # the host's directories in which the lab's machines keep their files
     private_log: PrivateLog
 
 
@@ -55,8 +51,8 @@ def with_real_variables(drill: LoadedDrill, names: Sequence[str], environment: M
     if unset_positions := [str(number) for number, name in enumerate(names, 1) if not environment.get(name)]:
         # A password in place of a name looks like an unset variable, so show only the names that the drill has.
         known = [name for name in names if not environment.get(name) and name in drill.drill.variables]
-        which = known or [message("option number {numbers:,}", numbers=unset_positions)]
-        raise UsageProblem(message("--env names a variable that is not set: {names:,}", names=which))
+        shown_names = known or [message("option number {numbers:,}", numbers=unset_positions)]
+        raise UsageProblem(message("--env names a variable that is not set: {names:,}", names=shown_names))
     variables = drill.drill.variables | {name: environment[name] for name in names}
     return LoadedDrill(drill.file, drill.drill.model_copy(update={"variables": variables}))
 
@@ -80,7 +76,8 @@ def load_checked_stacks(
 
     Nothing is deployed, so what only a deployment needs is not checked, and a missing image is not a problem.
     """
-    checks, spec = Preflight(), drill.drill
+    checks = Preflight()
+    spec = drill.drill
     if spec.procedure:
         text = message("A Python procedure runs on this host, outside the lab's isolation. Write the restore as steps.")
         raise drill.file.error_at(("procedure",), text)

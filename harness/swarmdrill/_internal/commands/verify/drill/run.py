@@ -46,27 +46,23 @@ _TASK_LOG_LINES = 30
 
 @dataclass
 class RealBackupOutcome:
-    """The result of restoring a real backup, filled in step by step so that a lab failure loses nothing.
-
-    `restore_seconds` is the time of the restore steps, and `recovery_seconds` that until every check passed too.
-    `recording` has the observations as JSON. `bad_request` is the text of a UsageProblem that stopped the run.
-    """
+    """The result of restoring a real backup, filled in step by step so that a lab failure loses nothing."""
 
     judgement: Judgement = field(default_factory=Judgement)
     notes: list[Message] = field(default_factory=list)
-    recording: str = ""
+    recording: str = ""  # the observations, as JSON
     copy_seconds: float | None = None
-    restore_seconds: float | None = None
-    recovery_seconds: float | None = None
+    restore_seconds: float | None = None  # the duration of the restore steps
+    recovery_seconds: float | None = None  # from the first restore step until every check passed
     restored_bytes: int | None = None
-    bad_request: Message = NO_MESSAGE
+    bad_request: Message = NO_MESSAGE  # the text of a UsageProblem that stopped the run
 
 
 def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Machine) -> RealBackupOutcome:
-    """Restore and judge the backup. The lab cannot be reused afterwards. Errors are recorded in the outcome; only
-    KeyboardInterrupt is raised.
-    """
-    outcome, log, is_interrupted = RealBackupOutcome(), request.private_log, False
+    """Restore and judge the backup; the lab cannot be reused. Errors other than KeyboardInterrupt go in the outcome."""
+    outcome = RealBackupOutcome()
+    log = request.private_log
+    is_interrupted = False
     try:
         with watching_disk_space(request.storage, partial(_kill_machines, cluster)):
             roles = machines.create_empty_machines(request, cluster, client)
@@ -79,8 +75,8 @@ def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Ma
         why = getattr(problem, "message", None) or summarize_error(problem)
         if isinstance(problem, UsageProblem):
             outcome.bad_request = log.concealer.conceal_text(why)
-        doubts = (*outcome.judgement.unknown_causes, message("the drill could not continue: {why}", why=why))
-        outcome.judgement = replace(outcome.judgement, unknown_causes=doubts)
+        causes = (*outcome.judgement.unknown_causes, message("the drill could not continue: {why}", why=why))
+        outcome.judgement = replace(outcome.judgement, unknown_causes=causes)
     if is_interrupted:
         raise KeyboardInterrupt  # a new one: the original may have errors with private data in its context
     outcome.judgement = log.concealer.conceal_record(outcome.judgement)
@@ -91,9 +87,8 @@ def restore_real_backup(request: RealBackupRequest, cluster: Cluster, client: Ma
 def _kill_machines(cluster: Cluster) -> None:
     lab = cluster.lab
     with suppress(LabBroken):  # the lab is removed next in any case
-        registry.provider_of_lab(lab).host.docker(
-            "kill", *(container_name(lab, each.name) for each in lab.plan().nodes)
-        )
+        host = registry.provider_of_lab(lab).host
+        host.docker("kill", *(container_name(lab, each.name) for each in lab.plan().nodes))
 
 
 def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome: RealBackupOutcome) -> None:
@@ -107,21 +102,21 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     copy_began = time.time()
     copy_backup(request, roles)
     outcome.copy_seconds = time.time() - copy_began
-    began = time.time()
+    restore_began = time.time()
     images = ImageSupplier(cluster, declared.images, drill.servers.hosts_image)
     with images.running(), trace.phase("restore"):
         runs = _run_restore_steps(request, roles, outcome.notes)
-        outcome.restore_seconds = time.time() - began
+        outcome.restore_seconds = time.time() - restore_began
     step_findings = [*check_steps(runs)]
     outcome.judgement = Judgement(step_findings)
-    checkpoints: list[Checkpoint] = []
+    checkpoints: list[Checkpoint] = []  # the final observation of the swarm; none if a restore step failed
     # The ways in which the lab differs from production. They may explain a failure.
     limitations = [*_unknown_addresses(request, cluster)]
     if not without_warnings(step_findings):
         observer = RealBackupObserver(request, roles, images, copy_began)
         checkpoint = _check_restored_swarm(observer, drill.judge.stable_for or 0)
         checkpoints.append(checkpoint)
-        outcome.recovery_seconds = None if checkpoint.assess().problems else time.time() - began
+        outcome.recovery_seconds = None if checkpoint.assess().problems else time.time() - restore_began
         with suppress(LabBroken):  # a measurement must not cost the verdict
             outcome.restored_bytes = observer.data.measure_bytes()
         limitations += _unmet_needs(checkpoint.observation, observer)
@@ -136,11 +131,11 @@ def _restore_and_judge(request: RealBackupRequest, roles: MachineRoles, outcome:
     recording = Recording(tuple(checkpoints), read_drill_health(cluster, findings, runs))
     outcome.recording = log.concealer.conceal_record(recording).dump()
     judgement = judge_restore(recording, step_findings, limitations)
-    gaps = (gap for each in checkpoints for gap in _list_gaps(declared, each.observation))
+    gaps = (gap for each in checkpoints for gap in _list_not_checked(declared, each.observation))
     outcome.judgement = replace(judgement, not_checked=[*judgement.not_checked, *gaps])
     # This also confirms that the firewall stayed in place. Blocked names are private: one can be a customer's domain.
     if blocked := network.describe_blocked_connections(cluster.lab, request.stacks):
-        log.write("blocked connections", "\n".join(blocked[:-1]))
+        log.write("blocked connections", "\n".join(blocked[:-1]))  # the last line is advice on allowing hosts
         outcome.notes.append(message("The lab blocked outgoing connections, which the private log lists."))
 
 
@@ -190,7 +185,8 @@ def _describe_unpinned(images: ImageSupplier) -> Iterator[Message]:
 
 def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: Checkpoint) -> None:
     """Write the last output of each failing service to the private log, because the lab is about to be removed."""
-    observation, failed = checkpoint.observation, {each.subject for each in checkpoint.assess().failures}
+    observation = checkpoint.observation
+    failed = {each.subject for each in checkpoint.assess().failures}
     for name in sorted(failed & {*(observation.services or ())}):
         logs = ("service", "logs", "--raw", f"--tail={_TASK_LOG_LINES}", name)
         with suppress(LabBroken), trace.polling():
@@ -199,7 +195,7 @@ def _log_failed_tasks(request: RealBackupRequest, cluster: Cluster, checkpoint: 
             request.private_log.write(f"output of {name}", reply.stdout + reply.stderr)
 
 
-def _list_gaps(declared: DeclaredData, observation: Observation) -> Iterator[NotChecked]:
+def _list_not_checked(declared: DeclaredData, observation: Observation) -> Iterator[NotChecked]:
     """Yield what the verdict does not cover."""
     yield NotChecked(message("Overlay traffic"), message("A backup does not record which network paths worked"))
     data = declared.data

@@ -48,10 +48,11 @@ def check_steps(runs: Sequence[StepRun]) -> Iterator[Reason]:
             text = message("{phase}: `{line}`: {problem}", phase=run.phase, line=line, problem=run.result.interruption)
         else:
             text = message("{phase}: `{line}`: exit status {status}", phase=run.phase, line=line, status=status)
-        words = paraphrase_error(run.result.output_tail)
-        text = message("{text}: {words}", text=text, words=words) if words else text
+        known_error = paraphrase_error(run.result.output_tail)
+        text = message("{text}: {words}", text=text, words=known_error) if known_error else text
+        evidence = (known_error,) if known_error else ()
         cause = Cause.STEP_TIMED_OUT if status is None else Cause.STEP_FAILED
-        yield Reason(cause, text, run.machine, run.step.allow_failure, (words,) if words else ())
+        yield Reason(cause, text, run.machine, allowed=run.step.allow_failure, evidence=evidence)
 
 
 @dataclass(frozen=True)
@@ -71,18 +72,20 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
     `limitations` are the ways in which the lab differs from production, such as a missing image. If they could explain
     every failure, the verdict is unknown. It is also unknown if nothing failed but a required check could not run.
     """
-    findings, not_checked = [*step_findings], list[NotChecked]()
-    for checkpoint in recording.checkpoints[-1:]:
+    findings = [*step_findings]
+    not_checked: list[NotChecked] = []
+    if recording.checkpoints:
+        checkpoint = recording.checkpoints[-1]
         assessment = checkpoint.assess()
         findings += assessment.failures
         not_checked += [*assessment.not_checked, *find_unchecked_expectations(checkpoint.observation)]
-    failures, missing_evidence = without_warnings(findings), [each.describe() for each in not_checked if each.required]
-    causes = {each.cause for each in failures}
+    failures = without_warnings(findings)
+    missing_evidence = [each.describe() for each in not_checked if each.required]
     if not failures and not recording.checkpoints:
         unknown_causes = [message("The restored swarm was not observed")]
-    # `find_culprit` gives an explanation only if it blames the lab or Docker.
     elif recording.health and (failures or missing_evidence or recording.health.servers):
-        unknown_causes = [*find_culprit(causes, recording.health).explanation]
+        culprit = find_culprit({each.cause for each in failures}, recording.health)
+        unknown_causes = [*culprit.explanation]  # empty unless the lab or Docker is blamed
     else:
         unknown_causes = []
     if failures and all(map(_may_be_caused_by_lab, failures)):
@@ -95,11 +98,11 @@ def judge_restore(recording: Recording, step_findings: Sequence[Reason], limitat
 def _may_be_caused_by_lab(failure: Reason) -> bool:
     """Whether a difference between the lab and production, such as a missing image, could explain the failure."""
     if failure.cause is Cause.STEP_FAILED:
-        return not {WRONG_PASSWORD, DAMAGED_BACKUP, NO_SNAPSHOT} & {*failure.evidence}
+        return {WRONG_PASSWORD, DAMAGED_BACKUP, NO_SNAPSHOT}.isdisjoint(failure.evidence)
     # A query that exits with an error may be the lab's fault, but wrong output is the backup's. Only the latter has a
     # `final_after` time, after which a failure is conclusive.
-    is_refused_query = failure.cause is Cause.QUERY_MISMATCH and failure.final_after is None
-    return failure.cause in TIMEOUT_CAUSES or is_refused_query
+    is_query_error = failure.cause is Cause.QUERY_MISMATCH and failure.final_after is None
+    return failure.cause in TIMEOUT_CAUSES or is_query_error
 
 
 def list_absent_nodes(observation: Observation) -> list[str]:

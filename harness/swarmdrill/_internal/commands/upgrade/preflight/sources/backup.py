@@ -37,34 +37,35 @@ def read_backups(directories: Sequence[StateFiles], unlock_keys: Sequence[bytes]
     readable = [(files, backup.state) for files, backup in inspected if backup.state]
     if not readable:
         return facts_for_unreadable_backups(backups)
-    files, state = max(readable, key=lambda each: each[1].index)
+    files, state = max(readable, key=lambda files_and_state: files_and_state[1].index)
     keys = read_keys(files.contents.get(PRIVATE_KEY_FILE, b""), unlock_keys)
-    messages = Replay(files.log, parse_snapshots(files.below(SNAPSHOTS))[0], keys).protobuf_messages()
+    intact_snapshots, _ = parse_snapshots(files.below(SNAPSHOTS))
+    encoded_objects = Replay(files.log, intact_snapshots, keys).protobuf_messages()
 
     def decode(stored: StoredObject) -> Any:
         try:
-            return decode_object(_OBJECT_TYPES[stored.kind], messages[stored.kind, stored.id])
+            return decode_object(_OBJECT_TYPES[stored.kind], encoded_objects[stored.kind, stored.id])
         except (DecodeError, ValueError) as error:
             raise UsageProblem(message("the backup cannot be read: {why:;}", why=[stored.name, str(error)])) from None
 
     backup_set = assess_backup_set(inspected, unlock_keys)
     return SwarmFacts(
-        [node_document(each, decode(each)) for each in state.of_kind(ObjectKind.NODE)],
-        [service_document(each, decode(each)) for each in state.of_kind(ObjectKind.SERVICE)],
-        [_network_document(each, decode(each)) for each in state.of_kind(ObjectKind.NETWORK)],
+        nodes=[node_document(each, decode(each)) for each in state.of_kind(ObjectKind.NODE)],
+        services=[service_document(each, decode(each)) for each in state.of_kind(ObjectKind.SERVICE)],
+        networks=[_network_document(each, decode(each)) for each in state.of_kind(ObjectKind.NETWORK)],
         of=message("backup"),
         volumes=[each.name for each in state.of_kind(ObjectKind.VOLUME)],
         backups=backups,
         agree=backup_set is None or backup_set.is_restorable_together,
         cluster_volumes=[_volume_document(each, decode(each)) for each in state.of_kind(ObjectKind.VOLUME)],
-        state_bytes=sum(map(len, messages.values())),
+        state_bytes=sum(map(len, encoded_objects.values())),
     )
 
 
 def facts_for_unreadable_backups(backups: Sequence[Inspection]) -> SwarmFacts:
     """Return empty facts if a backup is damaged. Raise UsageProblem if the backups are unreadable for other reasons."""
     if any(each.fatal for each in backups):
-        return SwarmFacts((), (), (), of=message("backup"), backups=backups)
+        return SwarmFacts(nodes=(), services=(), networks=(), of=message("backup"), backups=backups)
     if any(each.locked for each in backups):
         raise UsageProblem(message("the swarm is locked: give its unlock key (--unlock-key-file, --ask-unlock-key)"))
     why = [message("{backup}: {why:,}", backup=each.name, why=[one.what for one in each.findings]) for each in backups]
@@ -86,8 +87,8 @@ def node_document(node: StoredObject, decoded: Document) -> Document:
 def service_document(service: StoredObject, decoded: Document) -> Document:
     spec = {"Name": service.name, "Labels": service.labels, **decoded.get("Spec", {})}
     mode_settings = spec.pop("ReplicatedJob", {"Replicas": service.details.get("replicas")})
-    # The mode "replicated job", for example, has the key ReplicatedJob in the API.
-    spec["Mode"] = {str(service.details["mode"]).title().replace(" ", ""): mode_settings}
+    mode_key = str(service.details["mode"]).title().replace(" ", "")  # "replicated job" is ReplicatedJob in the API
+    spec["Mode"] = {mode_key: mode_settings}
     # SwarmKit stores the process limit in the container, but the API shows it under the resource limits.
     if pids := (lookup(spec, "TaskTemplate.ContainerSpec") or {}).pop("PidsLimit", 0):
         spec["TaskTemplate"].setdefault("Resources", {}).setdefault("Limits", {})["Pids"] = pids

@@ -8,8 +8,7 @@ import shlex
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial, reduce
-from operator import getitem
+from functools import partial
 from typing import Any
 
 from swarmdrill._internal.base.errors import UsageProblem
@@ -21,9 +20,12 @@ _Reader = Callable[[Setting], object]
 FieldTable = Mapping[str, tuple[str, _Reader]]
 _NANOSECONDS = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9, "m": 60 * 10**9, "h": 3600 * 10**9}
 _DURATION_PART = re.compile(r"([\d.]+)(ns|us|ms|s|m|h)")
-_SIZE = re.compile(r"([\d.]+) ?([kmgtp]?)i?b?")
-# [[HOST:]PUBLISHED[-LAST]:]TARGET[-LAST][/PROTOCOL]. Groups: first published, first and last target, protocol.
-_SHORT_PORT = re.compile(r"(?:.*?(?:(\d+)(?:-\d+)?)?:)??(\d{1,5})(?:-(\d{1,5}))?(?:/(\w+))?")
+_SIZE = re.compile(r"(?P<number>[\d.]+) ?(?P<unit>[kmgtp]?)i?b?")
+_UNIT_BYTES = {"": 1, "k": 2**10, "m": 2**20, "g": 2**30, "t": 2**40, "p": 2**50}
+_SHORT_PORT = re.compile(
+    r"(?:.*?(?:(?P<published>\d+)(?:-\d+)?)?:)??"  # [[HOST:]PUBLISHED[-LAST]:]
+    r"(?P<first_target>\d{1,5})(?:-(?P<last_target>\d{1,5}))?(?:/(?P<protocol>\w+))?"  # TARGET[-LAST][/PROTOCOL]
+)
 
 
 def read_fields(table: FieldTable, parent: Setting) -> dict[str, Any]:
@@ -31,7 +33,9 @@ def read_fields(table: FieldTable, parent: Setting) -> dict[str, Any]:
     document = {}
     for field, (path, read) in table.items():
         with suppress(UsageProblem, ValueError, OverflowError):
-            setting = reduce(getitem, filter(None, path.split(".")), parent)
+            setting = parent
+            for key in filter(None, path.split(".")):
+                setting = setting[key]
             if setting.value is not None and (value := read(setting)) not in ("", [], {}):
                 document[field] = value
     return document
@@ -42,10 +46,12 @@ def read_ports(port: Setting) -> list[dict[str, Any]]:
     if isinstance(port.value, dict):
         mode = port["mode"].as_choice("ingress", "host")
         return [{"Protocol": "tcp", **read_fields(_PORT, port), "PublishMode": mode}]
-    if isinstance(port.value, list) or not (match := _SHORT_PORT.fullmatch(port.as_text())):
+    match = None if isinstance(port.value, list) else _SHORT_PORT.fullmatch(port.as_text())
+    if not match:  # malformed
         return [{"PublishMode": "ingress"}]
-    published, first, last = int(match[1] or 0), int(match[2]), int(match[3] or match[2])
-    common = {"Protocol": (match[4] or "tcp").lower(), "PublishMode": "ingress"}
+    published = int(match["published"] or 0)
+    first, last = int(match["first_target"]), int(match["last_target"] or match["first_target"])
+    common = {"Protocol": (match["protocol"] or "tcp").lower(), "PublishMode": "ingress"}
     return [
         {**common, "TargetPort": first + offset, "PublishedPort": published + offset if published else 0}
         for offset in range(max(last - first, 0) + 1)
@@ -55,7 +61,8 @@ def read_ports(port: Setting) -> list[dict[str, Any]]:
 def read_options(options: Setting) -> dict[str, str]:
     """Return a mapping, or a list of KEY=VALUE entries, as a dictionary."""
     if isinstance(options.value, list):
-        return dict(each.as_text().partition("=")[::2] for each in options.as_sequence())
+        entries = (each.as_text().partition("=") for each in options.as_sequence())
+        return {key: value for key, _, value in entries}
     return {key: each.as_text() for key, each in options.as_mapping().items()}
 
 
@@ -84,7 +91,7 @@ def _read_size(setting: Setting) -> int:
     """Return a size such as `512m` in bytes."""
     if not (match := _SIZE.fullmatch(setting.as_text().lower())):
         return setting.as_int()
-    return int(float(match[1]) * 1024 ** " kmgtp".index(match[2] or " "))
+    return int(float(match["number"]) * _UNIT_BYTES[match["unit"]])
 
 
 def _read_environment(environment: Setting) -> list[str]:
@@ -102,6 +109,7 @@ def _read_health_command(healthcheck: Setting) -> list[str]:
 
 
 def _read_hosts(hosts: Setting) -> list[str]:
+    """Return `extra_hosts`, a mapping or a list of NAME:ADDRESS or NAME=ADDRESS, as "ADDRESS NAME" entries."""
     if isinstance(hosts.value, dict):
         return [f"{address} {name}" for name, address in read_options(hosts).items()]
     return [" ".join(reversed(re.split("[=:]", each, maxsplit=1))) for each in _read_strings(hosts)]

@@ -13,14 +13,11 @@ _VARIABLE_WITHOUT_DEFAULT = re.compile(r"\$\$|\$\w+|\$\{\w+(?::?\?[^}]*)?\}")
 
 @dataclass(frozen=True)
 class Setting:
-    """A value and its path in the file. Reading it as the wrong type raises UsageProblem with its position.
-
-    `unresolved_settings` collects the names of the settings that were read and use an unset variable.
-    """
+    """A value and its path in the file. Reading it as the wrong type raises UsageProblem with its position."""
 
     compose: ComposeFile
     value: Any
-    unresolved_settings: set[str]
+    unresolved_settings: set[str]  # shared by all settings: the names of those read so far that use an unset variable
     path: tuple[str | int, ...] = ()
 
     def __getitem__(self, key: str) -> "Setting":
@@ -53,12 +50,12 @@ class Setting:
     def as_text(self) -> str:
         if isinstance(self.value, dict | list):
             raise self.invalid_value_error(message("a string"))
-        # Use the source text, to keep the spelling of a number such as 1.40. A stack merged from several files has no
-        # YAML `root` node, and its `texts` cover only one of them.
+        # Use the source text, to keep the spelling of a number such as 1.40. Skip this for a stack merged from several
+        # files (it has no YAML `root` node), because the source text of only one file is known.
         spellings = self.compose.file.texts if self.compose.file.root else {}
         text = "" if self.value is None else spellings.get(self.path, str(self.value))
-        # `filled` interpolates variables, so an unset one becomes an empty string.
-        if not all(map(self.compose.filled, _VARIABLE_WITHOUT_DEFAULT.findall(text))):
+        # `filled` replaces an unset variable with an empty string.
+        if any(not self.compose.filled(variable) for variable in _VARIABLE_WITHOUT_DEFAULT.findall(text)):
             self.unresolved_settings.add(self.name)
         return self.compose.filled(text)
 

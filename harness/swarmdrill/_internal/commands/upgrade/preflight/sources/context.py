@@ -13,10 +13,10 @@ def read_context(docker: str, context: str) -> SwarmFacts:
     get = partial(query_context, docker, context)
     volumes = CLUSTER_VOLUMES.of(get(CLUSTER_VOLUMES.resource))
     return SwarmFacts(
-        get("/nodes"),
-        get("/services"),
-        get("/networks"),
-        get("/info"),
+        nodes=get("/nodes"),
+        services=get("/services"),
+        networks=get("/networks"),
+        asked=get("/info"),
         of=message("context {context}", context=context),
         volumes=[each["Name"] for each in volumes],
         cluster_volumes=volumes,

@@ -10,7 +10,8 @@ from swarmdrill._internal.pipeline.execution.roles import wait_for_leader
 
 
 def read_lab(cluster: Cluster) -> SwarmFacts:
-    leader, why = wait_for_leader(cluster), message("collect data for the preflight checks")
+    leader = wait_for_leader(cluster)
+    why = message("collect data for the preflight checks")
     with trace.hiding_command_output():
         nodes, services, networks = (
             leader.engine.listed(kind.full_documents, why=why).documents() for kind in (NODES, SERVICES, NETWORKS)

@@ -27,7 +27,7 @@ def read_stack(path: Path, variables: Mapping[str, str]) -> SwarmFacts:
 def describe_stack(compose: ComposeFile) -> SwarmFacts:
     """Return the services and networks of a loaded Compose file. Raises UsageProblem as `read_stack` does."""
     file = compose.file
-    root = Setting(compose, file.data if isinstance(file.data, dict) else None, set())
+    root = Setting(compose, file.data if isinstance(file.data, dict) else None, unresolved_settings=set())
     extends = (each["extends"] for each in root["services"].as_mapping().values())
     for setting in (root["include"], *extends):
         if setting.value is not None:
@@ -36,9 +36,10 @@ def describe_stack(compose: ComposeFile) -> SwarmFacts:
     services = [_service_document(name, each, root["volumes"]) for name, each in root["services"].as_mapping().items()]
     if not services:
         raise root["services"].invalid_value_error(message("at least one service"))
-    used = {each["Target"] for service in services for each in service["Spec"]["TaskTemplate"]["Networks"]}
-    networks = [_network_document(name, root["networks"][name]) for name in sorted(used)]
-    return SwarmFacts((), services, networks, of=file.path.name, unresolved=sorted(root.unresolved_settings))
+    attached = {each["Target"] for service in services for each in service["Spec"]["TaskTemplate"]["Networks"]}
+    networks = [_network_document(name, root["networks"][name]) for name in sorted(attached)]
+    unresolved = sorted(root.unresolved_settings)
+    return SwarmFacts(nodes=(), services=services, networks=networks, of=file.path.name, unresolved=unresolved)
 
 
 def _service_document(name: str, service: Setting, volumes: Setting) -> Document:
@@ -53,10 +54,11 @@ def _service_document(name: str, service: Setting, volumes: Setting) -> Document
         "Networks": _network_attachments(service["networks"]),
     }
     ports = [port for each in service["ports"].as_sequence() for port in read_ports(each)]
+    mode = deploy["mode"].as_choice(*_MODES)
     spec = {
         **read_fields(fields.SERVICE, service),
         "Name": name,
-        "Mode": {_MODES[deploy["mode"].as_choice(*_MODES)]: {"Replicas": deploy["replicas"].as_int(1)}},
+        "Mode": {_MODES[mode]: {"Replicas": deploy["replicas"].as_int(default=1)}},
         "TaskTemplate": task,
         "EndpointSpec": {"Mode": "vip", **read_fields(fields.ENDPOINT, service), "Ports": ports},
     }
@@ -99,9 +101,10 @@ def _network_attachments(networks: Setting) -> list[Document]:
 
 
 def _api_version_env(environment: Setting) -> list[str]:
-    """Return the service's DOCKER_API_VERSION entry, the only variable that is reported if it is unset.
+    """Return the service's `DOCKER_API_VERSION=VALUE` entry in a list; empty if it has none.
 
-    Like `docker stack deploy`, take a missing or empty value from the environment.
+    Like `docker stack deploy`, take a missing or empty value from the user's environment. Unlike other variables,
+    this one is recorded in `unresolved_settings` if it is unset.
     """
     name, compose = _API_VERSION, environment.compose
     if isinstance(environment.value, list):
@@ -124,15 +127,17 @@ def _mount_document(mount: Setting, volumes: Setting) -> Document:
     """Convert an entry of `volumes`, in the long syntax or as `[SOURCE:]TARGET[:FLAGS]`, to a mount of the API."""
     if isinstance(mount.value, dict):
         kind, source, read_only = mount["type"].as_text(), mount["source"].as_text(), mount["read_only"].as_bool()
-        extra_fields, subpath = read_fields(fields.MOUNT, mount), mount["volume"]["subpath"].as_text()
+        extra_fields = read_fields(fields.MOUNT, mount)
+        subpath = mount["volume"]["subpath"].as_text()
         no_copy = mount["volume"]["nocopy"].value is True
     else:
-        first, *rest = mount.as_text().split(":")
-        source, subpath = first if rest else "", ""
-        flags = rest[-1].split(",") if len(rest) > 1 else []
+        parts = mount.as_text().split(":")
+        source, target = parts[:2] if len(parts) > 1 else ("", parts[0])
+        flags = parts[-1].split(",") if len(parts) > 2 else []
+        subpath = ""
         kind = "bind" if source.startswith(("/", ".", "~")) else "volume"
         read_only, no_copy = "ro" in flags, "nocopy" in flags
-        extra_fields = {"Target": rest[0] if rest else first}
+        extra_fields = {"Target": target}
         if propagation := [each for each in flags if each.endswith(("private", "shared", "slave"))]:
             extra_fields["BindOptions"] = {"Propagation": propagation[-1]}
     volume = volumes[source]
@@ -143,8 +148,8 @@ def _mount_document(mount: Setting, volumes: Setting) -> Document:
 
 def _network_document(key: str, network: Setting) -> Document:
     if isinstance(network["external"].value, dict) or network["external"].as_bool():
-        name = read_fields(fields.EXTERNAL_NAME, network["external"]) or read_fields(fields.EXTERNAL_NAME, network)
-        return {"Id": key, "Name": key, **name, "External": True}
+        naming = read_fields(fields.EXTERNAL_NAME, network["external"]) or read_fields(fields.EXTERNAL_NAME, network)
+        return {"Id": key, "Name": naming.get("Name", key), "External": True}
     pools = network["ipam"]["config"].as_sequence()
     return {
         **read_fields(fields.NETWORK, network),

@@ -15,6 +15,7 @@ def _decode_text(encoded: bytes) -> str:
 # Text is parsed as bytes, because protobuf rejects a whole message for one invalid character in a label.
 _WIRE_TYPES = {"string": "bytes", "[string]": "[bytes]", "json": "bytes", "map": "[entry]"}
 _WIRE_TYPES |= dict.fromkeys(ENUMS, "uint64")
+# Each protobuf message maps its field names to (field number, type). A type in brackets is a repeated field.
 _HELPER_MESSAGES = {
     "entry": {"key": (1, "bytes"), "value": (2, "bytes")},
     "duration": {"seconds": (1, "int64"), "nanos": (2, "int64")},
@@ -30,23 +31,19 @@ _CONVERTERS: Mapping[str, Callable[[Any], object]] = {
     "Int64Value": lambda wrapper: wrapper.value,
     "BoolValue": lambda wrapper: wrapper.value,
 }
-# A protobuf message class for each object type. DERIVED fields are not stored in the message.
-_CLASSES = message_classes(
-    _HELPER_MESSAGES
-    | {
-        object_type: {
-            name: (number, _WIRE_TYPES.get(type_, type_))
-            for name, (number, type_) in fields.items()
-            if number != DERIVED
-        }
-        for object_type, fields in OBJECTS.items()
+# DERIVED, in place of a field number, marks an API field that SwarmKit does not store.
+_OBJECT_MESSAGES = {
+    object_type: {
+        name: (number, _WIRE_TYPES.get(type_, type_)) for name, (number, type_) in fields.items() if number != DERIVED
     }
-)
+    for object_type, fields in OBJECTS.items()
+}
+_MESSAGE_CLASSES = message_classes(_HELPER_MESSAGES | _OBJECT_MESSAGES)
 
 
 def decode_object(object_type: str, encoded: bytes) -> dict[str, Any]:
     """Decode a message of a type in `api_fields.OBJECTS`. Raises DecodeError or ValueError if it is damaged."""
-    return _convert_message(object_type, _CLASSES[object_type].FromString(encoded))
+    return _convert_message(object_type, _MESSAGE_CLASSES[object_type].FromString(encoded))
 
 
 def _convert_message(object_type: str, parsed: Any) -> dict[str, Any]:
@@ -65,5 +62,6 @@ def _convert_value(type_: str, value: Any) -> object:
     if type_ in OBJECTS:
         return _convert_message(type_, value)
     if type_ in ENUMS:
-        return dict(enumerate(ENUMS[type_].split())).get(value, "unknown")
+        name_by_number = dict(enumerate(ENUMS[type_].split()))
+        return name_by_number.get(value, "unknown")
     return _CONVERTERS[type_](value) if type_ in _CONVERTERS else value
