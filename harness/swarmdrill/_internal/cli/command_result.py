@@ -23,24 +23,17 @@ NO_VERDICT = message("? no verdict")
 # GitHub rejects a summary of more than 1 MiB, and a character takes up to four bytes.
 _MAX_SUMMARY_CHARACTERS = 100_000
 _MAX_SUMMARY_REASONS = 30
-_published: ContextVar[list["CommandResult"] | None] = ContextVar("published", default=None)
+_published_results: ContextVar[list["CommandResult"] | None] = ContextVar("published", default=None)
 
 
 @dataclass(frozen=True)
 class CommandResult:
-    """A command's result.
+    """A command's result, in the forms that the different outputs need."""
 
-    Args:
-        verdict: one line.
-        reasons: why it did not pass, and whatever qualifies a pass.
-        json_text: the output of `--json`.
-        details: the full text for the terminal.
-    """
-
-    verdict: str
-    reasons: Sequence[str] = ()
-    json_text: str = ""
-    details: str = ""
+    verdict: str  # one line
+    reasons: Sequence[str] = ()  # why the command did not pass, and whatever qualifies a pass
+    json_text: str = ""  # the output of `--json`
+    details: str = ""  # the full text for the terminal
 
     def as_text(self) -> str:
         return redact("\n  ".join(map(localized, (self.verdict, *self.reasons))))
@@ -68,15 +61,15 @@ def add_output_options(parser: argparse.ArgumentParser) -> None:
 
 def publish(result: CommandResult) -> None:
     """Put the result at the top of the job summary, if there is one, and keep it for `--json` and `--quiet`."""
-    if (results := _published.get()) is not None:
+    if (results := _published_results.get()) is not None:
         results.append(result)
-    if name := process_environment().get(JOB_SUMMARY_VARIABLE):
+    if summary_path := process_environment().get(JOB_SUMMARY_VARIABLE):
         # The file is rewritten in place, because it may be mounted into a container.
-        with Path(name).open("a+", encoding="utf-8") as summary:
+        with Path(summary_path).open("a+", encoding="utf-8") as summary:
             summary.seek(0)
-            earlier = summary.read()
+            earlier_text = summary.read()
             summary.truncate(0)
-            summary.write(result.as_markdown() + earlier)
+            summary.write(result.as_markdown() + earlier_text)
 
 
 def combine_results(
@@ -119,12 +112,12 @@ def printing_only_the_result(arguments: argparse.Namespace, settings: Settings) 
     if is_quiet and (arguments.verbose or settings.pause):
         raise UsageProblem(message("--quiet cannot be combined with --verbose or --pause"))
     results: list[CommandResult] = []
-    token = _published.set(results)
+    token = _published_results.set(results)
     try:
         with redirected_stdout(discard=is_quiet):
             yield
     finally:
-        _published.reset(token)
+        _published_results.reset(token)
     if results:
         print(results[-1].json_text if as_json else results[-1].as_text())
 
@@ -133,7 +126,7 @@ def printing_only_the_result(arguments: argparse.Namespace, settings: Settings) 
 def redirected_stdout(*, discard: bool = False) -> Iterator[None]:
     """Send stdout to stderr, or discard it. Progress lines and child processes use the file descriptor directly."""
     sys.stdout.flush()
-    saved = os.dup(1)
+    original_stdout = os.dup(1)
     with Path(os.devnull).open("w", encoding="utf-8") as nowhere:
         os.dup2(nowhere.fileno() if discard else 2, 1)
         try:
@@ -141,8 +134,8 @@ def redirected_stdout(*, discard: bool = False) -> Iterator[None]:
                 yield
         finally:
             sys.stdout.flush()
-            os.dup2(saved, 1)
-            os.close(saved)
+            os.dup2(original_stdout, 1)
+            os.close(original_stdout)
 
 
 @contextmanager

@@ -16,21 +16,21 @@ _DIRECTORY_ARGUMENTS = {"reports_dir", "state_dir"}
 
 def generate_script(shell: str, root: argparse.ArgumentParser, commands: Mapping[str, argparse.ArgumentParser]) -> str:
     """Return the script for the options of `root` and the parser of each command. It never runs swarmdrill."""
-    parser = _annotated_copy(root)
+    parser = _copy_with_completers(root)
     subparsers = parser.add_subparsers()
     for name, command in commands.items():
         description = localized(command.description or "")
-        subparsers.add_parser(name, help=description, parents=[_annotated_copy(command)], add_help=False)
+        subparsers.add_parser(name, help=description, parents=[_copy_with_completers(command)], add_help=False)
     return shtab.complete(parser, shell)
 
 
-def _annotated_copy(source: argparse.ArgumentParser) -> argparse.ArgumentParser:
-    """Return a parser with the same arguments, except commands. Each says how its value is completed."""
+def _copy_with_completers(source: argparse.ArgumentParser) -> argparse.ArgumentParser:
+    """Return a parser with the same arguments, except commands. Path arguments get shtab's `complete` hint."""
     parser = argparse.ArgumentParser(source.prog, add_help=False)
     for action in source._actions:
         if isinstance(action, argparse._SubParsersAction):
             continue
-        action.help = action.help and localized(action.help)
+        action.help = localized(action.help) if action.help else action.help
         action.choices = action.choices or _CHOICES.get(action.dest)
         is_path = action.type is locations.expand_home or action.metavar in ("FILE", "PATH")
         if action.dest in _DIRECTORY_ARGUMENTS or action.metavar == "DIR":

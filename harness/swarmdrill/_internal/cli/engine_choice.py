@@ -29,7 +29,8 @@ def with_custom_engine(settings: Settings, arguments: argparse.Namespace) -> Set
         raise UsageProblem(message("use --engine or --engine-from, not both"))
     if not files and not base:
         return settings
-    name = _register_engine(locations.resolve_in_project(files) if files else settings.engine, base or "", settings)
+    version_or_path = locations.resolve_in_project(files) if files else settings.engine
+    name = _register_engine(version_or_path, base or "", settings)
     return replace(settings, engine=name, named=settings.named | {"engine"})
 
 
@@ -64,17 +65,17 @@ def _register_engine(engine: str | Path, base_image: str, settings: Settings) ->
     if isinstance(engine, str):
         custom_engines.require_host_architecture(releases.find_release(engine))
     if not base_image:
-        return (
-            custom_engines.register_engine(engine) if isinstance(engine, Path) else releases.find_release(engine).name
-        )
+        if isinstance(engine, Path):
+            return custom_engines.register_engine(engine)
+        return releases.find_release(engine).name
     provider = registry.selected_provider(settings)
     if provider.hypervisor is not None:
         raise UsageProblem(message("--base works only with container nodes: a virtual machine also needs a kernel"))
     provider.require()
-    inspect = ("image", "inspect", "--format={{.Id}}", base_image)
+    read_image_id = ("image", "inspect", "--format={{.Id}}", base_image)
     try:
-        if not provider.host.run(provider.host.docker_command(*inspect), timeout=PULL_TIMEOUT_SECONDS).ok:
+        if not provider.host.run(provider.host.docker_command(*read_image_id), timeout=PULL_TIMEOUT_SECONDS).ok:
             provider.host.docker("pull", "--quiet", base_image, timeout=PULL_TIMEOUT_SECONDS)
-        return custom_engines.register_engine(engine, base_image, provider.host.docker(*inspect))
+        return custom_engines.register_engine(engine, base_image, provider.host.docker(*read_image_id))
     except ClientFailed as problem:
         raise UsageProblem(message("--base {image}: {why}", image=base_image, why=problem.stderr)) from None

@@ -1,7 +1,5 @@
-"""Choose the engine (a Docker build that lab nodes can run) that is closest to a real swarm's Docker version, and
-explain any difference.
-
-An engine's name is its version, perhaps with a suffix: `28.5.2+docker`.
+"""Choose the engine that is closest to a real swarm's Docker version, and explain any difference. An engine is a Docker
+build that lab nodes can run. Its name is its version, perhaps with a suffix: `28.5.2+docker`.
 """
 
 from dataclasses import dataclass
@@ -45,8 +43,10 @@ def match_engine(version: str, default: str, *, offline: bool = False) -> Engine
             engine=nearest,
         )
         return EngineMatch(version, note)
-    elif not (reason := _why_unavailable(version)):
-        return EngineMatch(version)
+    else:
+        reason = _why_unavailable(version)
+        if not reason:
+            return EngineMatch(version)
     return EngineMatch(nearest, _describe_substitution(nearest, version, reason))
 
 
@@ -67,7 +67,7 @@ def describe_substitute_build(requested: str, engine: str) -> list[Message]:
     if not _can_fall_back_to_debian(requested):
         return []
     release = releases.find_release(engine)
-    if release.repository or release.files:
+    if release.repository or release.files:  # from Docker's repository or the user's files, so not Debian's
         return []
     line = message(
         "Debian's build of Docker {version} instead of Docker's package {package}",

@@ -32,8 +32,9 @@ ARGPARSE_MESSAGES = (
 @contextmanager
 def translating_argparse() -> Iterator[None]:
     """Make argparse use swarmdrill's message catalogue within the block, since Python ships none for it."""
-    messages_by_key, module = {each.key: each for each in ARGPARSE_MESSAGES}, vars(argparse)
-    original = module["_"]
+    messages_by_key = {each.key: each for each in ARGPARSE_MESSAGES}
+    module = vars(argparse)
+    original = module["_"]  # argparse passes all of its texts through gettext, imported as `_`
     module["_"] = lambda text: localized(messages_by_key[text]) if text in messages_by_key else text
     try:
         yield
@@ -69,7 +70,7 @@ class TranslatingFormatter(argparse.HelpFormatter):
 
 
 def _localized(text: str | None) -> str | None:
-    return text and localized(text)
+    return localized(text) if text else text
 
 
 class HelpParser(argparse.ArgumentParser):
@@ -84,6 +85,6 @@ class HelpParser(argparse.ArgumentParser):
         for title, rows in self.sections:
             lines += ["", f"{localized(title)}:"]
             for term, text in rows:
-                description = f"\n{'':{indent}}".join(wrap_to_width(localized(text), width)) if text else ""
+                description = ("\n" + " " * indent).join(wrap_to_width(localized(text), width)) if text else ""
                 lines.append(f"  {term:{indent - 2}}{description}".rstrip())
         return super().format_help() + "".join(f"{line}\n" for line in lines)

@@ -41,7 +41,7 @@ _INFO_OPTIONS = {
 class Subcommand:
     """A subcommand. Its `module` in this package has `run(arguments, settings)` and maybe `add_arguments(parser)`.
 
-    `help` is empty for internal commands, which Vagrant or a login calls; they are not listed. Unknown arguments are
+    `help` is empty for unlisted commands, which Vagrant or a trainee's login calls. Unknown arguments are
     forwarded in `arguments.rest`, and a command after `--` in `arguments.command`. A read-only subcommand does not
     create the state directory. A custom engine is given with `--engine-from` and `--base`.
     """
@@ -123,9 +123,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def run_and_record_attempt(argv: Sequence[str], command: Callable[[Sequence[str]], int]) -> int:
-    """Run `command(argv)` and return its exit status. For a command that supports shards, record its start and end.
-
-    Even a shard that rejects its options leaves this record, so that `merge` does not use an older run's results.
+    """Run `command(argv)` and return its exit status. Record the start and end (an attempt) of a command that can be
+    split into shards. Even a shard that rejects its options leaves this record, so that `merge` ignores older results.
     """
     with translating_argparse():
         parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
@@ -206,7 +205,7 @@ def _run_and_report_errors(argv: list[str]) -> int:
 
 def _run(argv: list[str]) -> int:
     """Parse the arguments, read the settings, prepare the state directory and run the subcommand."""
-    words = [] if argv[:1] == ["--completion"] else argv  # its value is no command
+    words = [] if argv[:1] == ["--completion"] else argv  # in `--completion bash`, "bash" is not a subcommand
     name = next((word for word in words if not word.startswith("-")), "")
     subcommand = SUBCOMMANDS.get(name)
     if name and not subcommand:
@@ -232,11 +231,10 @@ def _run(argv: list[str]) -> int:
         raise UsageProblem(
             message("unrecognized arguments: {words}; see `swarmdrill {name} --help`", words=" ".join(rest), name=name)
         )
-    parsed.rest, parsed.command, parsed.lang = rest, command, current_language()
-    parsed.command_line = argv
+    vars(parsed).update(rest=rest, command=command, lang=current_language(), command_line=argv)
     settings = Settings.read(vars(parsed), ini_lookup())
     if not (subcommand and subcommand.is_read_only):
-        from swarmdrill._internal.base.directories import prepare_state_directory  # noqa: PLC0415  (it needs what Windows does not have)
+        from swarmdrill._internal.base.directories import prepare_state_directory  # noqa: PLC0415  (Unix only)
 
         prepare_state_directory(settings.state_dir)
     if settings.state_dir != locations.state_directory():

@@ -1,7 +1,6 @@
 """`verify` and `inspect` on a directory that also holds failed backups, other hosts' files or unrelated archives.
 
 The "job" is the user's backup job. The directory `b` holds the backups; `day` dates a file. `tar()` is a good backup.
-Exit statuses: 0 passed, 1 failed, 2 bad request or unreadable format.
 """
 
 import bz2
@@ -11,32 +10,44 @@ import os
 import shutil
 import struct
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
 from fakes.logs.backup_builder import NODE, BackupBuilder, encode_object, member
 from fakes.logs.backup_files import STATE, save, tar, zipped
 from fakes.logs.log_builder import encode_message
+from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 
-CONFIGURATION = {"etc/docker/daemon.json": b"{}"}
-NO_STATE = gzip.compress(tar(CONFIGURATION, day=2, prefix=""))
-ENCRYPTED = b"Salted__" + b"x" * 600
+CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
+CONFIG_FILES = {"etc/docker/daemon.json": b"{}"}
+ARCHIVE_WITHOUT_STATE = gzip.compress(tar(CONFIG_FILES, day=2, prefix=""))
+ENCRYPTED = b"Salted__" + b"x" * 600  # the header that `openssl enc` writes
 VERIFY_LATEST = "verify --offline --latest b"
+
+
+class Result(NamedTuple):
+    """A command's exit status, and its stdout followed by its stderr."""
+
+    status: int
+    output: str
 
 
 @pytest.fixture(autouse=True)
 def run(tmp_path, monkeypatch, capsys):
     """A function that runs a swarmdrill command, and returns its exit status and output."""
     monkeypatch.chdir(tmp_path)
+    # Keep tarfile from looking up user and group names on this host.
     monkeypatch.setattr("tarfile.pwd", None)
     monkeypatch.setattr("tarfile.grp", None)
-    Path("pytest.toml").write_text("[pytest]\n")
-    return lambda command: (main(command.split()), "".join(capsys.readouterr()))
+    Path("pytest.toml").write_text("[pytest]\n")  # ends the search for settings
+    return lambda command: Result(main(command.split()), "".join(capsys.readouterr()))
 
 
 def worker_backup(node="w1", day=1):
-    files = BackupBuilder(node, days=36500, role="worker").all()
+    """Return a tar archive of a worker's swarm directory, which has no Raft log."""
+    files = BackupBuilder(node, days=CENTURY_DAYS, role="worker").all()
     return tar({name: data for name, data in files.items() if "raft" not in name}, day=day)
 
 
@@ -60,9 +71,11 @@ def worker_backup(node="w1", day=1):
 )
 def test_verify_fails_on_a_newest_backup_without_swarm_state_under_any_naming_scheme(run, good, failed):
     save(f"b/{good}", tar())
-    save(f"b/{failed}", NO_STATE, day=2)
+    save(f"b/{failed}", ARCHIVE_WITHOUT_STATE, day=2)
     status, output = run(VERIFY_LATEST)
-    assert (status, f"✗ b/{failed} contains no swarm state" in output, "--exclude" in output) == (1, True, True), output
+    assert status == ExitStatus.FAILED, output
+    assert f"✗ b/{failed} contains no swarm state" in output
+    assert "--exclude" in output
 
 
 @pytest.mark.parametrize(
@@ -78,44 +91,46 @@ def test_verify_fails_on_a_newest_backup_without_swarm_state_under_any_naming_sc
 )
 def test_a_newer_archive_of_another_backup_job_is_skipped(run, good, other):
     save(f"b/{good}", tar())
-    save(f"b/{other}", NO_STATE, day=2)
+    save(f"b/{other}", ARCHIVE_WITHOUT_STATE, day=2)
     status, output = run(VERIFY_LATEST)
-    assert (status, f"Skipped an archive without swarm state: b/{other}" in output) == (0, True), output
+    assert status == ExitStatus.GOOD, output
+    assert f"Skipped an archive without swarm state: b/{other}" in output
 
 
 def test_the_backup_jobs_naming_scheme_is_inferred_from_its_good_backups(run):
     """The good backups differ only in the colour, so swarm-blue.tar is the job's too, and postgres-blue.tar is not."""
     save("b/swarm-red.tar", tar())
     save("b/swarm-green.tar", tar(day=2), day=2)
-    save("b/postgres-blue.tar", NO_STATE, day=3)
-    assert run(VERIFY_LATEST)[0] == 0
-    save("b/swarm-blue.tar", NO_STATE, day=3)
-    assert run(VERIFY_LATEST)[0] == 1
+    save("b/postgres-blue.tar", ARCHIVE_WITHOUT_STATE, day=3)
+    assert run(VERIFY_LATEST).status == ExitStatus.GOOD
+    save("b/swarm-blue.tar", ARCHIVE_WITHOUT_STATE, day=3)
+    assert run(VERIFY_LATEST).status == ExitStatus.FAILED
 
 
-@pytest.mark.parametrize(("day", "status"), [(1, 0), (2, 1)])
+@pytest.mark.parametrize(("day", "status"), [(1, ExitStatus.GOOD), (2, ExitStatus.FAILED)], ids=["same day", "newer"])
 def test_archive_without_swarm_state_fails_verify_only_if_newer_than_the_good_one(run, day, status):
     """The good archive is from day 1. The other one, from `day`, counts only if it is newer."""
-    save("b/host-red.tar", tar({f"swarm/{name}": data for name, data in STATE.items()} | CONFIGURATION, prefix=""))
-    save("b/host-blue.tar", NO_STATE, day=day)
-    assert run(VERIFY_LATEST)[0] == status
+    save("b/host-red.tar", tar({f"swarm/{name}": data for name, data in STATE.items()} | CONFIG_FILES, prefix=""))
+    save("b/host-blue.tar", ARCHIVE_WITHOUT_STATE, day=day)
+    assert run(VERIFY_LATEST).status == status
 
 
 def test_verify_fails_if_the_newest_backup_holds_only_unrelated_archives(run):
-    save("b/Mon.tar", tar({"swarm.tar": tar(), "volumes.tar": NO_STATE}, prefix=""))
-    assert run(VERIFY_LATEST)[0] == 0
-    save("b/Tue.tar", tar({"volumes.tar": NO_STATE}, day=2, prefix=""), day=2)
-    assert run(VERIFY_LATEST)[0] == 1
+    save("b/Mon.tar", tar({"swarm.tar": tar(), "volumes.tar": ARCHIVE_WITHOUT_STATE}, prefix=""))
+    assert run(VERIFY_LATEST).status == ExitStatus.GOOD
+    save("b/Tue.tar", tar({"volumes.tar": ARCHIVE_WITHOUT_STATE}, day=2, prefix=""), day=2)
+    assert run(VERIFY_LATEST).status == ExitStatus.FAILED
 
 
 def test_verify_fails_on_an_unpacked_backup_without_swarm_state(run):
-    BackupBuilder(days=36500).put(Path("b/Monday/swarm"))
+    BackupBuilder(days=CENTURY_DAYS).put(Path("b/Monday/swarm"))
     save("b/scripts/backup.sh", b"tar")
     Path("b/Sunday").mkdir()
-    assert run(VERIFY_LATEST)[0] == 0
+    assert run(VERIFY_LATEST).status == ExitStatus.GOOD
     save("b/Tuesday/etc/daemon.json", b"{}")
     status, output = run(VERIFY_LATEST)
-    assert (status, "✗ b/Tuesday contains no swarm state" in output) == (1, True), output
+    assert status == ExitStatus.FAILED, output
+    assert "✗ b/Tuesday contains no swarm state" in output
 
 
 @pytest.mark.parametrize(
@@ -136,20 +151,23 @@ def test_an_unrelated_unreadable_archive_is_listed_and_skipped(run, name, conten
     shutil.make_archive("all", "tar", "b")
     for command in ("inspect b", "verify --offline b", VERIFY_LATEST, "inspect all.tar"):
         status, output = run(command)
-        assert (status, f"/{name}" in output) == (0, True), output
-    assert run("diff b b")[0] == 0
+        assert status == ExitStatus.GOOD, output
+        assert f"/{name}" in output
+    assert run("diff b b").status == ExitStatus.GOOD
 
 
-@pytest.mark.parametrize("good", ["manager1-Mon.tar.gz", None])
+@pytest.mark.parametrize("good", ["manager1-Mon.tar.gz", None], ids=["beside a good backup", "alone"])
 def test_encrypted_backup_gives_verdict_unknown_in_json_output(capsys, good):
     if good:
         save(f"b/{good}", tar())
     save("b/manager1-Tue.tar.gz.enc", ENCRYPTED, day=2)
     for backup in ("b", "b/manager1-Tue.tar.gz.enc"):
-        assert main(["verify", "--offline", "--latest", "--json", backup]) == 2
+        assert main(["verify", "--offline", "--latest", "--json", backup]) == ExitStatus.BAD_REQUEST
         out, err = capsys.readouterr()
         document = json.loads(out)
-        assert (document["verdict"], document["good"], "is encrypted" in err) == ("unknown", False, True)
+        assert document["verdict"] == "unknown"
+        assert document["good"] is False
+        assert "is encrypted" in err
         assert "is encrypted" in document["problems"][0]
 
 
@@ -160,18 +178,20 @@ def test_workers_are_skipped(run, command):
     save("b/node1/2026-12-29.tar", tar())
     save("b/node4/2026-12-29.tar", worker_backup(day=3), day=3)
     status, output = run(command)
-    assert (status, "Skipped the backup of a worker: b/node4" in output) == (0, True), output
+    assert status == ExitStatus.GOOD, output
+    assert "Skipped the backup of a worker: b/node4" in output
 
 
 def test_a_workers_volumes_are_skipped_if_the_swarm_knows_its_host(run):
-    backup = BackupBuilder(days=36500)
+    backup = BackupBuilder(days=CENTURY_DAYS)
     # Add a worker. Field 4 is the node's description, and field 1 in it is the hostname.
     backup.change(NODE, encode_object("w1", "", 3) + encode_message({4: encode_message({1: b"node4.example.com"})}))
     save("b/node1/2026-12-29.tar", tar(backup.all()))
-    save("b/node4/2026-12-29.tar", NO_STATE, day=2)
-    assert run(VERIFY_LATEST)[0] == 0
-    save("b/node40/2026-12-29.tar", NO_STATE, day=2)
-    assert run(VERIFY_LATEST)[0] == 1
+    save("b/node4/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)
+    assert run(VERIFY_LATEST).status == ExitStatus.GOOD
+    # The swarm has no host called node40, so this may be a manager's failed backup.
+    save("b/node40/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)
+    assert run(VERIFY_LATEST).status == ExitStatus.FAILED
 
 
 @pytest.mark.parametrize("node", ["n1", "w1"], ids=["demoted", "rejoined"])
@@ -179,34 +199,49 @@ def test_verify_fails_if_a_managers_newest_backup_is_that_of_a_worker(run, node)
     save("b/node1-Mon.tar", tar())
     save("b/node1-Tue.tar", worker_backup(node, day=2), day=2)
     status, output = run(VERIFY_LATEST)
-    assert (status, "it is a backup of a worker" in output) == (1, True), output
+    assert status == ExitStatus.FAILED, output
+    assert "it is a backup of a worker" in output
 
 
 def test_verify_fails_on_a_worker_backup_of_a_node_that_the_swarm_lists_as_a_manager(run):
-    backup = BackupBuilder(days=36500)
+    backup = BackupBuilder(days=CENTURY_DAYS)
     # Add a second manager, n2, with Raft id 8. `kind=1` is a Raft configuration change.
     backup.write(encode_message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
     save("b/node1.tar", tar(backup.all()))
     save("b/node2.tar", worker_backup("n2"))
-    assert run(VERIFY_LATEST)[0] == 1
+    assert run(VERIFY_LATEST).status == ExitStatus.FAILED
 
 
 @pytest.mark.parametrize("pattern", ["node7", "node7/", "./b/node7", "node[5-9]", "node7/*.tar"])
 def test_exclude_skips_another_host(run, pattern):
     save("b/node1/2026-12-29.tar", tar())
-    save("b/node7/2026-12-29.tar", NO_STATE, day=2)
+    save("b/node7/2026-12-29.tar", ARCHIVE_WITHOUT_STATE, day=2)
     shutil.make_archive("all/b", "tar", ".", "b")
-    assert run(VERIFY_LATEST)[0] == 1
+    assert run(VERIFY_LATEST).status == ExitStatus.FAILED
     for command in (VERIFY_LATEST, "inspect b", "inspect b/node1 b/node7", "inspect all"):
-        if "*" not in pattern or "b/node7" not in command:
-            status, output = run(f"{command} --exclude={pattern}")
-            assert (status, "Skipped an excluded path" in output) == (0, True), output
+        if "*" in pattern and "b/node7" in command:
+            continue  # this would name a directory and exclude only the files in it
+        status, output = run(f"{command} --exclude={pattern}")
+        assert status == ExitStatus.GOOD, output
+        assert "Skipped an excluded path" in output
 
 
-def test_exclude_does_not_apply_inside_a_state_directory_and_excluding_every_backup_is_an_error(run):
-    BackupBuilder(days=36500).put(Path("b/swarm"))
-    assert run("inspect b --exclude=worker* --exclude=wal*")[0] == 0
-    assert [run(f"verify --offline b --exclude={each}")[0] for each in ("b", "", "swarm")] == [2, 2, 1]
+def test_exclude_does_not_apply_inside_a_state_directory(run):
+    BackupBuilder(days=CENTURY_DAYS).put(Path("b/swarm"))
+    assert run("inspect b --exclude=worker* --exclude=wal*").status == ExitStatus.GOOD
+
+
+@pytest.mark.parametrize(
+    ("pattern", "status"),
+    [
+        pytest.param("b", ExitStatus.BAD_REQUEST, id="the named directory"),
+        pytest.param("", ExitStatus.BAD_REQUEST, id="empty pattern"),
+        pytest.param("swarm", ExitStatus.FAILED, id="the only backup"),
+    ],
+)
+def test_excluding_every_backup_is_an_error(run, pattern, status):
+    BackupBuilder(days=CENTURY_DAYS).put(Path("b/swarm"))
+    assert run(f"verify --offline b --exclude={pattern}").status == status
 
 
 @pytest.mark.parametrize(
@@ -223,7 +258,8 @@ def test_archives_are_found_by_content(run, name, content):
     shutil.make_archive("all", "tar", "b")
     for command in (VERIFY_LATEST, "inspect b", "inspect all.tar"):
         status, output = run(command)
-        assert (status, "Skipped" in output) == (0, False), output
+        assert status == ExitStatus.GOOD, output
+        assert "Skipped" not in output
 
 
 @pytest.mark.parametrize(
@@ -235,20 +271,25 @@ def test_verify_fails_on_a_broken_newest_backup_among_archives_found_by_content(
     save("b/m-Mon.gz", gzip.compress(tar()))
     save("b/m-Tue.gz", content, day=2)
     status, output = run(VERIFY_LATEST)
-    assert (status, "✗ b/m-Tue.gz" in output) == (1, True), output
+    assert status == ExitStatus.FAILED, output
+    assert "✗ b/m-Tue.gz" in output
 
 
 def test_a_spare_copy_is_not_a_second_backup(run):
     save("b/manager1.tar", tar(day=2), day=2)
     save("b/manager1.bak", tar())
     status, output = run("verify --offline b")
-    assert (status, "Skipped an extra backup" in output, run("diff b b")[0]) == (0, True, 0), output
+    assert status == ExitStatus.GOOD, output
+    assert "Skipped an extra backup" in output
+    assert run("diff b b").status == ExitStatus.GOOD, output
 
 
 def last_part_of_split_zip():
     """Return the end of a zip archive as `zip -s` writes it, with the number of its disk."""
     whole = zipped()
-    return whole[900:-18] + struct.pack("<HH", 1, 1) + whole[-14:]
+    # The end-of-central-directory record has two disk numbers, from 18 to 14 bytes before the end of the file.
+    disk_numbers = struct.pack("<HH", 1, 1)
+    return whole[900:-18] + disk_numbers + whole[-14:]
 
 
 @pytest.mark.parametrize(
@@ -263,9 +304,11 @@ def last_part_of_split_zip():
 def test_part_of_a_split_zip_is_reported_and_gets_no_verdict(run, name, content, advice):
     save(name, content)
     status, output = run(f"verify --offline {name}")
-    assert (status, "split zip archive" in output, advice in output) == (2, True, True), output
+    assert status == ExitStatus.BAD_REQUEST, output
+    assert "split zip archive" in output
+    assert advice in output
 
 
 def test_a_truncated_zip_is_not_called_split(run):
     save("m.zip", zipped()[:900])
-    assert run("verify --offline m.zip")[0] == 1
+    assert run("verify --offline m.zip").status == ExitStatus.FAILED

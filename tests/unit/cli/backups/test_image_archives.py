@@ -7,7 +7,13 @@ import pytest
 from swarmdrill._internal.cli.backups import verify_in_lab
 
 
-@pytest.mark.parametrize(("path", "names"), [("a.tar", ["a.tar"]), (".", ["a.tar", "b.tgz"])])
+@pytest.mark.parametrize(
+    ("path", "names"),
+    [
+        pytest.param("a.tar", ["a.tar"], id="one file"),
+        pytest.param(".", ["a.tar", "b.tgz"], id="directory"),
+    ],
+)
 def test_the_archives_are_found_and_validated(tmp_path, monkeypatch, path, names):
     validated = []
     monkeypatch.setattr(verify_in_lab, "require_loadable", validated.extend)

@@ -30,16 +30,20 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.backups import unlock
 from swarmdrill._internal.cli.main import main
 
+CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
+
 
 @pytest.fixture
 def backup(tmp_path: Path) -> Path:
-    builder = BackupBuilder(days=36500)
+    """A good backup with four objects: the cluster, manager1, the service `web` and the secret `password`."""
+    builder = BackupBuilder(days=CENTURY_DAYS)
     builder.change(SERVICE, encode_object("s1", "web", 3))
     builder.change(SECRET, encode_object("x1", "password", 4, {2: CONTENT}))
     return builder.put(tmp_path / "backup")
 
 
 def verify_offline(capsys: pytest.CaptureFixture[str], *argv: object) -> tuple[int, dict[str, Any]]:
+    """Return the exit status and the JSON output, after checking that no secret data or log key was printed."""
     status = main(["verify", "--offline", "--json", *map(str, argv)])
     text = capsys.readouterr().out
     assert CONTENT.decode() not in text
@@ -49,9 +53,13 @@ def verify_offline(capsys: pytest.CaptureFixture[str], *argv: object) -> tuple[i
 
 def test_good_backup_passes_and_names_its_node(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
     status, document = verify_offline(capsys, backup, "--expect=secret=password", "--max-age=1h")
-    assert (status, document["good"], document["problems"]) == (ExitStatus.GOOD, True, [])
+    assert status == ExitStatus.GOOD
+    assert document["good"] is True
+    assert document["problems"] == []
     (entry,) = document["backups"]
-    assert (entry["node"], entry["locked"], entry["objects"]) == ("manager1", False, 4)
+    assert entry["node"] == "manager1"
+    assert entry["locked"] is False
+    assert entry["objects"] == 4
 
 
 @pytest.mark.parametrize(
@@ -65,7 +73,9 @@ def test_missing_expected_object_fails(
     option: str, problem: str, capsys: pytest.CaptureFixture[str], backup: Path
 ) -> None:
     status, document = verify_offline(capsys, backup, option)
-    assert (status, document["good"], document["problems"]) == (ExitStatus.FAILED, False, [problem])
+    assert status == ExitStatus.FAILED
+    assert document["good"] is False
+    assert document["problems"] == [problem]
 
 
 def test_missing_certificate_fails(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
@@ -79,21 +89,25 @@ def test_unreadable_backup_fails_and_missing_one_is_a_bad_request(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     cut_off = tmp_path / "manager1.tar.gz"
-    cut_off.write_bytes(b"\x1f\x8b\x08")
+    cut_off.write_bytes(b"\x1f\x8b\x08")  # only the start of a gzip header
     status, document = verify_offline(capsys, cut_off)
-    assert (status, document["good"], document["backups"]) == (ExitStatus.FAILED, False, [])
+    assert status == ExitStatus.FAILED
+    assert document["good"] is False
+    assert document["backups"] == []
     (problem,) = document["problems"]
     assert str(cut_off) in problem
     assert main(["verify", "--offline", str(tmp_path / "nowhere")]) == ExitStatus.BAD_REQUEST
 
 
 def write_backup_with_engines(directory: Path, manager: str, worker: str) -> Path:
-    """Write a backup in which a worker is stored before the manager itself."""
-    builder = BackupBuilder(days=36500, first="a0")
-    for id_, version, change in (("a0", worker, UPDATED), ("n1", manager, CREATED)):
+    """Write a backup whose nodes run these Docker versions. The worker is stored before the manager itself."""
+    builder = BackupBuilder(days=CENTURY_DAYS, first="a0")
+    worker_node = ("a0", worker, UPDATED)  # the builder has already created the first node
+    manager_node = ("n1", manager, CREATED)
+    for id_, version, change in (worker_node, manager_node):
         # A node's description (field 4) has its hostname (1) and its engine (4), which has the version (1).
-        described = encode_message({1: id_.encode(), 4: encode_message({1: version.encode()})})
-        builder.change(NODE, encode_object(id_, "", 5) + encode_message({4: described}), change)
+        description = encode_message({1: id_.encode(), 4: encode_message({1: version.encode()})})
+        builder.change(NODE, encode_object(id_, "", 5) + encode_message({4: description}), change)
     return builder.put(directory)
 
 
@@ -101,16 +115,20 @@ def test_engine_version_comes_from_the_manager_not_a_worker(capsys: pytest.Captu
     _, document = verify_offline(
         capsys, write_backup_with_engines(tmp_path / "backup", manager="28.5.2", worker="20.10.24")
     )
-    assert (document["engine"], document["notes"]) == ("28.5.2", [])
+    assert document["engine"] == "28.5.2"
+    assert document["notes"] == []
 
 
 def test_output_shows_the_swarm_id_engine_version_and_certificate_validity(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:
     backup = write_backup_with_engines(tmp_path / "backup", manager="27.0.3", worker="20.10.24")
-    (entry,) = verify_offline(capsys, backup)[1]["backups"]
-    valid = [datetime.fromisoformat(entry[name]) - NOW for name in ("certificate_from", "certificate_until")]
-    assert (entry["cluster"], entry["engine"], valid) == ("swarm1", "27.0.3", [timedelta(-90), timedelta(36500)])
+    _, document = verify_offline(capsys, backup)
+    (entry,) = document["backups"]
+    assert entry["cluster"] == "swarm1"
+    assert entry["engine"] == "27.0.3"
+    assert datetime.fromisoformat(entry["certificate_from"]) == NOW - timedelta(days=90)
+    assert datetime.fromisoformat(entry["certificate_until"]) == NOW + timedelta(days=CENTURY_DAYS)
     main(["verify", "--offline", str(backup)])
     assert "swarm swarm1, Docker 27.0.3, certificate valid from 2026-09-02 until 2126-11-07" in capsys.readouterr().out
 
@@ -122,19 +140,26 @@ def test_inspect_shows_the_managers_exact_version(capsys: pytest.CaptureFixture[
 
 def test_engine_older_than_the_backup_is_reported(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     backup = write_backup_with_engines(tmp_path / "backup", manager="99.0.1", worker="99.0.1")
-    result = verify_offline(capsys, backup)[1]
-    assert result["engine"] == "99.0.1"
-    assert "if that fails, 28.5.2 is used" in result["notes"][0]
+    _, document = verify_offline(capsys, backup)
+    assert document["engine"] == "99.0.1"
+    assert "if that fails, 28.5.2 is used" in document["notes"][0]
     assert main(["verify", "--offline", "--engine=26.1.5", str(backup)]) == ExitStatus.BAD_REQUEST
     assert "26.1.5 is older than the backup's version (99.0.1)" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("hours", "expected"), [(-30, "hours old; the limit is 26"), (30, "in the future")])
+@pytest.mark.parametrize(
+    ("hours", "expected"),
+    [
+        pytest.param(-30, "hours old; the limit is 26", id="too old"),
+        pytest.param(30, "in the future", id="from the future"),
+    ],
+)
 def test_backup_that_is_too_old_or_from_the_future_fails(
     hours: int, expected: str, capsys: pytest.CaptureFixture[str], backup: Path
 ) -> None:
     for file in backup.rglob("*"):
-        os.utime(file, (time.time() + 3600 * hours,) * 2)
+        modified = time.time() + 3600 * hours
+        os.utime(file, (modified, modified))
     status, document = verify_offline(capsys, backup, "--max-age=26h")
     assert status == ExitStatus.FAILED
     assert expected in document["problems"][0]
@@ -143,16 +168,18 @@ def test_backup_that_is_too_old_or_from_the_future_fails(
 def test_truncated_archive_does_not_hide_the_others(capsys: pytest.CaptureFixture[str], tmp_path: Path) -> None:
     archive = tmp_path / "all" / "manager1.tar.gz"
     archive.parent.mkdir()
-    pack_state(BackupBuilder(days=36500).put(tmp_path / "backup"), "w:gz").rename(archive)
+    pack_state(BackupBuilder(days=CENTURY_DAYS).put(tmp_path / "backup"), "w:gz").rename(archive)
     archive.with_name("manager2.tar.gz").write_bytes(archive.read_bytes()[:100])
     status, document = verify_offline(capsys, archive.parent)
-    assert (status, len(document["backups"])) == (ExitStatus.FAILED, 1)
+    assert status == ExitStatus.FAILED
+    assert len(document["backups"]) == 1
     assert "manager2.tar.gz" in document["problems"][0]
 
 
 def test_nested_copy_gets_a_note(capsys: pytest.CaptureFixture[str], backup: Path) -> None:
-    BackupBuilder(days=36500).put(backup / "swarm")
-    assert any("swarm" in note.removeprefix(str(backup)) for note in verify_offline(capsys, backup)[1]["notes"])
+    BackupBuilder(days=CENTURY_DAYS).put(backup / "swarm")
+    _, document = verify_offline(capsys, backup)
+    assert any("swarm" in note.removeprefix(str(backup)) for note in document["notes"])
 
 
 def test_locked_backups_with_different_contents_fail(
@@ -163,16 +190,17 @@ def test_locked_backups_with_different_contents_fail(
     """
     monkeypatch.setenv(unlock.UNLOCK_KEY_VARIABLE, UNLOCK_KEY)
     for node, name in (("n1", "one"), ("n2", "two")):
-        builder = BackupBuilder(node, days=36500, locked=True, first="n1")
+        builder = BackupBuilder(node, days=CENTURY_DAYS, locked=True, first="n1")
         builder.change(SERVICE, encode_object(name, name, 3))
         builder.change(SECRET, encode_object("x1", "later", 4))
-        builder.put(tmp_path / node, committed=builder.last - (node == "n2"))
+        builder.put(tmp_path / node, committed=builder.last - 1 if node == "n2" else builder.last)
     status, document = verify_offline(capsys, tmp_path / "n1", tmp_path / "n2")
     assert status == ExitStatus.FAILED
     assert "inconsistent" in document["problems"][0]
 
 
 def test_matching_key_is_chosen_from_several(tmp_path: Path) -> None:
-    key_text = f"SWMKEY-1-{b64encode(bytes(32)).decode().rstrip('=')} {UNLOCK_KEY}"
+    wrong_key = "SWMKEY-1-" + b64encode(bytes(32)).decode().rstrip("=")
+    key_text = f"{wrong_key} {UNLOCK_KEY}"
     (files,) = read_backup(BackupBuilder(locked=True).put(tmp_path / "backup"))
     assert unlock.find_matching_key(key_text, files) == UNLOCK_KEY

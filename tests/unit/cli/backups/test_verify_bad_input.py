@@ -17,11 +17,14 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.backups import unlock, verify_in_lab
 from swarmdrill._internal.cli.main import main
 
+WRONG_UNLOCK_KEY = "SWMKEY-1-" + b64encode(bytes(32)).decode().rstrip("=")
 Verify = Callable[..., tuple[int, str]]
-KEY = "swarm/certificates/swarm-node.key"
+CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
+NODE_KEY = "swarm/certificates/swarm-node.key"
 
 
-def files_below(folder: Path) -> dict[Path, tuple[int, int, bytes]]:
+def snapshot_files(folder: Path) -> dict[Path, tuple[int, int, bytes]]:
+    """Return the mode, modification time and content of everything below `folder`, to detect any change."""
     return {
         each: (each.lstat().st_mode, each.lstat().st_mtime_ns, each.read_bytes() if each.is_file() else b"")
         for each in folder.rglob("*")
@@ -41,13 +44,14 @@ def verify(input_dir: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pyt
     monkeypatch.setattr(verify_in_lab, "restore", lambda *_: pytest.fail("a lab was booted"))
 
     def run(*argv: object) -> tuple[int, str]:
-        before = files_below(input_dir)
+        before = snapshot_files(input_dir)
         status = main(["verify", *map(str, argv)])
         out, err = capsys.readouterr()
-        assert files_below(input_dir) == before
+        assert snapshot_files(input_dir) == before
         assert "✓" not in out
-        assert "SWMKEY-1-" + "A" * 43 not in out + err
-        (line,) = [*(each for each in out.splitlines() if each.startswith("✗")), *err.splitlines()]
+        assert WRONG_UNLOCK_KEY not in out + err
+        failure_lines = [each for each in out.splitlines() if each.startswith("✗")]
+        (line,) = failure_lines + err.splitlines()
         return status, line
 
     return run
@@ -55,7 +59,7 @@ def verify(input_dir: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pyt
 
 def archive_with(input_dir: Path, name: str, kind: bytes = tarfile.REGTYPE, link: str = "") -> Path:
     """Write an archive of a good backup, with one extra member."""
-    archive = pack_state(BackupBuilder(days=36500).put(input_dir / "backup"))
+    archive = pack_state(BackupBuilder(days=CENTURY_DAYS).put(input_dir / "backup"))
     with tarfile.open(archive, "a") as file:
         member = tarfile.TarInfo(name)
         member.type, member.linkname = kind, link
@@ -66,13 +70,21 @@ def archive_with(input_dir: Path, name: str, kind: bytes = tarfile.REGTYPE, link
 @pytest.mark.parametrize(
     ("name", "kind", "link", "expected"),
     [
-        (KEY, tarfile.SYMTYPE, "/etc/shadow", f"{KEY} is a link or a device"),
-        (KEY, tarfile.LNKTYPE, "/etc/shadow", f"{KEY} is a broken link"),
-        (KEY, tarfile.LNKTYPE, "../shadow", "../shadow points outside the archive"),
-        (KEY, tarfile.CHRTYPE, "", f"{KEY} is a link or a device"),
-        (KEY, tarfile.BLKTYPE, "", f"{KEY} is a link or a device"),
-        (KEY, tarfile.FIFOTYPE, "", f"{KEY} is a link or a device"),
-        ("swarm/../../escaped", tarfile.REGTYPE, "", "swarm/../../escaped points outside the archive"),
+        pytest.param(NODE_KEY, tarfile.SYMTYPE, "/etc/shadow", f"{NODE_KEY} is a link or a device", id="symlink"),
+        pytest.param(NODE_KEY, tarfile.LNKTYPE, "/etc/shadow", f"{NODE_KEY} is a broken link", id="absolute hard link"),
+        pytest.param(
+            NODE_KEY, tarfile.LNKTYPE, "../shadow", "../shadow points outside the archive", id="escaping hard link"
+        ),
+        pytest.param(NODE_KEY, tarfile.CHRTYPE, "", f"{NODE_KEY} is a link or a device", id="character device"),
+        pytest.param(NODE_KEY, tarfile.BLKTYPE, "", f"{NODE_KEY} is a link or a device", id="block device"),
+        pytest.param(NODE_KEY, tarfile.FIFOTYPE, "", f"{NODE_KEY} is a link or a device", id="fifo"),
+        pytest.param(
+            "swarm/../../escaped",
+            tarfile.REGTYPE,
+            "",
+            "swarm/../../escaped points outside the archive",
+            id="escaping path",
+        ),
     ],
 )
 def test_links_devices_and_escaping_paths_fail(
@@ -80,24 +92,34 @@ def test_links_devices_and_escaping_paths_fail(
 ) -> None:
     archive = archive_with(input_dir, name, kind, link)
     status, line = verify(archive)
-    assert (status, str(archive) in line, expected in line) == (ExitStatus.FAILED, True, True), line
+    assert status == ExitStatus.FAILED, line
+    assert str(archive) in line
+    assert expected in line
 
 
 @pytest.mark.parametrize(
-    ("megabytes", "expected"), [(129, "a state directory of more than 128 MB"), (17 << 10, "larger than any state")]
+    ("megabytes", "expected"),
+    [
+        pytest.param(129, "a state directory of more than 128 MB", id="129 MB"),
+        pytest.param(17 * 1024, "larger than any state", id="17 GB"),
+    ],
 )
 def test_decompression_bomb_fails(megabytes: int, expected: str, verify: Verify, input_dir: Path) -> None:
-    member = tarfile.TarInfo(KEY)
-    member.size = megabytes << 20
-    (bomb := input_dir / "bomb.tar.gz").write_bytes(gzip.compress(member.tobuf()) + gzip.compress(bytes(1 << 20)) * 130)
+    member = tarfile.TarInfo(NODE_KEY)
+    member.size = megabytes * 2**20
+    bomb = input_dir / "bomb.tar.gz"
+    compressed_megabyte = gzip.compress(bytes(2**20))
+    bomb.write_bytes(gzip.compress(member.tobuf()) + compressed_megabyte * 130)
     status, line = verify(bomb)
-    assert (status, str(bomb) in line, expected in line) == (ExitStatus.FAILED, True, True), line
+    assert status == ExitStatus.FAILED, line
+    assert str(bomb) in line
+    assert expected in line
 
 
 @pytest.mark.parametrize(
     ("key", "status", "expected"),
     [
-        ("SWMKEY-1-" + b64encode(bytes(32)).decode().rstrip("="), ExitStatus.FAILED, "unlock key"),
+        (WRONG_UNLOCK_KEY, ExitStatus.FAILED, "unlock key"),
         (UNLOCK_KEY[:-5], ExitStatus.BAD_REQUEST, "unlock key"),
         ("", ExitStatus.BAD_REQUEST, "give its unlock key"),
     ],
@@ -107,29 +129,32 @@ def test_locked_backup_needs_the_matching_key(
     key: str, status: ExitStatus, expected: str, verify: Verify, input_dir: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(unlock.UNLOCK_KEY_VARIABLE, key)
-    actual_status, line = verify(BackupBuilder(days=36500, locked=True).put(input_dir / "backup"))
-    assert (actual_status, expected in line) == (status, True), line
+    actual_status, line = verify(BackupBuilder(days=CENTURY_DAYS, locked=True).put(input_dir / "backup"))
+    assert actual_status == status, line
+    assert expected in line
 
 
 def test_backup_of_a_worker_fails(verify: Verify, input_dir: Path) -> None:
-    backup = BackupBuilder(days=36500, role="worker").put(input_dir / "backup")
+    backup = BackupBuilder(days=CENTURY_DAYS, role="worker").put(input_dir / "backup")
     assert verify(backup) == (ExitStatus.FAILED, f"✗ no backup can be restored: {backup}: it is a backup of a worker")
 
 
 def test_backups_of_two_swarms_are_rejected(verify: Verify, input_dir: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    # Put each node in a swarm of its own, by using its node id as the cluster id.
     read = state_files.read_identity
     monkeypatch.setattr(state_files, "read_identity", lambda text: replace(read(text), cluster_id=read(text).node_id))
-    status, line = verify(*(BackupBuilder(node, days=36500).put(input_dir / node) for node in ("n1", "n2")))
-    assert (status, "backups of different swarms" in line) == (ExitStatus.BAD_REQUEST, True), line
+    status, line = verify(*(BackupBuilder(node, days=CENTURY_DAYS).put(input_dir / node) for node in ("n1", "n2")))
+    assert status == ExitStatus.BAD_REQUEST, line
+    assert "backups of different swarms" in line
 
 
 @pytest.mark.parametrize(
     ("policy", "status", "expected"),
     [
-        ("cold = ", ExitStatus.BAD_REQUEST, "policy.toml: invalid TOML"),
-        ("warm = true", ExitStatus.BAD_REQUEST, "policy.toml: invalid policy: warm"),
-        (None, ExitStatus.BAD_REQUEST, "policy.toml cannot be read"),
-        ('[contains]\nsecrets = ["tls"]', ExitStatus.FAILED, "it has no secret tls"),
+        pytest.param("cold = ", ExitStatus.BAD_REQUEST, "policy.toml: invalid TOML", id="invalid TOML"),
+        pytest.param("warm = true", ExitStatus.BAD_REQUEST, "policy.toml: invalid policy: warm", id="unknown key"),
+        pytest.param(None, ExitStatus.BAD_REQUEST, "policy.toml cannot be read", id="missing file"),
+        pytest.param('[contains]\nsecrets = ["tls"]', ExitStatus.FAILED, "it has no secret tls", id="violated"),
     ],
 )
 def test_policy_is_validated_and_enforced(
@@ -137,9 +162,10 @@ def test_policy_is_validated_and_enforced(
 ) -> None:
     if policy:
         (input_dir / "policy.toml").write_text(policy, encoding="utf-8")
-    backup = BackupBuilder(days=36500).put(input_dir / "backup")
+    backup = BackupBuilder(days=CENTURY_DAYS).put(input_dir / "backup")
     actual_status, line = verify("--offline", f"--policy={input_dir / 'policy.toml'}", backup)
-    assert (actual_status, expected in line) == (status, True), line
+    assert actual_status == status, line
+    assert expected in line
 
 
 def test_a_bad_request_prints_no_json(capsys: pytest.CaptureFixture[str], input_dir: Path) -> None:
@@ -148,15 +174,18 @@ def test_a_bad_request_prints_no_json(capsys: pytest.CaptureFixture[str], input_
 
 
 def test_good_backup_is_not_modified(capsys: pytest.CaptureFixture[str], input_dir: Path) -> None:
-    archive = pack_state(BackupBuilder(days=36500).put(input_dir / "backup"), "w:gz")
-    before = files_below(input_dir)
+    archive = pack_state(BackupBuilder(days=CENTURY_DAYS).put(input_dir / "backup"), "w:gz")
+    before = snapshot_files(input_dir)
     assert main(["verify", "--offline", "--json", str(archive)]) == ExitStatus.GOOD
-    assert (json.loads(capsys.readouterr().out)["verdict"], files_below(input_dir)) == ("good", before)
+    assert json.loads(capsys.readouterr().out)["verdict"] == "good"
+    assert snapshot_files(input_dir) == before
 
 
 def test_large_volume_is_reported_as_a_size_limit_not_a_failed_backup(verify: Verify, input_dir: Path) -> None:
     member = tarfile.TarInfo("docker/volumes/db/_data/table")
-    member.size = 17 << 30
-    (archive := input_dir / "root.tar.gz").write_bytes(gzip.compress(member.tobuf() + bytes(1 << 20)))
+    member.size = 17 * 2**30
+    archive = input_dir / "root.tar.gz"
+    archive.write_bytes(gzip.compress(member.tobuf() + bytes(2**20)))
     status, line = verify(archive)
-    assert (status, "16 GiB" in line) == (ExitStatus.BAD_REQUEST, True), line
+    assert status == ExitStatus.BAD_REQUEST, line
+    assert "16 GiB" in line

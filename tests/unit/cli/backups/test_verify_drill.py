@@ -1,7 +1,6 @@
 """`swarmdrill verify --drill` with a fake lab: the lab's settings, refused input, the signed result and the metrics.
 
 The real password, "real-4111", must not appear in any output.
-Exit statuses: 0 passed, 1 failed, 2 bad request, 3 no verdict.
 """
 
 import json
@@ -29,14 +28,17 @@ lab: {managers: 1, network: isolated, allow: [db.example], nodes: {manager1: {ho
 variables: {PASSWORD: for-the-lab}
 keep: [/backup]
 """
+LONG_AGO = 1e9  # a modification time in 2001
 STEPS = "backup: [{run: ./backup}]\nrestore: [{run: ./restore}]\n"
 
 
-class Lab:
-    """Takes the place of the pytest session, and returns `outcome`."""
+class FakeLab:
+    """Replaces `launcher.run_job`: records the `request` and `settings` that it gets, and reports `outcome`."""
 
     def __init__(self):
-        self.outcome, self.request, self.settings = RealBackupOutcome(restore_seconds=12.0), None, None
+        self.outcome = RealBackupOutcome(restore_seconds=12.0)
+        self.request = None
+        self.settings = None
 
     def __call__(self, job, _scenario, settings, _arguments):
         self.request, self.settings = job.request, settings
@@ -46,6 +48,7 @@ class Lab:
 
 @pytest.fixture
 def lab(tmp_path, monkeypatch):
+    """A `FakeLab`, in a project with a drill, a stack and the backup directory `backup`. Host checks always pass."""
     monkeypatch.chdir(tmp_path)
     Path("pytest.toml").write_text("[pytest]\n")
     Path("drill.yaml").write_text(DRILL + STEPS)
@@ -53,7 +56,8 @@ def lab(tmp_path, monkeypatch):
     Path("backup/prod-a").mkdir(parents=True)
     Path("backup/prod-a/dump").write_text("rows")
     monkeypatch.setenv("PASSWORD", "real-4111")
-    monkeypatch.setattr(launcher, "run_job", lab := Lab())
+    lab = FakeLab()
+    monkeypatch.setattr(launcher, "run_job", lab)
     monkeypatch.setattr(Containers, "require", lambda _: None)
     monkeypatch.setattr(Containers, "storage_directories", lambda _: [tmp_path])
     monkeypatch.setattr(request.ImageSources, "source_of", lambda *_: Source.BUILT_IN)
@@ -64,43 +68,68 @@ def lab(tmp_path, monkeypatch):
 
 
 def verify(*argv):
+    """Run `verify --drill`, which writes reports/ and metrics.prom, and return its exit status."""
     options = (f"--reports-dir={Path.cwd()}/reports", "--metrics=metrics.prom")
     return main(["verify", "--drill=drill.yaml", *options, *argv])
 
 
-def test_lab_is_isolated_and_not_kept_and_the_signed_result_omits_the_password(lab, capsys, monkeypatch):
+def test_lab_is_isolated_is_not_kept_and_gets_the_real_password(lab, monkeypatch):
     monkeypatch.setenv("SWARMDRILL_KEEP", "always")
-    assert verify("--env=PASSWORD", "--json", "backup") == 0
+    assert verify("--env=PASSWORD", "--json", "backup") == ExitStatus.GOOD
     drill = lab.request.drill.drill
-    assert (drill.lab.is_isolated, drill.lab.allow, drill.variables) == (True, [], {"PASSWORD": "real-4111"})
-    assert (lab.settings.keep, lab.settings.registry) == ("never", False)
+    assert drill.lab.is_isolated is True
+    assert drill.lab.allow == []
+    assert drill.variables == {"PASSWORD": "real-4111"}
+    assert lab.settings.keep == "never"
+    assert lab.settings.registry is False
+
+
+def test_result_and_metrics_describe_the_restore_without_the_password(lab, capsys):
+    assert verify("--env=PASSWORD", "--json", "backup") == ExitStatus.GOOD
     out, err = capsys.readouterr()
     assert out == Path("reports/verification.json").read_text()
     assert json.loads(out)["nodes"] == {"manager1": "prod-a 192.0.2.11"}
     assert "real-4111" not in out + err + repr(lab.request)
     assert "swarmdrill_verify_restore_duration_seconds 12.0" in Path("metrics.prom").read_text()
+
+
+@pytest.mark.usefixtures("lab")
+def test_changed_result_fails_the_signature_check(capsys):
+    assert verify("--env=PASSWORD", "--json", "backup") == ExitStatus.GOOD
+    out = capsys.readouterr().out
     check = ["verify-certificate", "reports/verification.dsse.json"]
-    assert main(check) == 0
+    assert main(check) == ExitStatus.GOOD
     Path("reports/verification.json").write_text(out.replace("12.0", "1.0"))
-    assert main(check) == 1
+    assert main(check) == ExitStatus.FAILED
 
 
 @pytest.mark.parametrize(
     ("source", "notes"),
-    [(Source.BUILT_IN, ["app_web: the lab's built-in nginx replaces the official image"]), (Source.ARCHIVE, [])],
+    [
+        pytest.param(
+            Source.BUILT_IN, ["app_web: the lab's built-in nginx replaces the official image"], id="built-in image"
+        ),
+        pytest.param(Source.ARCHIVE, [], id="image from an archive"),
+    ],
 )
 @pytest.mark.usefixtures("lab")
 def test_result_says_when_the_labs_nginx_replaces_the_official_image(monkeypatch, source, notes):
     monkeypatch.setattr(request.ImageSources, "source_of", lambda *_: source)
-    assert verify("backup") == 0
-    assert [
-        each for each in json.loads(Path("reports/verification.json").read_bytes())["notes"] if "nginx" in each
-    ] == notes
+    assert verify("backup") == ExitStatus.GOOD
+    all_notes = json.loads(Path("reports/verification.json").read_bytes())["notes"]
+    assert [each for each in all_notes if "nginx" in each] == notes
 
 
-@pytest.mark.parametrize(("unknown_causes", "is_good"), [([], True), ([message("a volume was not checked")], False)])
+@pytest.mark.parametrize(
+    ("unknown_causes", "is_good"),
+    [
+        pytest.param([], True, id="good"),
+        pytest.param([message("a volume was not checked")], False, id="unknown"),
+    ],
+)
 def test_only_a_good_backup_has_a_time_at_which_every_check_passed(lab, capsys, unknown_causes, is_good):
-    lab.outcome.recovery_seconds, lab.outcome.judgement = 17.0, Judgement([], unknown_causes)
+    lab.outcome.recovery_seconds = 17.0
+    lab.outcome.judgement = Judgement([], unknown_causes)
     verify("backup")
     printed = capsys.readouterr().out
     assert "the restore steps took 12 s" in printed
@@ -111,8 +140,8 @@ def test_only_a_good_backup_has_a_time_at_which_every_check_passed(lab, capsys, 
 @pytest.mark.parametrize(
     ("judgement", "status", "verdict"),
     [
-        (Judgement([Reason(Cause.DATA_EMPTY, message("empty"))]), 1, "failed"),
-        (Judgement([], [message("lab")]), 3, "unknown"),
+        pytest.param(Judgement([Reason(Cause.DATA_EMPTY, message("empty"))]), ExitStatus.FAILED, "failed", id="failed"),
+        pytest.param(Judgement([], [message("lab")]), ExitStatus.LAB_BROKE, "unknown", id="unknown"),
     ],
 )
 def test_verdict_decides_exit_code_and_metrics(lab, judgement, status, verdict):
@@ -124,44 +153,46 @@ def test_verdict_decides_exit_code_and_metrics(lab, judgement, status, verdict):
 @pytest.mark.parametrize(
     ("argv", "error"),
     [
-        (["--env=PASSWORD=real-4111", "backup"], "only a variable's name"),
-        (["--env=real4111", "backup"], "not set"),
-        (["--offline", "backup"], "--offline cannot be used with --drill"),
-        (["--provider=libvirt", "backup"], "must not run a real backup"),
-        (["backup/prod-a/dump"], "name one directory"),
-        (["missing"], "does not exist"),
+        pytest.param(["--env=PASSWORD=real-4111", "backup"], "only a variable's name", id="--env with a value"),
+        pytest.param(["--env=real4111", "backup"], "not set", id="--env of an unset variable"),
+        pytest.param(["--offline", "backup"], "--offline cannot be used with --drill", id="--offline"),
+        pytest.param(["--provider=libvirt", "backup"], "must not run a real backup", id="libvirt"),
+        pytest.param(["backup/prod-a/dump"], "name one directory", id="a file"),
+        pytest.param(["missing"], "does not exist", id="missing directory"),
     ],
 )
 def test_bad_request_boots_nothing_and_leaves_no_old_success(lab, capsys, argv, error):
     Path("metrics.prom").write_text('swarmdrill_verify_verdict{verdict="good"} 1.0')
     Path("reports").mkdir()
     Path("reports/verification.json").write_text('{"format": "urn:swarmdrill:verification:v1"}')
-    assert verify(*argv) == 2
+    assert verify(*argv) == ExitStatus.BAD_REQUEST
     printed = capsys.readouterr().err
     assert error in printed
     assert "4111" not in printed
     assert 'verdict="unknown"} 1.0' in Path("metrics.prom").read_text()
-    assert (lab.request, Path("reports/verification.json").exists()) == (None, False)
+    assert lab.request is None
+    assert not Path("reports/verification.json").exists()
 
 
 def test_python_procedure_is_refused_without_being_imported(lab, capsys):
     Path("drill.yaml").write_text(f"{DRILL}procedure: mine.py:Mine\n")
     Path("mine.py").write_text("open('imported', 'w')")
-    assert verify("backup") == 2
+    assert verify("backup") == ExitStatus.BAD_REQUEST
     assert "outside the lab's isolation" in capsys.readouterr().err
     assert not Path("imported").exists()
 
 
 def test_nothing_is_written_into_the_backup(lab):
-    assert verify("--reports-dir=backup/reports", "backup") == verify("--metrics=backup/metrics", "backup") == 2
+    assert verify("--reports-dir=backup/reports", "backup") == ExitStatus.BAD_REQUEST
+    assert verify("--metrics=backup/metrics", "backup") == ExitStatus.BAD_REQUEST
     assert [each.name for each in Path("backup").iterdir()] == ["prod-a"]
 
 
 def test_empty_or_old_backup_fails_without_a_lab(lab, capsys):
-    os.utime("backup/prod-a/dump", (0, 1e9))
-    assert verify("--max-age=26h", "backup") == 1
+    os.utime("backup/prod-a/dump", (0, LONG_AGO))
+    assert verify("--max-age=26h", "backup") == ExitStatus.FAILED
     Path("backup/prod-a/dump").write_text("")
-    assert verify("backup") == 1
+    assert verify("backup") == ExitStatus.FAILED
     printed = capsys.readouterr().out
     assert printed.index("✗ stale-backup") < printed.index("✗ nothing-backed-up")
     assert lab.request is None
@@ -169,12 +200,13 @@ def test_empty_or_old_backup_fails_without_a_lab(lab, capsys):
 
 def test_backup_that_does_not_fit_is_unknown(lab, monkeypatch):
     monkeypatch.setattr(disk_space, "RESERVE_BYTES", 10**18)
-    assert (verify("backup"), lab.request) == (3, None)
+    assert verify("backup") == ExitStatus.LAB_BROKE
+    assert lab.request is None
 
 
 def test_old_part_of_a_recent_backup_is_named(lab, capsys):
     Path("backup/client").mkdir()
     Path("backup/client/volumes").write_text("files")
-    os.utime("backup/client/volumes", (0, 1e9))
-    assert verify("--max-age=26h", "backup") == 0
+    os.utime("backup/client/volumes", (0, LONG_AGO))
+    assert verify("--max-age=26h", "backup") == ExitStatus.GOOD
     assert capsys.readouterr().out.count("Every file in backup/client is older than 26h") == 1

@@ -24,35 +24,38 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.pipeline.job import JobError
 from swarmdrill._internal.pytestplugin.jobs import verify
 
-Lab = Callable[..., list[VerifyJob]]
-FREE_SUBNET = "--subnet=10.213.7.0/24"
+SetLabResult = Callable[..., list[VerifyJob]]
+CENTURY_DAYS = 36500  # a certificate lifetime that outlasts these tests
+FREE_SUBNET = "--subnet=10.213.7.0/24"  # the backed-up manager, 10.0.0.1, is outside it
+ESCAPED_PACKET = OutboundTraffic({}, {"manager1": ["192.0.2.1"]})  # it got past the lab's isolation
 
 
 @pytest.fixture
 def backup(tmp_path: Path) -> str:
-    return str(BackupBuilder(days=36500).put(tmp_path / "backup"))
+    return str(BackupBuilder(days=CENTURY_DAYS).put(tmp_path / "backup"))
 
 
 @pytest.fixture
-def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Lab:
+def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> SetLabResult:
     """A function that replaces the lab's pytest session with one that has this exit status and these result fields.
 
-    It returns the list that receives the session's requests. The last pytest plugin is the job, which holds both.
+    It returns the list that receives the session's requests. The session's last pytest plugin is the job, which
+    carries the request to the lab and the results back.
     """
     monkeypatch.setenv("SWARMDRILL_REPORTS_DIR", str(tmp_path / "reports"))
     monkeypatch.setattr(verify_in_lab, "reject_sharding", lambda _: None)
-    monkeypatch.setattr("swarmdrill._internal.cli.launcher.PluginRegistration", lambda _, asked: asked)
+    monkeypatch.setattr("swarmdrill._internal.cli.launcher.PluginRegistration", lambda _name, job: job)
 
     def set_result(status: pytest.ExitCode = pytest.ExitCode.OK, **fields: Any) -> list[VerifyJob]:
         requests: list[VerifyJob] = []
         defaults = {"problems": [], "notes": [], "objects": [], "traffic": OutboundTraffic({}, {})}
         defaults |= {"not_checked": [], "services": (), "nodes": (), "advice": {}, "recording": ""}
-
         defaults["findings"] = [Reason(Cause.OBJECTS_LOST, each) for each in fields.get("problems", ())]
 
         def run(_: list[str], plugins: list[Any]) -> int:
-            requests.append(plugins[-1].request)
-            plugins[-1].results = [] if status else [SimpleNamespace(**(defaults | fields))]
+            job = plugins[-1]
+            requests.append(job.request)
+            job.results = [SimpleNamespace(**(defaults | fields))] if status == pytest.ExitCode.OK else []
             return status
 
         monkeypatch.setattr(pytest, "main", run)
@@ -61,16 +64,16 @@ def lab(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Lab:
     return set_result
 
 
-def samples(file: Path, name: str) -> dict[tuple[str, ...], float]:
+def metric_values(file: Path, name: str) -> dict[tuple[str, ...], float]:
     """Return the values of the metric `swarmdrill_verify_<name>`, keyed by their label values."""
     families = text_string_to_metric_families(file.read_text(encoding="utf-8"))
     matching = (each for family in families for each in family.samples if each.name == f"swarmdrill_verify_{name}")
     return {tuple(each.labels.values()): each.value for each in matching}
 
 
-def verdicts(file: Path) -> list[str]:
+def active_verdicts(file: Path) -> list[str]:
     """Return the verdicts whose metric is non-zero in the metrics file."""
-    values = samples(file, "verdict")
+    values = metric_values(file, "verdict")
     assert values.keys() == {("good",), ("failed",), ("unknown",)}
     return [name for (name,), value in values.items() if value]
 
@@ -78,18 +81,23 @@ def verdicts(file: Path) -> list[str]:
 @pytest.mark.parametrize(
     ("lab_result", "status", "verdict"),
     [
-        ({}, ExitStatus.GOOD, "good"),
-        ({"problems": ["secret tls did not come back"]}, ExitStatus.FAILED, "failed"),
-        ({"status": pytest.ExitCode.INTERNAL_ERROR}, ExitStatus.LAB_BROKE, "unknown"),
-        ({"status": pytest.ExitCode.TESTS_FAILED}, ExitStatus.LAB_BROKE, "unknown"),
-        ({"traffic": OutboundTraffic({}, {"manager1": ["192.0.2.1"]})}, ExitStatus.LAB_BROKE, "unknown"),
+        pytest.param({}, ExitStatus.GOOD, "good", id="restored"),
+        pytest.param({"problems": ["secret tls did not come back"]}, ExitStatus.FAILED, "failed", id="object lost"),
+        pytest.param({"status": pytest.ExitCode.INTERNAL_ERROR}, ExitStatus.LAB_BROKE, "unknown", id="pytest crashed"),
+        pytest.param(
+            {"status": pytest.ExitCode.TESTS_FAILED},
+            ExitStatus.LAB_BROKE,
+            "unknown",
+            id="session failed without a result",
+        ),
+        pytest.param({"traffic": ESCAPED_PACKET}, ExitStatus.LAB_BROKE, "unknown", id="packet escaped"),
     ],
 )
 def test_status_json_and_metrics_agree(
     lab_result: dict[str, Any],
     status: ExitStatus,
     verdict: str,
-    lab: Lab,
+    lab: SetLabResult,
     backup: str,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -97,12 +105,14 @@ def test_status_json_and_metrics_agree(
     metrics = Path(backup).with_name("verify.prom")
     assert main(["verify", "--json", FREE_SUBNET, f"--metrics={metrics}", backup]) == status
     document = json.loads(capsys.readouterr().out)
-    assert (document["verdict"], document["good"], verdicts(metrics)) == (verdict, verdict == "good", [verdict])
+    assert document["verdict"] == verdict
+    assert document["good"] == (verdict == "good")
+    assert active_verdicts(metrics) == [verdict]
     assert bool(document["problems"]) == (verdict != "good")
 
 
 def test_findings_survive_a_later_lab_failure(
-    lab: Lab, backup: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    lab: SetLabResult, backup: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def lose_a_secret_then_fail(self: RestoredBackup) -> None:
         self.findings.append(Reason(Cause.OBJECTS_LOST, "secret tls was not restored"))
@@ -128,7 +138,7 @@ def test_findings_survive_a_later_lab_failure(
 
 
 def test_a_host_failure_before_the_boot_still_prints_json(
-    lab: Lab, backup: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    lab: SetLabResult, backup: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def fail(*_: object) -> None:
         raise LabBroken(message("Docker does not answer"))
@@ -138,14 +148,14 @@ def test_a_host_failure_before_the_boot_still_prints_json(
     assert json.loads(capsys.readouterr().out)["unknown_causes"] == ["the lab broke: Docker does not answer"]
 
 
-def test_escaped_packet_is_reported(lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
-    lab(traffic=OutboundTraffic({}, {"manager1": ["192.0.2.1"]}))
+def test_escaped_packet_is_reported(lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]) -> None:
+    lab(traffic=ESCAPED_PACKET)
     main(["verify", FREE_SUBNET, backup])
     assert capsys.readouterr().out.splitlines()[-1] == "? the lab broke: packets escaped from manager1 to 192.0.2.1"
 
 
 def test_service_that_cannot_run_in_the_lab_is_not_a_failure(
-    lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]
+    lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     lacks = [UnmetRequirement(RequirementKind.STAND_IN, "it ended")]
     lab(objects=[RestoredObject("service", "web", "s1", RestoredAs.SAME, runs=False, lacks=lacks)])
@@ -154,41 +164,48 @@ def test_service_that_cannot_run_in_the_lab_is_not_a_failure(
 
 
 def test_subnet_that_contains_a_managers_address_is_rejected(
-    lab: Lab, backup: str, capsys: pytest.CaptureFixture[str]
+    lab: SetLabResult, backup: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     requests = lab()
-    assert (main(["verify", "--subnet=10.0.0.0/24", backup]), requests) == (ExitStatus.BAD_REQUEST, [])
+    assert main(["verify", "--subnet=10.0.0.0/24", backup]) == ExitStatus.BAD_REQUEST
+    assert requests == []
     assert "a backed-up manager has an address in 10.0.0.0/24" in capsys.readouterr().err
 
 
-def test_a_key_from_a_pipe_reaches_the_lab(lab: Lab, tmp_path: Path) -> None:
-    requests, (reading, writing) = lab(), os.pipe()
-    os.write(writing, UNLOCK_KEY.encode())
-    os.close(writing)
-    backup = BackupBuilder(days=36500, locked=True).put(tmp_path / "backup")
-    status = main(["verify", FREE_SUBNET, f"--unlock-key-file=/proc/self/fd/{reading}", str(backup)])
-    os.close(reading)
-    assert (status, [each.unlock_keys for each in requests]) == (ExitStatus.GOOD, [{"10.0.0.1": UNLOCK_KEY}])
+def test_a_key_from_a_pipe_reaches_the_lab(lab: SetLabResult, tmp_path: Path) -> None:
+    requests = lab()
+    read_fd, write_fd = os.pipe()
+    os.write(write_fd, UNLOCK_KEY.encode())
+    os.close(write_fd)
+    backup = BackupBuilder(days=CENTURY_DAYS, locked=True).put(tmp_path / "backup")
+    status = main(["verify", FREE_SUBNET, f"--unlock-key-file=/proc/self/fd/{read_fd}", str(backup)])
+    os.close(read_fd)
+    assert status == ExitStatus.GOOD
+    assert [each.unlock_keys for each in requests] == [{"10.0.0.1": UNLOCK_KEY}]
 
 
-def test_metrics_have_the_times(backup: str, tmp_path: Path) -> None:
+def test_metrics_have_the_times_of_the_run_the_backup_and_the_certificate_expiry(backup: str, tmp_path: Path) -> None:
     for file in Path(backup).rglob("*"):
         os.utime(file, (1_700_000_000,) * 2)
-    began, metrics = time.time(), tmp_path / "verify.prom"
+    started = time.time()
+    metrics = tmp_path / "verify.prom"
     main(["verify", "--offline", f"--metrics={metrics}", backup])
-    assert began <= samples(metrics, "last_run_timestamp_seconds")[()] <= time.time()
-    assert samples(metrics, "backup_timestamp_seconds") == {(backup, "manager1"): 1_700_000_000}
-    assert samples(metrics, "certificate_end_timestamp_seconds")[backup, "manager1"] > began
-    assert samples(metrics, "offline") == {(): 1}
+    # The key `()` is that of a metric without labels.
+    assert started <= metric_values(metrics, "last_run_timestamp_seconds")[()] <= time.time()
+    assert metric_values(metrics, "backup_timestamp_seconds") == {(backup, "manager1"): 1_700_000_000}
+    assert metric_values(metrics, "certificate_end_timestamp_seconds")[backup, "manager1"] > started
+    assert metric_values(metrics, "offline") == {(): 1}
 
 
 def test_metrics_change_from_good_to_unknown_if_the_backup_is_missing(backup: str, tmp_path: Path) -> None:
     argv = ["verify", "--offline", f"--metrics={tmp_path / 'verify.prom'}"]
-    assert (main([*argv, backup]), verdicts(tmp_path / "verify.prom")) == (ExitStatus.GOOD, ["good"])
-    assert (main([*argv, f"{backup}2"]), verdicts(tmp_path / "verify.prom")) == (ExitStatus.BAD_REQUEST, ["unknown"])
+    assert main([*argv, backup]) == ExitStatus.GOOD
+    assert active_verdicts(tmp_path / "verify.prom") == ["good"]
+    assert main([*argv, f"{backup}-missing"]) == ExitStatus.BAD_REQUEST
+    assert active_verdicts(tmp_path / "verify.prom") == ["unknown"]
 
 
-def test_json_report_identifies_its_observations(lab: Lab, backup: str, tmp_path: Path, capsys: Any) -> None:
+def test_json_report_identifies_its_observations(lab: SetLabResult, backup: str, tmp_path: Path, capsys: Any) -> None:
     lab(recording='{"recorded": true}')
     assert main(["verify", "--json", FREE_SUBNET, backup]) == ExitStatus.GOOD
     digest = hashlib.sha256((tmp_path / "reports/observations.json").read_bytes()).hexdigest()

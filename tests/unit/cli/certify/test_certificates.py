@@ -18,7 +18,7 @@ from swarmdrill._internal.pipeline import signature
 from swarmdrill._internal.pipeline.outcome import Costs, Outage, StoredPhase, StoredReason
 from swarmdrill._internal.pipeline.request.drill_file import Disaster
 
-KEY = "--key=certificate.key.pub"
+KEY_OPTION = "--key=certificate.key.pub"
 BOTH_DISASTERS = (Disaster.STACK_REMOVED, Disaster.ALL_MANAGERS_LOST)
 ONLY_STACK_REMOVED = (Disaster.STACK_REMOVED,)
 ONLY_MANAGERS_LOST = (Disaster.ALL_MANAGERS_LOST,)
@@ -42,7 +42,7 @@ def certificate(
 ) -> Certificate:
     """Return a certificate issued `days_old` days ago. `left_out` lists the disasters that its run skipped."""
     # "<b>" and "&" below are there to test the page's escaping.
-    costs = Costs(rto=12.5, changes=4, changes_lost=1, rpo=3.0, management=Outage(9, 9, True))
+    costs = Costs(rto=12.5, changes=4, changes_lost=1, rpo=3.0, management=Outage(total=9, longest=9, ended=True))
     results = tuple(
         DisasterResult(
             disaster=each,
@@ -81,7 +81,7 @@ def partial_pass(*, days_old: int) -> Certificate:
     return certificate(days_old=days_old, disasters=ONLY_STACK_REMOVED, left_out=ONLY_MANAGERS_LOST)
 
 
-def write(*certificates: Certificate) -> None:
+def sign_and_write(*certificates: Certificate) -> None:
     """Sign the certificates and write them to reports/, creating the key if necessary."""
     key = Path("certificate.key")
     if not key.exists():
@@ -92,25 +92,25 @@ def write(*certificates: Certificate) -> None:
 
 @pytest.mark.parametrize("name", ["certificate.json", "certificate.html", "certificate.svg"])
 def test_changed_certificate_is_detected(name: str, capsys: pytest.CaptureFixture[str]) -> None:
-    write(certificate(days_old=1))
-    verify = ["verify-certificate", "reports", "--key=certificate.key.pub"]
+    sign_and_write(certificate(days_old=1))
+    verify = ["verify-certificate", "reports", KEY_OPTION]
     assert main(verify) == ExitStatus.GOOD
-    shown = capsys.readouterr().out
-    assert "tar: restores, drilled" in shown
-    assert "match the signature: certificate.json, certificate.html, certificate.svg" in shown
-    plain = Path("reports") / name
-    plain.write_bytes(plain.read_bytes() + b"\n")
+    printed = capsys.readouterr().out
+    assert "tar: restores, drilled" in printed
+    assert "match the signature: certificate.json, certificate.html, certificate.svg" in printed
+    signed_file = Path("reports") / name
+    signed_file.write_bytes(signed_file.read_bytes() + b"\n")
     assert main(verify) == ExitStatus.FAILED
     assert f"{name} has changed since it was signed" in capsys.readouterr().out
-    assert main(["verify-certificate", "nowhere", "--key=certificate.key.pub"]) == ExitStatus.BAD_REQUEST
+    assert main(["verify-certificate", "nowhere", KEY_OPTION]) == ExitStatus.BAD_REQUEST
 
 
 def test_other_statement_type_is_not_a_certificate(project: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    write(certificate(days_old=1))
+    sign_and_write(certificate(days_old=1))
     key = signature.read_private_key(project / "certificate.key")
     other_envelope = signature.sign_envelope({}, {"other": b""}, key, "https://slsa.dev/provenance/v1")
     Path("other.dsse.json").write_bytes(other_envelope)
-    assert main(["verify-certificate", "other.dsse.json", "--key=certificate.key.pub"]) == ExitStatus.FAILED
+    assert main(["verify-certificate", "other.dsse.json", KEY_OPTION]) == ExitStatus.FAILED
     assert "the signed content is not a certificate" in capsys.readouterr().out
 
 
@@ -150,8 +150,8 @@ def test_max_age_requires_a_recent_pass_of_every_disaster(
     certificates: tuple[Certificate, ...], status: ExitStatus
 ) -> None:
     signature.generate_key_pair(Path("certificate.key"))
-    write(*certificates)
-    assert main(["certificates", "--max-age=7d", KEY]) == status
+    sign_and_write(*certificates)
+    assert main(["certificates", "--max-age=7d", KEY_OPTION]) == status
 
 
 def test_skipped_disasters_are_shown_with_the_verdict() -> None:
@@ -163,12 +163,13 @@ def test_skipped_disasters_are_shown_with_the_verdict() -> None:
 
 
 def test_summary_shows_the_success_rate_and_median_recovery_time() -> None:
-    once = certificate(days_old=0).disasters[0]
+    single_trial = certificate(days_old=0).disasters[0]
     costs = tuple(Costs(rto=seconds) for seconds in (10.0, 12.0, 31.0))
 
     def output_for(trials: int) -> str:
+        """Return the summary of a drill in which three of the `trials` restored, and check its page too."""
         verdict = DrillVerdict.RESTORES if trials == 3 else DrillVerdict.DOES_NOT
-        result = replace(once, verdict=verdict, trials=trials, restored=3, measured=costs)
+        result = replace(single_trial, verdict=verdict, trials=trials, restored=3, measured=costs)
         signed = replace(certificate(days_old=0), verdict=verdict, disasters=(result,))
         assert f"restored in 3 of {trials} trials" in page.render(signed)
         return output.format_certificate(signed, Path())
@@ -184,15 +185,16 @@ class TestRemovedDisasters:
     @pytest.fixture(autouse=True)
     def history(self, project: Path) -> None:
         """Write a pass of both disasters, and two later certificates that the comparison must ignore."""
-        write(certificate(days_old=9), partial_pass(days_old=3), certificate(days_old=2, name="other"))
+        sign_and_write(certificate(days_old=9), partial_pass(days_old=3), certificate(days_old=2, name="other"))
 
     def removed_by(self, new: Certificate) -> object:
+        """Return the disasters that the certificate `new` lacks, compared with those in reports/."""
         return files.find_removed_disasters([new], Path("reports"))[new.name]
 
     def test_disaster_removed_from_the_drill_is_reported_once(self) -> None:
         first_run = certificate(days_old=1, disasters=ONLY_STACK_REMOVED)
         assert self.removed_by(first_run) == [Disaster.ALL_MANAGERS_LOST]
-        write(first_run)
+        sign_and_write(first_run)
         second_run = certificate(days_old=0, disasters=ONLY_STACK_REMOVED)
         assert self.removed_by(second_run) == []
 
@@ -201,27 +203,26 @@ class TestRemovedDisasters:
 
     def test_unknown_verdict_does_not_count_as_reporting_the_removal(self) -> None:
         next_run = certificate(days_old=0, disasters=ONLY_STACK_REMOVED)
-        write(certificate(days_old=1, verdict=DrillVerdict.UNKNOWN, disasters=ONLY_STACK_REMOVED))
+        sign_and_write(certificate(days_old=1, verdict=DrillVerdict.UNKNOWN, disasters=ONLY_STACK_REMOVED))
         assert self.removed_by(next_run) == [Disaster.ALL_MANAGERS_LOST]
-        write(certificate(days_old=1, disasters=ONLY_STACK_REMOVED))
+        sign_and_write(certificate(days_old=1, disasters=ONLY_STACK_REMOVED))
         assert self.removed_by(next_run) == [], "a pass does count"
 
 
-def test_unsigned_certificate_is_not_counted(capsys: pytest.CaptureFixture[str]) -> None:
-    write(certificate(days_old=1, verdict=DrillVerdict.DOES_NOT))
+def test_certificate_with_a_forged_verdict_fails_the_signature_check(capsys: pytest.CaptureFixture[str]) -> None:
+    sign_and_write(certificate(days_old=1, verdict=DrillVerdict.DOES_NOT))
     (envelope,) = Path("reports/certificates").glob("*.dsse.json")
-    forged = b64encode(
-        b64decode(json.loads(envelope.read_bytes())["payload"]).replace(b"does-not-restore", b"restores")
-    )
+    payload = b64decode(json.loads(envelope.read_bytes())["payload"])
+    forged = b64encode(payload.replace(b"does-not-restore", b"restores"))
     changed = json.loads(envelope.read_bytes()) | {"payload": forged.decode()}
     envelope.write_bytes(signature.canonical_json(changed) + b"\n")
-    assert main(["certificates", KEY]) == ExitStatus.FAILED
+    assert main(["certificates", KEY_OPTION]) == ExitStatus.FAILED
     assert "the signature does not match the envelope's contents" in capsys.readouterr().out
 
 
 def test_certificates_are_written_as_metrics() -> None:
-    write(certificate(days_old=2), certificate(days_old=1, verdict=DrillVerdict.DOES_NOT))
-    assert main(["certificates", "--metrics=drill.prom", KEY]) == ExitStatus.GOOD
+    sign_and_write(certificate(days_old=2), certificate(days_old=1, verdict=DrillVerdict.DOES_NOT))
+    assert main(["certificates", "--metrics=drill.prom", KEY_OPTION]) == ExitStatus.GOOD
     text = Path("drill.prom").read_text(encoding="utf-8")
     assert 'swarmdrill_certificate_restores{disaster="stack-removed",drill="tar"} 0.0' in text
     (last,) = (line for line in text.splitlines() if line.startswith("swarmdrill_certificate_last_success_"))
@@ -229,19 +230,19 @@ def test_certificates_are_written_as_metrics() -> None:
 
 
 def test_skipped_disaster_keeps_its_earlier_failure_in_the_metrics() -> None:
-    write(certificate(days_old=2, verdict=DrillVerdict.DOES_NOT), partial_pass(days_old=1))
-    main(["certificates", "--metrics=drill.prom", KEY])
+    sign_and_write(certificate(days_old=2, verdict=DrillVerdict.DOES_NOT), partial_pass(days_old=1))
+    main(["certificates", "--metrics=drill.prom", KEY_OPTION])
     text = Path("drill.prom").read_text(encoding="utf-8")
     assert 'restores{disaster="stack-removed",drill="tar"} 1.0' in text
     assert 'restores{disaster="all-managers-lost",drill="tar"} 0.0' in text
 
 
-def test_page_escapes_foreign_text() -> None:
-    write(certificate(days_old=1))
-    page = Path("reports/certificate.html").read_text(encoding="utf-8")
-    assert "docker ran &amp; ran" in page
-    assert "<b>" not in page
-    assert "<svg" in page
+def test_page_escapes_text_from_docker() -> None:
+    sign_and_write(certificate(days_old=1))
+    html = Path("reports/certificate.html").read_text(encoding="utf-8")
+    assert "docker ran &amp; ran" in html
+    assert "<b>" not in html
+    assert "<svg" in html
 
 
 def test_init_writes_a_drill_for_the_existing_compose_file(capsys: pytest.CaptureFixture[str]) -> None:

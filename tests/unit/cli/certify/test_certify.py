@@ -3,37 +3,48 @@
 import json
 import subprocess
 import sys
+from typing import NamedTuple
 
 import pytest
 
 from fakes import ROOT
 from fakes.drilled.certified import write_drill
+from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.judge.recording import Recording
 from swarmdrill._internal.pipeline.outcome import DrillOutcome
 
 ASSUMPTION = "assumes that /srv/<b> is copied off manager1"
+WITH_CUSTOM_DISASTER = "stack-removed, {name: table-dropped, service: web, run: drop}"
+
+
+class Result(NamedTuple):
+    """A command's exit status, and its stdout followed by its stderr."""
+
+    status: int
+    output: str
 
 
 @pytest.fixture
 def certify(tmp_path, monkeypatch, capsys):
-    """Run the command with labs that pass. Return its exit code and output. `more` is appended to drill.yaml.
+    """A function that runs `certify` with labs that pass. `extra_yaml` is appended to drill.yaml.
 
     The drill is called "tar". Its labs report one assumption, and one volume whose restore they could not prove.
     """
 
     def passing_labs(arguments, plugins):
+        """Replace `pytest.main`. The last plugin wraps the job, which has the request and collects the results."""
         job = plugins[-1]._plugin
         extra = {"assumptions": [ASSUMPTION], "unproven": ["volume db"], "recording": Recording(()).dump()}
         job.results += [DrillOutcome(each, DrillVerdict.RESTORES, **extra) for each in job.request.disasters]
         return 0
 
-    def run(*options, disasters="stack-removed", more=""):
+    def run(*options, disasters="stack-removed", extra_yaml=""):
         write_drill(tmp_path, disasters)
         with (tmp_path / "drill.yaml").open("a") as file:
-            file.write(more)
-        return main(["certify", *options]), "".join(capsys.readouterr())
+            file.write(extra_yaml)
+        return Result(main(["certify", *options]), "".join(capsys.readouterr()))
 
     monkeypatch.chdir(tmp_path)
     (tmp_path / "pytest.toml").write_text("[pytest]\n")  # stops the search for settings in parent directories
@@ -42,75 +53,99 @@ def certify(tmp_path, monkeypatch, capsys):
     return run
 
 
-def certificate(directory):
+def read_certificate(directory):
     return json.loads((directory / "reports" / "certificate.json").read_bytes())
 
 
 def test_assumptions_and_unproven_data_are_reported_with_the_verdict(certify, tmp_path):
     status, output = certify()
-    assert (status, "✓ tar: restores (data not proven: volume db)\n" in output) == (0, True)
+    assert status == ExitStatus.GOOD
+    assert "✓ tar: restores (data not proven: volume db)\n" in output
     assert f"\n  {ASSUMPTION}\n" in output
-    assert (certificate(tmp_path)["assumptions"], certificate(tmp_path)["unproven"]) == ([ASSUMPTION], ["volume db"])
+    assert read_certificate(tmp_path)["assumptions"] == [ASSUMPTION]
+    assert read_certificate(tmp_path)["unproven"] == ["volume db"]
     header = (tmp_path / "reports" / "certificate.html").read_text().partition("</header>")[0]
     assert "data not proven: volume db" in header
     assert "assumes that /srv/&lt;b&gt; is copied off" in header
 
 
 @pytest.mark.parametrize(
-    ("options", "more", "strict"), [((), "", False), (("--strict",), "", True), ((), "strict: true", True)]
+    ("options", "extra_yaml", "strict"),
+    [
+        pytest.param((), "", False, id="default"),
+        pytest.param(("--strict",), "", True, id="option"),
+        pytest.param((), "strict: true", True, id="drill file"),
+    ],
 )
-def test_strict_comes_from_the_option_or_the_drill(certify, tmp_path, options, more, strict):
-    certify(*options, more=more)
-    assert certificate(tmp_path)["strict"] is strict
+def test_strict_comes_from_the_option_or_the_drill(certify, tmp_path, options, extra_yaml, strict):
+    certify(*options, extra_yaml=extra_yaml)
+    assert read_certificate(tmp_path)["strict"] is strict
 
 
-def test_custom_disaster_is_selected_and_stored_by_name_and_its_removal_fails(certify, tmp_path):
-    both = "stack-removed, {name: table-dropped, service: web, run: drop}"
-    assert certify("--disaster=table-dropped", disasters=both)[0] == 0
-    assert [each["disaster"] for each in certificate(tmp_path)["disasters"]] == ["table-dropped"]
-    assert certify(disasters=both)[0] == 0
+def test_custom_disaster_is_selected_and_stored_by_name(certify, tmp_path):
+    assert certify("--disaster=table-dropped", disasters=WITH_CUSTOM_DISASTER).status == ExitStatus.GOOD
+    assert [each["disaster"] for each in read_certificate(tmp_path)["disasters"]] == ["table-dropped"]
+
+
+def test_removing_a_custom_disaster_after_a_pass_fails(certify):
+    assert certify("--disaster=table-dropped", disasters=WITH_CUSTOM_DISASTER).status == ExitStatus.GOOD
+    assert certify(disasters=WITH_CUSTOM_DISASTER).status == ExitStatus.GOOD
     status, output = certify()
-    assert (status, "last passing certificate: table-dropped" in output) == (1, True)
+    assert status == ExitStatus.FAILED
+    assert "last passing certificate: table-dropped" in output
 
 
 @pytest.mark.parametrize(
-    ("disasters", "more", "problem"),
+    ("disasters", "extra_yaml", "problem"),
     [
-        ("worker-lost", "lab: {workers: 0}", "worker-lost needs a worker"),
-        ("disk-lost", "", "or write your own"),
-        ("{name: stack-removed, run: a}", "", "is a built-in disaster"),
-        ("{name: 'Drop it', run: a}", "", "lowercase letters"),
-        ("{run: a}, {run: b}", "", "duplicate"),
-        ("{name: a, steps: []}", "", "steps"),
-        ("{run: a, service: db}", "", "The stacks do not use db"),
-        ("{run: a, on: worker7}", "", "the lab has no worker7"),
-        ("stack-removed", "judge: {accept: [service/dump replicas]}", "There is no service dump"),
-        ("stack-removed", "judge: {accept: [service/web replica]}", "replica is no field"),
-        ("stack-removed", "judge: {accept: [service/web]}", "expected an object and a field"),
+        pytest.param("worker-lost", "lab: {workers: 0}", "worker-lost needs a worker", id="no worker to lose"),
+        pytest.param("disk-lost", "", "or write your own", id="unknown disaster"),
+        pytest.param("{name: stack-removed, run: a}", "", "is a built-in disaster", id="built-in name"),
+        pytest.param("{name: 'Drop it', run: a}", "", "lowercase letters", id="invalid name"),
+        pytest.param("{run: a}, {run: b}", "", "duplicate", id="duplicate"),
+        pytest.param("{name: a, steps: []}", "", "steps", id="no steps"),
+        pytest.param("{run: a, service: db}", "", "The stacks do not use db", id="unknown service"),
+        pytest.param("{run: a, on: worker7}", "", "the lab has no worker7", id="unknown node"),
+        pytest.param(
+            "stack-removed",
+            "judge: {accept: [service/dump replicas]}",
+            "There is no service dump",
+            id="accept: unknown service",
+        ),
+        pytest.param(
+            "stack-removed", "judge: {accept: [service/web replica]}", "replica is no field", id="accept: unknown field"
+        ),
+        pytest.param(
+            "stack-removed", "judge: {accept: [service/web]}", "expected an object and a field", id="accept: no field"
+        ),
     ],
 )
-def test_mistakes_are_refused_without_a_lab(certify, disasters, more, problem):
-    status, output = certify("--check", disasters=disasters, more=more)
-    assert (status, problem in output, "drill.yaml:" in output) == (2, True, True), output
+def test_mistakes_are_refused_without_a_lab(certify, disasters, extra_yaml, problem):
+    status, output = certify("--check", disasters=disasters, extra_yaml=extra_yaml)
+    assert status == ExitStatus.BAD_REQUEST, output
+    assert problem in output
+    assert "drill.yaml:" in output
 
 
 def test_certificate_identifies_its_observations(certify, tmp_path, capsys):
     certify()
-    assert (main(["verify-certificate"]), "observations.json is from this run" in capsys.readouterr().out) == (0, True)
+    assert main(["verify-certificate"]) == ExitStatus.GOOD
+    assert "observations.json is from this run" in capsys.readouterr().out
     (tmp_path / "reports" / "observations.json").write_text("[]\n")
-    assert (main(["verify-certificate"]), "is from another run" in capsys.readouterr().out) == (0, True)
+    assert main(["verify-certificate"]) == ExitStatus.GOOD
+    assert "is from another run" in capsys.readouterr().out
 
 
 def test_refused_run_leaves_no_earlier_observations(certify, tmp_path):
     certify()
-    assert certify(disasters="disk-lost")[0] == 2
+    assert certify(disasters="disk-lost").status == ExitStatus.BAD_REQUEST
     assert not (tmp_path / "reports" / "observations.json").exists()
 
 
 def test_another_programs_observations_are_kept(certify, tmp_path):
     (tmp_path / "reports").mkdir()
     (tmp_path / "reports" / "observations.json").write_text('[{"bird": "wren"}]')
-    assert certify()[0] == 2
+    assert certify().status == ExitStatus.BAD_REQUEST
     assert "wren" in (tmp_path / "reports" / "observations.json").read_text()
 
 
@@ -157,7 +192,7 @@ def test_only_a_stack_that_docker_refuses_skips_the_remaining_labs(tmp_path, mon
     monkeypatch.setenv("PYTHONPATH", str(ROOT / "tests"), prepend=":")
     command = [sys.executable, "-c", CERTIFY_WITH_FAILING_DEPLOYMENT, error]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=120, check=False)
-    assert result.returncode == 2, result.stdout + result.stderr
+    assert result.returncode == ExitStatus.BAD_REQUEST, result.stdout + result.stderr
     assert result.stderr.endswith("swarmdrill: the stack does not start\n")
     assert (tmp_path / "boots").read_text().count("boot") == boots
     assert not (tmp_path / "reports" / "certificate.json").exists()

@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
@@ -22,12 +23,13 @@ from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.pipeline import signature
 
 REPORTS = Path("reports")
-CHECK = ["certificates", "--key=ops.key.pub", "--metrics=drill.prom"]
+CHECK_COMMAND = ["certificates", "--key=ops.key.pub", "--metrics=drill.prom"]
 GAP_MESSAGE = "was removed or replaced"
 
 
 @pytest.fixture(autouse=True)
 def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Enter a project with a drill and two signing keys. `CHECK_COMMAND` trusts only ops.key."""
     monkeypatch.chdir(tmp_path)
     (tmp_path / "pytest.toml").write_text("[pytest]\n", encoding="utf-8")  # ends the search for settings
     write_drill(tmp_path)
@@ -35,11 +37,11 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         signature.generate_key_pair(Path(name))
 
 
-def certify(verdict: DrillVerdict, *options: str, meanwhile: Callable[[], object] = lambda: None) -> Certificate:
-    """Run `certify` with a fake lab that gives `verdict` and calls `meanwhile`. Return the certificate."""
+def certify(verdict: DrillVerdict, *options: str, during_run: Callable[[], object] = lambda: None) -> Certificate:
+    """Run `certify` with a fake lab that gives `verdict` and calls `during_run`. Return the certificate."""
 
     def drill(arguments: Sequence[str], plugins: Sequence[object]) -> int:
-        meanwhile()
+        during_run()
         # `finding` returns a replacement for `pytest.main` that makes the drill end with this verdict.
         return finding(verdict)(arguments, plugins)
 
@@ -51,8 +53,15 @@ def certify(verdict: DrillVerdict, *options: str, meanwhile: Callable[[], object
     return CERTIFICATE_ADAPTER.validate_json((REPORTS / files.NAME).read_bytes())
 
 
-def write_history(*keys: str) -> list[tuple[Path, Path]]:
-    """Write one certificate per key, a day apart; the second one fails. Return each one's JSON and envelope."""
+class StoredCertificate(NamedTuple):
+    """A certificate's two files in the history directory. The envelope has its signature."""
+
+    json_file: Path
+    envelope: Path
+
+
+def write_history(*keys: str) -> list[StoredCertificate]:
+    """Write one certificate per key name, a day apart; the second has a failing verdict."""
     good = certify(DrillVerdict.RESTORES)
     for path in (REPORTS / files.HISTORY_DIRECTORY).iterdir():
         path.unlink()
@@ -62,17 +71,18 @@ def write_history(*keys: str) -> list[tuple[Path, Path]]:
         certificate = replace(good, issued=issued, verdict=verdict, previous=files.latest_certificate_digest(REPORTS))
         files.write(certificate, REPORTS, Path(f"{key}.key"))
     envelopes = sorted((REPORTS / files.HISTORY_DIRECTORY).glob(f"*{files.SIGNATURE_SUFFIX}"))
-    return [(Path(str(each).replace(".dsse", "")), each) for each in envelopes]
+    return [StoredCertificate(Path(str(each).replace(".dsse", "")), each) for each in envelopes]
 
 
-def metrics() -> str:
+def read_metrics() -> str:
     return Path("drill.prom").read_text(encoding="utf-8")
 
 
 def test_each_certificate_refers_to_its_predecessor() -> None:
     assert certify(DrillVerdict.RESTORES).previous == ""
     first = files.latest_certificate_digest(REPORTS)
-    assert certify(DrillVerdict.DOES_NOT).previous == first != ""
+    assert first != ""
+    assert certify(DrillVerdict.DOES_NOT).previous == first
 
 
 @pytest.mark.parametrize(
@@ -94,30 +104,33 @@ def test_gap_fails_but_pruning_does_not(
     keys: str, removed: tuple[int, ...], is_gap: bool, capsys: pytest.CaptureFixture[str]
 ) -> None:
     chain = write_history(*keys.split())
-    for path in (path for number in removed for path in chain[number]):
-        path.unlink()
+    for number in removed:
+        chain[number].json_file.unlink()
+        chain[number].envelope.unlink()
     for options in ([], ["--max-age=2w"]):
-        assert main([*CHECK, *options]) == (ExitStatus.FAILED if is_gap else ExitStatus.GOOD)
+        assert main([*CHECK_COMMAND, *options]) == (ExitStatus.FAILED if is_gap else ExitStatus.GOOD)
         assert (GAP_MESSAGE in capsys.readouterr().out) is is_gap
-    assert f"swarmdrill_certificate_problems {float(is_gap)}" in metrics()
+    assert f"swarmdrill_certificate_problems {float(is_gap)}" in read_metrics()
 
 
 @pytest.mark.parametrize("key", ["ops.key", "other.key"])
 def test_failed_certificate_replaced_by_a_passing_one_is_detected(key: str, capsys: pytest.CaptureFixture[str]) -> None:
-    json_file, envelope = write_history("ops", "ops", "ops")[1]
+    _, failed, _ = write_history("ops", "ops", "ops")
+    json_file, envelope = failed
     passing = replace(CERTIFICATE_ADAPTER.validate_json(json_file.read_bytes()), verdict=DrillVerdict.RESTORES)
     json_file.unlink()
     envelope.unlink()
     files.write(passing, REPORTS, Path(key))
-    assert main(CHECK) == ExitStatus.FAILED
+    assert main(CHECK_COMMAND) == ExitStatus.FAILED
     assert GAP_MESSAGE in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
     "problem", ["has no signature", "does not match its signature", "not in its original canonical form"]
 )
-def test_partly_removed_newest_certificate_is_detected(problem: str, capsys: pytest.CaptureFixture[str]) -> None:
-    json_file, envelope = write_history("ops", "ops")[1]
+def test_tampered_newest_certificate_is_detected(problem: str, capsys: pytest.CaptureFixture[str]) -> None:
+    _, newest = write_history("ops", "ops")
+    json_file, envelope = newest
     if problem == "has no signature":
         envelope.unlink()
     elif problem == "does not match its signature":
@@ -125,26 +138,27 @@ def test_partly_removed_newest_certificate_is_detected(problem: str, capsys: pyt
     else:
         key_id = json.loads(envelope.read_bytes())["signatures"][0]["keyid"]
         envelope.write_bytes(envelope.read_bytes().replace(key_id.encode(), b"0" * 64))
-    assert main(CHECK) == ExitStatus.FAILED
+    assert main(CHECK_COMMAND) == ExitStatus.FAILED
     assert problem in capsys.readouterr().out
 
 
 def test_concurrent_runs_are_not_reported_as_a_gap() -> None:
+    """Two runs that overlap both name the same predecessor."""
     first, second = write_history("ops", "ops")
-    concurrent = CERTIFICATE_ADAPTER.validate_json(second[0].read_bytes())
+    concurrent = CERTIFICATE_ADAPTER.validate_json(second.json_file.read_bytes())
     files.write(replace(concurrent, issued=concurrent.issued + timedelta(minutes=1)), REPORTS, Path("ops.key"))
-    assert main(CHECK) == ExitStatus.GOOD
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
     for path in first:
         path.unlink()
-    assert main(CHECK) == ExitStatus.GOOD
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 @pytest.mark.parametrize("verdict", [DrillVerdict.RESTORES, DrillVerdict.DOES_NOT, DrillVerdict.UNKNOWN])
 def test_metrics_have_the_latest_verdict_as_a_label(verdict: DrillVerdict) -> None:
     write_history("ops", "ops")
     certify(verdict)
-    main(CHECK)
-    assert [line for line in metrics().splitlines() if "verdict=" in line and line.endswith(" 1.0")] == [
+    main(CHECK_COMMAND)
+    assert [line for line in read_metrics().splitlines() if "verdict=" in line and line.endswith(" 1.0")] == [
         f'swarmdrill_certificate_verdict{{drill="tar",verdict="{verdict}"}} 1.0',
         *(
             f'swarmdrill_certificate_disaster_verdict{{disaster="{disaster}",drill="tar",verdict="{verdict}"}} 1.0'
@@ -167,7 +181,8 @@ def test_github_job_summary_has_the_verdict_and_reasons(monkeypatch: pytest.Monk
     heading, *details = Path("summary.md").read_text(encoding="utf-8").strip().splitlines()
     assert heading == "## ✗ does not restore: tar"
     assert details[1] == f"- stack-removed: {REASON}"
-    folded = details[details.index("<details><summary>Details</summary>") + 1 : -1]
+    opening_tag = details.index("<details><summary>Details</summary>")
+    folded = details[opening_tag + 1 : -1]  # the last line is the closing tag
     assert all(line.startswith("    ") for line in folded if line), "the user's text must stay inside the code block"
 
 
@@ -179,7 +194,7 @@ def test_secret_file_has_no_digest_in_the_certificate_but_a_change_during_the_ru
     assert {each.name for each in certify(DrillVerdict.RESTORES).subjects} == {"drill.yaml", "compose.yaml"}
     # The run writes no certificate, so the helper cannot read one.
     with pytest.raises(FileNotFoundError):
-        certify(DrillVerdict.RESTORES, meanwhile=lambda: Path("token").write_text("hunter3", encoding="utf-8"))
+        certify(DrillVerdict.RESTORES, during_run=lambda: Path("token").write_text("hunter3", encoding="utf-8"))
     assert "token changed during the run" in capsys.readouterr().err
 
 
@@ -190,7 +205,8 @@ def test_procedure_that_needs_snapshots_is_refused_on_containers(capsys: pytest.
 
 def test_truncated_image_archive_is_refused_before_boot(capsys: pytest.CaptureFixture[str]) -> None:
     with tarfile.open("shop.tar", "w") as archive:
-        (layer := tarfile.TarInfo("layer")).size = 2000
+        layer = tarfile.TarInfo("layer")
+        layer.size = 2000
         archive.addfile(layer, io.BytesIO(bytes(layer.size)))
     with Path("drill.yaml").open("a", encoding="utf-8") as drill:
         drill.write("images: [shop.tar]\n")

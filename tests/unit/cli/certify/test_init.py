@@ -3,6 +3,7 @@
 import json
 import shlex
 import sys
+from copy import deepcopy
 from pathlib import Path
 
 import pytest
@@ -13,6 +14,7 @@ from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.pipeline.request.drill_file import read_drill
 
 STACK_LABELS = {"com.docker.stack.namespace": "shop"}
+# Each node's hostname, role and labels.
 NODES = [
     ("boss-b", "manager", {"disk": "ssd", "place": "the cellar"}),
     ("boss-a", "manager", {}),
@@ -20,27 +22,30 @@ NODES = [
     ("boss-d", "manager", {}),
     ("hand", "worker", {}),
 ]
-# The managers' Raft addresses.
-RAFT = {"boss-a": "192.0.2.11:2377", "boss-b": "[2001:db8::2]:2377"}
-CONTAINER = {"Secrets": [{"SecretID": "s1"}, {"SecretID": "s2"}], "Configs": None}
+RAFT_ADDRESSES = {"boss-a": "192.0.2.11:2377", "boss-b": "[2001:db8::2]:2377"}
+CONTAINER_SPEC = {"Secrets": [{"SecretID": "s1"}, {"SecretID": "s2"}], "Configs": None}
+
+
+def describe_node(hostname: str, role: str, labels: dict[str, str]) -> dict[str, object]:
+    """Return a node as the Engine API lists it. The leader is boss-c."""
+    node: dict[str, object] = {
+        "Spec": {"Role": role, "Labels": labels},
+        "Description": {"Hostname": hostname, "Engine": {"EngineVersion": "20.10.24+dfsg1"}},
+        "Status": {"Addr": "0.0.0.0" if role == "manager" else "192.0.2.21"},
+    }
+    if role == "manager":
+        node["ManagerStatus"] = {"Leader": hostname == "boss-c", "Addr": RAFT_ADDRESSES.get(hostname, "")}
+    return node
+
+
 # The Engine API's response for each path.
-ANSWERS = {
-    "/nodes": [
-        {
-            "Spec": {"Role": role, "Labels": labels},
-            "Description": {"Hostname": name, "Engine": {"EngineVersion": "20.10.24+dfsg1"}},
-            **(
-                {"ManagerStatus": {"Leader": name == "boss-c", "Addr": RAFT.get(name, "")}} if role == "manager" else {}
-            ),
-            "Status": {"Addr": "0.0.0.0" if role == "manager" else "192.0.2.21"},
-        }
-        for name, role, labels in NODES
-    ],
+RESPONSES = {
+    "/nodes": [describe_node(*each) for each in NODES],
     "/services": [
         {
             "Spec": {
                 "Labels": STACK_LABELS,
-                "TaskTemplate": {"ContainerSpec": CONTAINER, "Networks": [{"Target": "n1"}, {"Target": "n2"}]},
+                "TaskTemplate": {"ContainerSpec": CONTAINER_SPEC, "Networks": [{"Target": "n1"}, {"Target": "n2"}]},
                 "EndpointSpec": {"Ports": [{"Protocol": "tcp", "PublishedPort": 8080}, {"Protocol": "udp"}]},
             }
         },
@@ -76,18 +81,21 @@ sys.stdout.write(f"HTTP/1.1 {status}\\r\\nContent-Length: {len(body)}\\r\\n\\r\\
 
 @pytest.fixture
 def request_log(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """The log of the engine's requests. The client has the contexts `live` and `worker`."""
-    file = tmp_path / "asked"
-    write = only_shims(tmp_path / "bin", monkeypatch)
+    """Install a fake `docker`, and return the file that logs its engine's requests.
 
-    def answering(answers: object) -> str:
+    The context `live` answers with `RESPONSES`, and the context `worker` refuses every request.
+    """
+    file = tmp_path / "requests.log"
+    write_shim = only_shims(tmp_path / "bin", monkeypatch)
+
+    def dial_command(answers: object) -> str:
         return shlex.join([sys.executable, "-IS", "-c", FAKE_DIAL_STDIO, str(file), json.dumps(answers)])
 
-    write(
+    write_shim(
         "docker",
         f"""case "$*" in
-"--context live system dial-stdio") exec {answering(ANSWERS)} ;;
-"--context worker system dial-stdio") exec {answering({})} ;;
+"--context live system dial-stdio") exec {dial_command(RESPONSES)} ;;
+"--context worker system dial-stdio") exec {dial_command({})} ;;
 "--context "*) echo "context not found" >&2; exit 1 ;;
 esac""",
     )
@@ -101,7 +109,10 @@ def test_generated_drill_mirrors_the_live_swarm(request_log: Path, capsys: pytes
     assert "Add the missing stack files: shop.yaml" in capsys.readouterr().out
     Path("shop.yaml").touch()
     drill = read_drill(Path("drill.yaml")).drill
-    assert (drill.lab.managers, drill.lab.workers, drill.lab.engine, drill.lab.autolock) == (3, 1, "20.10.24", True)
+    assert drill.lab.managers == 3, "the swarm's four managers are reduced to an odd number"
+    assert drill.lab.workers == 1
+    assert drill.lab.engine == "20.10.24"
+    assert drill.lab.autolock is True
     assert [(each.name, each.file) for each in drill.stacks] == [("shop", "shop.yaml")]
     identities = [(each.hostname, each.address) for each in drill.lab.nodes.values()]
     assert identities == [("boss-a", "192.0.2.11"), ("boss-b", None), ("boss-c", None), ("hand", "192.0.2.21")]
@@ -111,16 +122,15 @@ def test_generated_drill_mirrors_the_live_swarm(request_log: Path, capsys: pytes
         "echo a stand-in | docker secret create 'tls key' -",
         "swarm-backup/backup.sh --init",
     ]
-    assert "\nNODES=(boss-a boss-b boss-c boss-d hand)\n" in Path("swarm-backup/backup.conf").read_text(
-        encoding="utf-8"
-    )
+    backup_settings = Path("swarm-backup/backup.conf").read_text(encoding="utf-8")
+    assert "\nNODES=(boss-a boss-b boss-c boss-d hand)\n" in backup_settings
     assert [each.http for each in drill.probes] == ["http://{node}:8080/"]
 
 
 def test_only_get_requests_are_sent(request_log: Path) -> None:
     assert main(["init", "--from-context=live"]) == ExitStatus.GOOD
     lines = request_log.read_text(encoding="utf-8").splitlines()
-    assert len(lines) == len(ANSWERS)
+    assert len(lines) == len(RESPONSES)
     assert {line.split()[0] for line in lines} == {"GET"}
 
 
@@ -147,18 +157,20 @@ def test_the_stack_file_adds_bound_volumes_and_warnings(capsys: pytest.CaptureFi
 
 class TestDocker29Swarm:
     @pytest.fixture(autouse=True)
-    def answers(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        nodes = json.loads(json.dumps(ANSWERS["/nodes"]))
+    def upgraded_swarm(self, monkeypatch: pytest.MonkeyPatch) -> None:
+        """Upgrade all nodes but the last, the worker, and make the network `edge` internal and encrypted."""
+        nodes = deepcopy(RESPONSES["/nodes"])
         for node in nodes[:-1]:
             node["Description"]["Engine"]["EngineVersion"] = "29.1.3"
-        edge, *others = ANSWERS["/networks"]
-        monkeypatch.setitem(ANSWERS, "/nodes", nodes)
-        monkeypatch.setitem(ANSWERS, "/networks", [edge | {"Internal": True, "Options": {"encrypted": ""}}, *others])
+        edge, *others = RESPONSES["/networks"]
+        monkeypatch.setitem(RESPONSES, "/nodes", nodes)
+        monkeypatch.setitem(RESPONSES, "/networks", [edge | {"Internal": True, "Options": {"encrypted": ""}}, *others])
 
     @pytest.mark.usefixtures("request_log")
     def test_version_and_network_options_are_kept(self, capsys: pytest.CaptureFixture[str]) -> None:
         assert main(["init", "--from-context=live"]) == ExitStatus.GOOD
-        printed, drill = capsys.readouterr(), read_drill(Path("drill.yaml"), check_files=False).drill
+        printed = capsys.readouterr()
+        drill = read_drill(Path("drill.yaml"), check_files=False).drill
         assert drill.lab.engine == "29.1.3"
         assert "downloads the swarm's Docker 29.1.3" in printed.err
         assert "some of the swarm's nodes run 20.10.24+dfsg1" in printed.out

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.cli.main import main
 from swarmdrill._internal.commands.certify.scaffold.procedure import is_system_path
 from swarmdrill._internal.lab.machines.build import sources
@@ -19,39 +20,43 @@ services:
     deploy: {placement: {constraints: [node.hostname == db-01]}}
 volumes: {rows: {}}
 """
-CHECK = ["certify", "--check", "--stand-in", "--publish-as-host"]
+CHECK_COMMAND = ["certify", "--check", "--stand-in", "--publish-as-host"]
 
 
 @pytest.fixture(autouse=True)
 def project(tmp_path, monkeypatch):
+    """Enter a project that has only a stack file. It is a subdirectory, so that tests can put scripts outside it."""
     (tmp_path / "project").mkdir()
     monkeypatch.chdir(tmp_path / "project")
     Path("pytest.toml").write_text("[pytest]\n")
     Path("my stack.yml").write_text(STACK)
 
 
-def files():
+def read_all_files():
     return {str(each): each.read_bytes() for each in Path().rglob("*") if each.is_file()}
 
 
 def test_restic_repository_is_a_local_directory_if_the_host_has_no_apt():
-    assert main(["init"]) == 0
+    assert main(["init"]) == ExitStatus.GOOD
     assert read_drill(Path("drill.yaml")).drill.keep == ["/srv/restic"]
     assert "\nRESTIC_REPOSITORY=/srv/restic\n" in Path("swarm-backup/backup.conf").read_text()
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 def test_the_drill_calls_the_scripts_and_their_settings_fit_the_stack(monkeypatch):
     monkeypatch.setattr(sources, "has_apt", lambda: True)
-    assert main(["init"]) == 0
-    drill, settings = read_drill(Path("drill.yaml")).drill, Path("swarm-backup/backup.conf").read_text()
+    assert main(["init"]) == ExitStatus.GOOD
+    drill = read_drill(Path("drill.yaml")).drill
+    settings = Path("swarm-backup/backup.conf").read_text()
     assert all(os.access(step.run.split()[0], os.X_OK) for step in (*drill.prepare, *drill.backup, *drill.restore))
-    assert (drill.data.volumes, drill.data.binds) == (["app_rows"], ["/srv/uploads"])
+    assert drill.data.volumes == ["app_rows"]
+    assert drill.data.binds == ["/srv/uploads"]
     assert "\nSTACK_FILES=('my stack.yml')\n" in settings
-    assert "db-01" in settings.partition("\nNODES=")[2].splitlines()[0]
+    nodes_line = next(line for line in settings.splitlines() if line.startswith("NODES="))
+    assert "db-01" in nodes_line
     sftp = drill.servers.sftp
     assert f"\nRESTIC_REPOSITORY=sftp:{sftp.user}@{sftp.host}:{sftp.directories[0]}\n" in settings
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 def test_existing_files_are_kept_and_named(capsys):
@@ -59,44 +64,49 @@ def test_existing_files_are_kept_and_named(capsys):
     for name in ("swarm-backup/backup.conf", ".gitignore"):
         Path(name).write_text("mine")
     Path("swarm-backup/node.sh").symlink_to("../elsewhere")
-    before = files()
-    assert main(["init"]) == 0
-    assert before.items() < files().items()
+    before = read_all_files()
+    assert main(["init"]) == ExitStatus.GOOD
+    assert before.items() < read_all_files().items(), "files are added, and none is changed"
     assert not Path("elsewhere").exists()
     assert "as they are: swarm-backup/backup.conf, swarm-backup/node.sh" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize(
     ("backup", "mode", "command"),
-    [("bin/my job", 0o755, "'./bin/my job'"), ("job.py", 0o644, "/usr/bin/env python3 ./job.py")],
+    [
+        pytest.param("bin/my job", 0o755, "'./bin/my job'", id="executable"),
+        pytest.param("job.py", 0o644, "/usr/bin/env python3 ./job.py", id="not executable"),
+    ],
 )
 def test_the_users_scripts_replace_the_recommended_ones(backup, mode, command):
-    for name in (backup, "../restore.sh"):
-        Path(name).parent.mkdir(exist_ok=True)
-        Path(name).write_text("#!/usr/bin/env python3\r\n" if name == backup else "true\n")
+    Path(backup).parent.mkdir(exist_ok=True)
+    Path(backup).write_text("#!/usr/bin/env python3\r\n")
+    Path("../restore.sh").write_text("true\n")
     Path(backup).chmod(mode)
-    assert main(["init", f"--backup={Path(backup).absolute()}", "--restore=../restore.sh"]) == 0
+    assert main(["init", f"--backup={Path(backup).absolute()}", "--restore=../restore.sh"]) == ExitStatus.GOOD
     drill = read_drill(Path("drill.yaml")).drill
-    assert (drill.backup[0].run, drill.restore[0].run) == (command, "bash ./restore.sh")
-    assert drill.carry == [backup, "../restore.sh"]
+    assert drill.backup[0].run == command
+    assert drill.restore[0].run == "bash ./restore.sh"
+    assert drill.carry == [backup, "../restore.sh"]  # the files that are copied to the nodes
     assert not Path("swarm-backup").exists()
-    assert main(CHECK) == 0
+    assert main(CHECK_COMMAND) == ExitStatus.GOOD
 
 
 @pytest.mark.parametrize(
     ("options", "error"),
     [
-        (["--backup=job.sh"], "both --backup and --restore"),
-        (["--backup=job.sh", "--restore=gone.sh"], "there is no gone.sh"),
-        (["--backup=job.sh", "--restore=../job.sh"], "the same name"),
-        ([], "swarm-backup already exists"),
+        pytest.param(["--backup=job.sh"], "both --backup and --restore", id="no restore script"),
+        pytest.param(["--backup=job.sh", "--restore=gone.sh"], "there is no gone.sh", id="missing script"),
+        pytest.param(["--backup=job.sh", "--restore=../job.sh"], "the same name", id="same file name"),
+        pytest.param([], "swarm-backup already exists", id="swarm-backup is a file"),
     ],
 )
 def test_a_bad_request_writes_nothing(options, error, capsys):
     for name in ("job.sh", "../job.sh", "swarm-backup"):
         Path(name).write_text("true\n")
-    before = files()
-    assert (main(["init", *options]), files()) == (2, before)
+    before = read_all_files()
+    assert main(["init", *options]) == ExitStatus.BAD_REQUEST
+    assert read_all_files() == before
     assert error in capsys.readouterr().err
 
 

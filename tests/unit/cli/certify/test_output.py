@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -21,11 +22,11 @@ from swarmdrill._internal.pipeline.request.drill_file import Disaster, read_dril
 
 DISASTER = Disaster.STACK_REMOVED
 REPORTS = Path("reports")
-Certify = Callable[..., Certificate]
+MakeCertificate = Callable[..., Certificate]
 
 
 def finding(cause: Cause, text: str) -> StoredReason:
-    return StoredReason(cause.value, cause.severity, DISASTER, "", text, advice=cause.advice)
+    return StoredReason(cause.value, cause.severity, DISASTER, machine="", text=text, advice=cause.advice)
 
 
 # A pass. Stopping the only manager for the backup loses the quorum, and changes made after the backup are lost.
@@ -33,9 +34,8 @@ COLD_BACKUP = DrillOutcome(
     DISASTER,
     DrillVerdict.RESTORES,
     [finding(Cause.QUORUM_LOST, "at one point only 0 of 1 managers were running")],
-    # The outage took 20 s in total and 12 s at the longest, and it ended. A phase has a start and an end time.
-    Costs(rto=30.0, changes=11, changes_lost=10, rpo=41.0, management=Outage(20, 12, True)),
-    [StoredPhase("leader", 0, 12), StoredPhase("users served", 12, 20)],
+    Costs(rto=30.0, changes=11, changes_lost=10, rpo=41.0, management=Outage(total=20, longest=12, ended=True)),
+    [StoredPhase("leader", began=0, ended=12), StoredPhase("users served", began=12, ended=20)],
     coverage=[CoverageRow("volume", "app_uploads", Coverage.RESTORED)],
     assumptions=["assumes that /srv/backup is copied off manager1"],
     not_checked=[NotChecked("Service VIPs and ingress", "no IPVS")],
@@ -51,16 +51,28 @@ NEVER_ARCHIVED = replace(
 
 
 @pytest.fixture
-def certify(tmp_path: Path) -> Certify:
+def make_certificate(tmp_path: Path) -> MakeCertificate:
+    """A function that builds the certificate of one outcome, for the drill "tar" in a lab with one manager."""
     write_drill(tmp_path, DISASTER.value)
     drill = read_drill(tmp_path / "drill.yaml")
-    return lambda outcome, **options: build_certificate(
-        drill, (), [DISASTER], [outcome], {"managers": "1"}, trial_count=1, repeat_command="again", **options
-    )
+
+    def build(outcome: DrillOutcome, **options: Any) -> Certificate:
+        return build_certificate(
+            drill,
+            files=(),
+            disasters=[DISASTER],
+            outcomes=[outcome],
+            lab={"managers": "1"},
+            trial_count=1,
+            repeat_command="again",
+            **options,
+        )
+
+    return build
 
 
-def test_summary_of_a_pass_shows_verdict_recovery_time_assumptions_and_path(certify: Certify) -> None:
-    assert format_certificate(certify(COLD_BACKUP), REPORTS).splitlines() == [
+def test_summary_of_a_pass_shows_verdict_recovery_time_assumptions_and_path(make_certificate: MakeCertificate) -> None:
+    assert format_certificate(make_certificate(COLD_BACKUP), REPORTS).splitlines() == [
         "✓ tar: restores",
         "  recovery time: 30.0 s after stack-removed",
         "  during a backup: no management for 12.0 s",
@@ -74,45 +86,50 @@ def test_summary_of_a_pass_shows_verdict_recovery_time_assumptions_and_path(cert
 @pytest.mark.parametrize("warning_count", [0, 1, 4])
 @pytest.mark.parametrize("has_faults", [False, True])
 def test_summary_with_many_remarks_fits_in_ten_lines_and_hides_no_assumption_or_warning(
-    certify: Certify, assumption_count: int, warning_count: int, has_faults: bool
+    make_certificate: MakeCertificate, assumption_count: int, warning_count: int, has_faults: bool
 ) -> None:
     causes = [Cause.HOT_COPY, Cause.VOLUME_LOST, Cause.KEEP_PATH_EMPTY, Cause.DIFFERENT_MOMENTS][:warning_count]
     assumptions = [f"assumes {number}" for number in range(assumption_count)]
     reasons = [finding(each, "two\nlines") for each in causes]
-    outcome = replace(COLD_BACKUP, reasons=reasons, assumptions=assumptions, remarks=["skipped"] * bool(causes))
-    certificate = certify(outcome, substitutions=["a", "b", "c"], has_stand_ins=True)
+    outcome = replace(COLD_BACKUP, reasons=reasons, assumptions=assumptions, remarks=["skipped"] if causes else [])
+    certificate = make_certificate(outcome, substitutions=["a", "b", "c"], has_stand_ins=True)
     if has_faults:
         trials = [TrialResult(each, dict.fromkeys(Property, CheckStatus.HOLDS)) for each in Fault]
         certificate = replace(certificate, faults=FaultReport(DrillVerdict.RESTORES, DISASTER, trials))
     text = format_certificate(certificate, REPORTS)
 
     assert len(text.splitlines()) <= 9, "the tenth line names the Allure report"
-    assert [each for each in (*assumptions, *causes, "stand-ins") if each not in text] == []
+    for expected in (*assumptions, *causes, "stand-ins"):
+        assert expected in text
     assert "substituted: a; b; c" in text
     assert ("faults passed: " in text) is has_faults
 
 
-@pytest.mark.parametrize("outcome", [COLD_BACKUP, NEVER_ARCHIVED])
+@pytest.mark.parametrize("outcome", [COLD_BACKUP, NEVER_ARCHIVED], ids=["pass", "failure"])
 @pytest.mark.parametrize(("managers", "warns"), [("1", False), ("3", True)])
 def test_summary_warns_of_a_lost_quorum_only_with_several_managers(
-    certify: Certify, outcome: DrillOutcome, managers: str, warns: bool
+    make_certificate: MakeCertificate, outcome: DrillOutcome, managers: str, warns: bool
 ) -> None:
     outcome = replace(outcome, reasons=[*outcome.reasons, finding(Cause.HOT_COPY, "the engine ran")])
-    summary = summarize_certificate(replace(certify(outcome), lab={"managers": managers}), (), "")
+    summary = summarize_certificate(
+        replace(make_certificate(outcome), lab={"managers": managers}), removed_disasters=(), terminal_text=""
+    )
     text = "\n".join(summary.reasons)
     assert ("warning: quorum-lost-in-backup" in text) is warns
     assert f"warning: {Cause.HOT_COPY.value}" in text
     assert "quorum-lost-in-backup" in summary.json_text
 
 
-def test_pass_names_a_fault_that_was_not_checked(certify: Certify) -> None:
+def test_pass_names_a_fault_that_was_not_checked(make_certificate: MakeCertificate) -> None:
     report = FaultReport(DrillVerdict.RESTORES, DISASTER, [TrialResult(Fault.BACKUP_DAMAGED, {})])
-    text = format_certificate(replace(certify(COLD_BACKUP), faults=report), REPORTS)
+    text = format_certificate(replace(make_certificate(COLD_BACKUP), faults=report), REPORTS)
     assert "not checked: Service VIPs and ingress, fault backup-damaged" in text
 
 
-def test_failure_is_followed_by_the_errors_of_the_steps_and_names_its_transcript(certify: Certify) -> None:
-    lines = [each.strip() for each in format_certificate(certify(NEVER_ARCHIVED), REPORTS).splitlines()]
+def test_failure_is_followed_by_the_errors_of_the_steps_and_names_its_transcript(
+    make_certificate: MakeCertificate,
+) -> None:
+    lines = [each.strip() for each in format_certificate(make_certificate(NEVER_ARCHIVED), REPORTS).splitlines()]
     assert lines[2:6] == [
         "data-empty: volume app_uploads has lost all its data",
         "possible cause: the backup step `./backup.sh` printed these errors on manager1:",
@@ -122,9 +139,9 @@ def test_failure_is_followed_by_the_errors_of_the_steps_and_names_its_transcript
     assert "every command and its output: reports/transcript-gw1.txt" in lines
 
 
-def test_checks_that_one_failure_prevented_share_a_line(certify: Certify) -> None:
+def test_checks_that_one_failure_prevented_share_a_line(make_certificate: MakeCertificate) -> None:
     items = [NotChecked(each, "no leader") for each in ("Nodes", "Services", "Raft logs")]
-    certificate = certify(replace(NEVER_ARCHIVED, not_checked=[*items, *COLD_BACKUP.not_checked]))
+    certificate = make_certificate(replace(NEVER_ARCHIVED, not_checked=[*items, *COLD_BACKUP.not_checked]))
     assert re.findall("not checked: (.*)", format_certificate(certificate, REPORTS)) == [
         "Nodes, Services, Raft logs: no leader",
         "Service VIPs and ingress: no IPVS",
@@ -132,42 +149,43 @@ def test_checks_that_one_failure_prevented_share_a_line(certify: Certify) -> Non
     assert "<li>Nodes, Services, Raft logs: no leader</li>" in page.render(certificate)
 
 
-def test_page_leads_with_the_verdict_its_reasons_and_its_assumptions(certify: Certify) -> None:
-    header, _, body = page.render(certify(NEVER_ARCHIVED)).partition("</header>")
+def test_page_leads_with_the_verdict_its_reasons_and_its_assumptions(make_certificate: MakeCertificate) -> None:
+    header, _, body = page.render(make_certificate(NEVER_ARCHIVED)).partition("</header>")
     assert re.search("(?s)✗ restores, with losses.*data-empty: volume app_uploads.*assumes that /srv/backup", header)
     assert '<pre class="errors">tar: &lt;uploads&gt;: Cannot stat</pre>' in body.partition("<table>")[0]
     assert "<code>transcript-gw1.txt</code>" in body
 
 
-def test_page_leads_with_a_failed_fault(certify: Certify) -> None:
+def test_page_leads_with_a_failed_fault(make_certificate: MakeCertificate) -> None:
     trial = TrialResult(Fault.BACKUP_DAMAGED, {}, findings=[FaultFinding("no-leader", "nobody leads")])
     report = FaultReport(DrillVerdict.DOES_NOT, DISASTER, [trial])
-    header = page.render(replace(certify(COLD_BACKUP), faults=report)).partition("</header>")[0]
+    header, _, _ = page.render(replace(make_certificate(COLD_BACKUP), faults=report)).partition("</header>")
     assert '<a href="#faults">backup-damaged</a>: no-leader: nobody leads' in header
 
 
-def test_page_of_a_good_cold_backup_shows_no_warning_and_no_loss(certify: Certify) -> None:
-    certificate = certify(COLD_BACKUP)
-    html = page.render(certificate).partition("<body>")[2]
+def test_page_of_a_good_cold_backup_shows_no_warning_and_no_loss(make_certificate: MakeCertificate) -> None:
+    certificate = make_certificate(COLD_BACKUP)
+    _, _, html = page.render(certificate).partition("<body>")
     assert re.findall(r"(?i)warning|quorum|\blost\b|10 of 11", html) == []
     assert "<td>41.0 s</td>" in html
     assert [each.id for each in certificate.reasons] == ["quorum-lost-in-backup"]
     assert "The backup stops the quorum" in page.render(replace(certificate, lab={"managers": "3"}))
 
 
-def test_bars_are_labelled_by_what_was_awaited_and_end_at_the_recovery_time(certify: Certify) -> None:
-    assert re.findall("<g><title>(.*)</title>", page.render(certify(COLD_BACKUP))) == [
+def test_bars_are_labelled_by_what_was_awaited_and_end_at_the_recovery_time(make_certificate: MakeCertificate) -> None:
+    assert re.findall("<g><title>(.*)</title>", page.render(make_certificate(COLD_BACKUP))) == [
         "waiting for a leader: 12.0 s",
         "waiting for the probes: 8.0 s",
         "waiting for the data: 10.0 s",
     ]
 
 
-def test_causes_are_shown_before_their_consequences_but_stored_as_found(certify: Certify) -> None:
-    found = [Cause.NOT_SERVING, Cause.OBJECTS_LOST, Cause.NEW_EMPTY_SWARM]
-    reasons = [finding(each, f"found {each}") for each in found]
-    certificate = certify(replace(COLD_BACKUP, verdict=DrillVerdict.DOES_NOT, reasons=reasons))
-    assert [each.id for each in certificate.reasons] == found
-    summary = " ".join(summarize_certificate(certificate, (), "").reasons)
+def test_causes_are_shown_before_their_consequences_but_stored_as_found(make_certificate: MakeCertificate) -> None:
+    stored_order = [Cause.NOT_SERVING, Cause.OBJECTS_LOST, Cause.NEW_EMPTY_SWARM]  # each is caused by the next
+    reasons = [finding(each, f"found {each}") for each in stored_order]
+    certificate = make_certificate(replace(COLD_BACKUP, verdict=DrillVerdict.DOES_NOT, reasons=reasons))
+    assert [each.id for each in certificate.reasons] == stored_order
+    summary = " ".join(summarize_certificate(certificate, removed_disasters=(), terminal_text="").reasons)
     for text in (format_certificate(certificate, REPORTS), page.render(certificate), summary):
-        assert sorted(found, key=lambda each: text.index(f"found {each}")) == found[::-1]
+        shown_order = sorted(stored_order, key=lambda each: text.index(f"found {each}"))
+        assert shown_order == stored_order[::-1]

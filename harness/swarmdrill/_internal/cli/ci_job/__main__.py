@@ -17,26 +17,26 @@ from swarmdrill._internal.host.host import this_host
 from swarmdrill._internal.lab.servers import s3
 from swarmdrill._internal.pipeline.stacks.images import TRANSFER_SECONDS, pinned_tag
 
-# The `s3` extra, which is too large to install in every job.
+# The `s3` extra: a conda client that downloads the lab's S3 server. It is too large to install in every job.
 _CONDA_CLIENT = "py-rattler==0.30.0"
 
 
 def list_variables(*argv: str) -> Iterable[str]:
     """List the variables that the command reads, each as `stack NAME` or `password NAME`."""
-    needs = JobRequirements(argv)
-    passwords = needs.password_variables()
-    names = sorted(passwords | needs.stack_variables())
+    requirements = JobRequirements(argv)
+    passwords = requirements.password_variables()
+    names = sorted(passwords | requirements.stack_variables())
     return [f"{'password' if name in passwords else 'stack'} {name}" for name in names]
 
 
 def prepare(*argv: str) -> Iterable[str]:
     """Install what the lab's servers need, and list the images that the job has to supply."""
-    needs = JobRequirements(argv)
-    if needs.needs_s3_server() and not s3.is_available():
+    requirements = JobRequirements(argv)
+    if requirements.needs_s3_server() and not s3.is_available():
         install = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", _CONDA_CLIENT]
         if not (result := programs.run(install, timeout=TRANSFER_SECONDS)).ok:
             raise LabBroken(message("{name}: {why}", name=_CONDA_CLIENT, why=result.stderr.strip()))
-    return sorted(needs.images())
+    return sorted(requirements.images())
 
 
 def tag_pinned_image(image: str, local_name: str) -> Iterable[str]:
@@ -52,7 +52,8 @@ def restore_cache(directory: str) -> Iterable[str]:
 
 def save_cache(directory: str) -> Iterable[str]:
     """Update the cache. If its contents have changed, return their digest as the only line."""
-    return filter(None, [cache.save(Path(directory), this_host())])
+    digest = cache.save(Path(directory), this_host())
+    return [digest] if digest else []
 
 
 STEPS: Mapping[str, Callable[..., Iterable[str]]] = {

@@ -14,9 +14,9 @@ from swarmdrill._internal.pipeline.stacks.images import TRANSFER_SECONDS
 
 # An older cache is discarded, so that nodes get Debian's updates and unused images do not pile up.
 MAX_AGE = timedelta(days=30)
-_CREATED = "created"  # the file that holds the cache's creation date
-_NODE_IMAGES = "swarmdrill/node"
-_DOWNLOADS = "packages-*"
+_CREATION_DATE_FILE = "created"
+_NODE_REPOSITORY = "swarmdrill/node"
+_DOWNLOADS_GLOB = "packages-*"
 
 
 def restore(cache: Path, host: Host) -> None:
@@ -25,11 +25,11 @@ def restore(cache: Path, host: Host) -> None:
         for entry in _entries(cache):
             shutil.rmtree(entry) if entry.is_dir() else entry.unlink()
         cache.mkdir(parents=True, exist_ok=True)
-        (cache / _CREATED).write_text(_today().isoformat(), encoding="ascii")
+        (cache / _CREATION_DATE_FILE).write_text(_today().isoformat(), encoding="ascii")
     for archive in sorted(cache.glob("node-*.tar")):
         try:
-            loaded = host.docker("load", "--quiet", f"--input={archive}", timeout=TRANSFER_SECONDS)
-            print_to_stderr(message("From the cache: {image}", image=loaded.split()[-1]))
+            load_output = host.docker("load", "--quiet", f"--input={archive}", timeout=TRANSFER_SECONDS)
+            print_to_stderr(message("From the cache: {image}", image=load_output.split()[-1]))
         except ClientFailed as problem:
             print_to_stderr(message("{file} cannot be loaded: {why}", file=archive, why=problem.stderr))
             archive.unlink()
@@ -39,8 +39,9 @@ def restore(cache: Path, host: Host) -> None:
 def save(cache: Path, host: Host) -> str:
     """Add new images and downloads. Return a digest of the cache's contents, or "" if they have not changed."""
     before = _entries(cache)
-    for image in host.docker("images", "--format={{.Repository}}:{{.Tag}}", _NODE_IMAGES).split():
-        if not (archive := cache / f"node-{image.partition(':')[2]}.tar").exists():
+    for image in host.docker("images", "--format={{.Repository}}:{{.Tag}}", _NODE_REPOSITORY).split():
+        archive = cache / f"node-{image.partition(':')[2]}.tar"  # named after the tag
+        if not archive.exists():
             # Docker writes to a temporary file first, so a failure leaves no partial archive.
             host.docker("save", f"--output={archive}", image, timeout=TRANSFER_SECONDS)
     _copy_new_downloads(releases.engines_directory(), cache)
@@ -50,12 +51,12 @@ def save(cache: Path, host: Host) -> str:
 
 
 def _entries(cache: Path) -> list[Path]:
-    return sorted([*cache.glob("node-*.tar"), *cache.glob(_DOWNLOADS)])
+    return sorted([*cache.glob("node-*.tar"), *cache.glob(_DOWNLOADS_GLOB)])
 
 
 def _is_current(cache: Path) -> bool:
     try:
-        return _today() - date.fromisoformat((cache / _CREATED).read_text(encoding="ascii")) <= MAX_AGE
+        return _today() - date.fromisoformat((cache / _CREATION_DATE_FILE).read_text(encoding="ascii")) <= MAX_AGE
     except (OSError, ValueError):
         return False
 
@@ -66,7 +67,7 @@ def _today() -> date:
 
 def _copy_new_downloads(source: Path, target: Path) -> None:
     """Copy the downloads that `target` lacks. Each gets its real name last, so that a partial copy is never used."""
-    for directory in source.glob(_DOWNLOADS):
+    for directory in source.glob(_DOWNLOADS_GLOB):
         if not (target / directory.name).exists():
             partial = shutil.copytree(directory, target / f".partial-{directory.name}", dirs_exist_ok=True)
             Path(partial).rename(target / directory.name)

@@ -25,6 +25,7 @@ from swarmdrill._internal.pipeline.stacks.images import ImageSources, Source, ar
 from swarmdrill._internal.pipeline.stacks.loading import load_stack
 
 _SOURCES_OUTSIDE_THE_LAB = (Source.REGISTRY, Source.HOST, Source.MISSING)
+_COMMAND_MODULES = {"certify": certify, "upgrade": upgrade, "verify": verify}
 
 
 class JobRequirements:
@@ -34,29 +35,29 @@ class JobRequirements:
         self._command = argv[0]
         self._arguments = argparse.Namespace()
         self._drills: list[LoadedDrill] = []
-        if module := {"certify": certify, "upgrade": upgrade, "verify": verify}.get(self._command):
+        if module := _COMMAND_MODULES.get(self._command):
             parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
             module.add_arguments(parser)
             shared_options.add_language_option(parser)
             shared_options.add_lab_options(parser, accepts_custom_engine=True)
             with suppress(SystemExit), redirect_stderr(io.StringIO()):
-                self._arguments = parser.parse_known_args(argv[1:])[0]
+                self._arguments, _ = parser.parse_known_args(argv[1:])
                 self._drills = list(self._read_drills())
 
     def stack_variables(self) -> set[str]:
         """Return the names of the variables that the Compose files use and the drill does not set."""
         names = set[str]()
-        for drill in self._drills:
-            paths = (path for stack in drill.drill.all_stacks for path in (stack.file, *stack.overrides))
+        for loaded in self._drills:
+            paths = (path for stack in loaded.drill.all_stacks for path in (stack.file, *stack.overrides))
             for path in paths:
                 with suppress(UsageProblem, OSError):
-                    uses = find_uses([read_yaml(drill.resolve_path(path))])
-                    names |= {each.name for each in uses} - drill.drill.variables.keys()
+                    uses = find_uses([read_yaml(loaded.resolve_path(path))])
+                    names |= {each.name for each in uses} - loaded.drill.variables.keys()
         return names
 
     def password_variables(self) -> set[str]:
         """Return the names of the variables with registry passwords, and those that `--env` passes to the steps."""
-        logins = {login.password_env for drill in self._drills for login in drill.drill.logins}
+        logins = {login.password_env for loaded in self._drills for login in loaded.drill.logins}
         return logins | set(vars(self._arguments).get("env", ()))
 
     def images(self) -> set[str]:
@@ -64,9 +65,9 @@ class JobRequirements:
         names = set[str]()
         if not self._drills or not self._deploys_stacks():
             return names
-        for drill in self._drills:
+        for loaded in self._drills:
             with suppress(UsageProblem, OSError):
-                names |= set(self._images_of(drill))
+                names |= set(self._images_of(loaded))
         return names
 
     def needs_s3_server(self) -> bool:
@@ -74,8 +75,7 @@ class JobRequirements:
 
     def _deploys_stacks(self) -> bool:
         """Whether the command needs the stacks' images. `upgrade` does only with --from (`before`) or --pair."""
-        options = vars(self._arguments)
-        return self._command != "upgrade" or any(map(options.get, ("before", "pair")))
+        return self._command != "upgrade" or bool(self._arguments.before or self._arguments.pair)
 
     def _read_drills(self) -> Iterator[LoadedDrill]:
         arguments = self._arguments
@@ -88,12 +88,13 @@ class JobRequirements:
             with suppress(UsageProblem, OSError):
                 yield read_drill(locations.expand_home(path), check_files=False)
 
-    def _images_of(self, drill: LoadedDrill) -> Iterator[str]:
-        settings = derive_settings(drill, argparse.Namespace(**vars(self._arguments) | batches.JOB_SETTINGS))
-        archived = {name for each in drill.drill.images for name in archived_images(drill.resolve_path(each)) or ()}
-        use_stand_ins = self._command == "certify" and (self._arguments.stand_in or drill.drill.lab.stand_in)
+    def _images_of(self, loaded: LoadedDrill) -> Iterator[str]:
+        settings = derive_settings(loaded, argparse.Namespace(**vars(self._arguments) | batches.JOB_SETTINGS))
+        archived = {name for each in loaded.drill.images for name in archived_images(loaded.resolve_path(each)) or ()}
+        use_stand_ins = self._command == "certify" and (self._arguments.stand_in or loaded.drill.lab.stand_in)
         sources = ImageSources(archived, this_host(), settings.registry, use_stand_ins)
-        for entry in drill.drill.all_stacks:
-            for service in load_stack(drill, entry, process_environment()).services.values():
-                if (image := str(service.get("image") or "")) and sources.source_of(image) in _SOURCES_OUTSIDE_THE_LAB:
+        for entry in loaded.drill.all_stacks:
+            for service in load_stack(loaded, entry, process_environment()).services.values():
+                image = str(service.get("image") or "")
+                if image and sources.source_of(image) in _SOURCES_OUTSIDE_THE_LAB:
                     yield canonical_image(image)

@@ -24,7 +24,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> None:
-    language, file = resolve_language(arguments.lang), locations.expand_home(arguments.file)
+    language = resolve_language(arguments.lang)
+    file = locations.expand_home(arguments.file)
     if settings.provider != "docker":
         raise UsageProblem(message("bundles support only container nodes: use --provider=docker"))
     if file.exists() or not file.parent.is_dir() or not os.access(file.parent, os.W_OK):

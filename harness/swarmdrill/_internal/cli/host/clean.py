@@ -42,7 +42,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return ExitStatus.GOOD
     skipped = _clean_labs(host, settings, include_kept_by_others=arguments.everybody)
     sandbox.remove_interrupted_builds()
-    print_to_stderr(*(line for _, line in skipped))
+    print_to_stderr(*(reason for _, reason in skipped))
     has_failed = any(_is_own_lab(Lab(Path(directory)), settings) for directory, _ in skipped)
     if skipped and not arguments.labs:
         note = message(
@@ -59,12 +59,12 @@ def _remove_images_and_state(host: Host) -> bool:
     """Remove images, daemons and the state directory once no lab is left. Return whether all state was removed."""
     for provider in running_providers(hosts.known_hosts(host)):
         print_to_stderr(*provider.remove_built())
-    for other in hosts.used_hosts():
-        if engine.query_engine(other).error:
+    for used_host in hosts.used_hosts():
+        if engine.query_engine(used_host).error:
             note = message(
                 "the engine at {engine} does not answer, so its resources remain; once it is back, run "
                 "`swarmdrill clean --docker-host={engine}`",
-                engine=other.engine,
+                engine=used_host.engine,
             )
             print_to_stderr(note)
     hosts.forget_hosts()
@@ -76,8 +76,8 @@ def _remove_images_and_state(host: Host) -> bool:
     with removal.removal_lock():
         remaining = state_removal.remove_state_files()
     print_to_stderr(*remaining)
-    if keys := state_removal.describe_kept_keys():
-        print_message(keys)
+    if keys_note := state_removal.describe_kept_keys():
+        print_message(keys_note)
     default_state = locations.project_directory() / locations.STATE_DIRECTORY_NAME
     if default_state.is_dir() and default_state.resolve() != locations.state_directory().resolve():
         note = message(
@@ -94,7 +94,8 @@ def _remove_images_and_state(host: Host) -> bool:
 def _stop_engine() -> None:
     """Stop the engine that setup started. If it runs other containers, keep it and its record."""
     local_host = this_host(address.DEFAULT_SOCKET)
-    if not engine.query_engine(local_host).error and (running := engine.list_running_containers(local_host)):
+    running = () if engine.query_engine(local_host).error else engine.list_running_containers(local_host)
+    if running:
         note = message(
             "not stopped: the Docker Engine that setup started has running containers: {running:,}", running=running
         )
@@ -110,8 +111,8 @@ def _clean_labs(host: Host, settings: Settings, *, include_kept_by_others: bool)
         discovered = removal.discover_labs(host)
         skipped = [(foreign_lab.directory, foreign_lab.describe()) for foreign_lab in discovered.unverified]
         for lab in discovered.labs:
-            if line := _clean_lab(lab, settings, include_kept_by_others=include_kept_by_others):
-                skipped.append((str(lab.directory), line))
+            if refusal := _clean_lab(lab, settings, include_kept_by_others=include_kept_by_others):
+                skipped.append((str(lab.directory), refusal))
     return skipped
 
 

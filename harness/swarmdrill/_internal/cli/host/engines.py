@@ -21,15 +21,17 @@ def run(_: argparse.Namespace, settings: Settings) -> None:
     The engine of each built image is started once, to query its component versions.
     """
     provider = registry.selected_provider(settings)
-    is_reachable, engines = provider.answers(), releases.known_releases()
+    is_reachable = provider.answers()
+    engines = releases.known_releases()
     uses_containers = isinstance(provider, Containers)
     # Virtual machines show the digest of their box. Containers get the details of their image below.
     digests = provider.digests() if is_reachable and not uses_containers else {}
     extra_headings = (message("SIZE"), "CONTAINERD", "RUNC", "API") if uses_containers else ()
+    empty_cells = ("",) * len(extra_headings)
     built_heading = message("BUILT FOR {provider}", provider=provider.name.upper())
     rows: list[tuple[str, ...]] = [(message("VERSION"), message("FROM"), built_heading, *extra_headings)]
     for name in sorted(engines, key=parse_version):
-        columns: tuple[str, ...] = (digests.get(name, message("not yet")), *("" for _ in extra_headings))
+        columns: tuple[str, ...] = (digests.get(name, message("not yet")), *empty_cells)
         if is_reachable and uses_containers:
             tag = image.node_image_tag(engines[name])
             if image.is_built(tag, provider.host):

@@ -21,7 +21,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Install the provider's requirements, or with `--check` only list the missing ones."""
     action = setup.check if arguments.check else setup.set_up
     if arguments.bundle is not None:
         required = _bundle_requirements(locations.expand_home(arguments.bundle), settings)
@@ -33,7 +32,8 @@ def _bundle_requirements(file: Path, settings: Settings) -> list[Requirement]:
     """Return the requirements for an offline setup. Raises UsageProblem if an image would need a network to build."""
     if settings.provider != "docker":
         raise UsageProblem(message("bundles support only container nodes: use --provider=docker"))
-    index, builtin = contents.verify_bundle(file), releases.builtin_releases()
+    index = contents.verify_bundle(file)
+    builtin = releases.builtin_releases()
     if any(name not in builtin or image.node_image_tag(builtin[name]) != tag for name, tag in index.images.items()):
         raise contents.version_mismatch_error(file)
     if settings.engine not in index.images:

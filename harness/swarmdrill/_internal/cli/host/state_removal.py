@@ -98,7 +98,7 @@ def _remove_entry(path: Path) -> Iterator[Message]:
     try:
         if not is_dir and not KNOWN_FILES.fullmatch(path.name):
             yield _describe_kept_entry(path, message("it is not one of swarmdrill's files"))
-        elif reason := _why_foreign(path, is_dir=is_dir) or (_why_in_use if is_dir else _why_locked)(path):
+        elif reason := _why_foreign(path, is_dir=is_dir) or (_why_in_use(path) if is_dir else _why_locked(path)):
             yield _describe_kept_entry(path, reason)
         elif is_dir:
             yield from _remove_directory(path)
@@ -136,7 +136,8 @@ def _why_foreign(path: Path, *, is_dir: bool) -> Message | None:
         return None if should_be_link else message("it is a link")
     if should_be_link:
         return message("it is not the link that swarmdrill creates")
-    if not (stat.S_ISDIR if is_dir else stat.S_ISREG)(info.st_mode):
+    has_expected_type = stat.S_ISDIR(info.st_mode) if is_dir else stat.S_ISREG(info.st_mode)
+    if not has_expected_type:
         return message("it is not one of swarmdrill's files")
     return message("it contains a mount point") if is_dir and directories.contains_mount(path) else None
 
@@ -155,13 +156,12 @@ def _why_in_use(directory: Path) -> Message | None:
                 return None
         except LabBroken:
             return message("a build is in progress")
-    if directory.name == LABS_DIRECTORY_NAME and any(
-        each.is_dir() or _why_locked(each) for each in directory.iterdir()
-    ):
+    is_labs_directory = directory.name == LABS_DIRECTORY_NAME
+    if is_labs_directory and any(each.is_dir() or _why_locked(each) for each in directory.iterdir()):
         return message("it contains labs")
-    proof = OWNERSHIP_MARKERS.get(directory.name)
-    if proof and any(directory.iterdir()) and not (directory / proof).is_file():
-        return message("there is no {file} in it", file=proof)
+    marker = OWNERSHIP_MARKERS.get(directory.name)
+    if marker and any(directory.iterdir()) and not (directory / marker).is_file():
+        return message("there is no {file} in it", file=marker)
     return None
 
 

@@ -25,7 +25,8 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
         if ownership.find_ownership_problem(lab.id, str(lab.directory)):
             status = ExitStatus.FAILED  # `reap_dead_labs` has reported it
             continue
-        if "state_dir" not in settings.named and lab != default_lab() and (project := lab.other_project()):
+        is_always_removable = "state_dir" in settings.named or lab == default_lab()
+        if not is_always_removable and (project := lab.other_project()):
             note = message(
                 "not removed: lab '{lab}' belongs to {project}; run `swarmdrill down` there",
                 lab=lab.directory.name,

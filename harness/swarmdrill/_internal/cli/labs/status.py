@@ -26,7 +26,9 @@ def run(_: argparse.Namespace, settings: Settings) -> ExitStatus:
         print_message(message("no lab is running; start one with `swarmdrill up`"))
     # Show every lab, even if another one is booting or shutting down and cannot be queried.
     statuses = {_print_lab_status(lab, Clock(settings.timeout_scale)) for lab in labs}
-    return next((each for each in (ExitStatus.FAILED, ExitStatus.LAB_BROKE) if each in statuses), ExitStatus.GOOD)
+    if ExitStatus.FAILED in statuses:
+        return ExitStatus.FAILED
+    return ExitStatus.LAB_BROKE if ExitStatus.LAB_BROKE in statuses else ExitStatus.GOOD
 
 
 def _print_lab_status(lab: Lab, clock: Clock) -> ExitStatus:
@@ -34,8 +36,8 @@ def _print_lab_status(lab: Lab, clock: Clock) -> ExitStatus:
     try:
         plan = lab.plan()
         state = message("in use") if lab.in_use() else message("kept") if lab.kept else message("idle")
-        engines = (plan.engine, *lab.other_engines)
-        provider, location = registry.provider_of_lab(lab), plan.provider
+        provider = registry.provider_of_lab(lab)
+        location = plan.provider
         # Name the Docker Engine that runs the lab's containers if it is not the default one.
         if not provider.host.is_usual and provider.service == provider.host.engine:
             location = message("{provider} on {service}", provider=plan.provider, service=provider.service)
@@ -43,7 +45,7 @@ def _print_lab_status(lab: Lab, clock: Clock) -> ExitStatus:
             "lab {name}: {where}, Docker {engines:,}, {subnet}, {state}",
             name=name,
             where=location,
-            engines=engines,
+            engines=(plan.engine, *lab.other_engines),
             subnet=plan.subnet,
             state=state,
         )

@@ -18,8 +18,7 @@ from swarmdrill._internal.training.board.board import Board
 from swarmdrill._internal.training.board.node_status import NodePoller
 
 REFRESH_SECONDS = 2.0
-# ssh's exit status if it cannot connect.
-SSH_FAILURE_STATUS = 255
+SSH_FAILURE_STATUS = 255  # ssh's exit status if it cannot connect
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -30,7 +29,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """Show the view until the user quits. Without a terminal, print a line per change until the lab is gone."""
-    language, seconds = resolve_language(arguments.lang), arguments.every
+    language = resolve_language(arguments.lang)
+    seconds = arguments.every
     if not seconds > 0:
         raise UsageProblem(message("--every {seconds}: expected a positive number of seconds", seconds=seconds))
     lab = running_lab()
@@ -40,7 +40,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return screens.serve(arguments.serve, argv)
     with closing(Cluster.of(lab, Clock(settings.timeout_scale))) as cluster:
         pollers = [NodePoller(each) for each in cluster.machines]
-        if arguments.served or screens.is_terminal():
+        if arguments.served or screens.is_terminal():  # `served`: a browser started this process
             return _show_screen(lab, pollers, seconds, language, shells=not arguments.served)
         with suppress(KeyboardInterrupt):  # this command leaves nothing to clean up
             _print_changes(lab, cluster, pollers, seconds, language)
@@ -64,13 +64,16 @@ def _show_screen(lab: Lab, pollers: Sequence[NodePoller], seconds: float, langua
 
 
 def _print_changes(lab: Lab, cluster: Cluster, pollers: Sequence[NodePoller], seconds: float, language: str) -> None:
-    board, by_name = Board(), {each.machine.name: each for each in pollers}
+    board = Board()
+    poller_by_name = {each.machine.name: each for each in pollers}
     while lab.ssh_config.exists():
         now = time.strftime("%H:%M:%S")
-        for name, node_status in cluster.on_each(lambda each: by_name[each.name].poll(), cluster.machines).items():
-            changes, is_first = list(board.describe_changes(node_status)), name not in board.statuses
+        statuses = cluster.on_each(lambda machine: poller_by_name[machine.name].poll(), cluster.machines)
+        for name, node_status in statuses.items():
+            changes = list(board.describe_changes(node_status))
+            is_first_poll = name not in board.statuses
             board = board.with_status(node_status)
-            if is_first:
+            if is_first_poll:
                 rows = [message("{name} {text}", name=row.name, text=row.text) for row in board.rows_for(node_status)]
                 changes.append(message("{machine}: {rows:,}", machine=name, rows=rows))
             for line in changes:

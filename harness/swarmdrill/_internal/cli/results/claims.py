@@ -1,5 +1,5 @@
-"""Summarize the evidence in all stored runs for each claim, a statement about Docker that scenarios test, as HTML, JSON
-and Markdown (`swarmdrill claims`). The matrix has a row of results per claim.
+"""Summarize each claim's evidence as HTML, JSON and Markdown (`swarmdrill claims`). A claim is a statement about Docker
+that scenarios test. The matrix has a row of results per claim, and its ledger lists all stored runs.
 """
 
 import argparse
@@ -52,7 +52,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
             _write(scenario_durations.DURATIONS_FILE, scenario_durations.as_json(store.COMMITTED_RUNS)),
             _write(frequencies.FREQUENCIES_FILE, frequencies.frequencies_as_json(current_records(committed.ledger))),
         ]
-    if settings.procedure != PROCEDURES[0]:
+    if settings.procedure != PROCEDURES[0]:  # the first is the default
         print_message(message("results for the procedure {procedure}", procedure=settings.procedure))
     if left_out := runs.describe_other_procedures(matrix.ledger, matrix.procedure):
         print_message(message("left out: {left_out}", left_out=left_out))

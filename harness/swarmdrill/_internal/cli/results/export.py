@@ -29,7 +29,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         raise UsageProblem(error)
     statuses = archives.EXECUTED_STATUSES if arguments.all else archives.FAILED_STATUSES
     runs = archives.read_last_runs(reports, settings.stored_runs)
-    out, written = arguments.out or reports / "export", list[archives.Archive]()
+    out = arguments.out or reports / "export"
+    written: list[archives.Archive] = []
     for stored in runs:
         written += archives.export(stored, reports, archives.archive_directory(out, stored), statuses)
     if not written:
@@ -38,7 +39,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
             names=(stored.run.id for stored in runs),
         )
         print_message(note)
-        if (attempt := attempts.read_last_attempt(reports)) and attempt.status:
+        attempt = attempts.read_last_attempt(reports)
+        if attempt and attempt.status:  # the last command failed, although no scenario did
             print_message(shard_files.describe_exit_status(reports, attempt.status))
     for each in written:
         print(each)

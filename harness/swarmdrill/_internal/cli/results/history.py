@@ -14,8 +14,7 @@ from swarmdrill._internal.cli.printing import print_message
 from swarmdrill._internal.reports import owned_files
 from swarmdrill._internal.reports.fleet.history import grid, html, index, json_report
 
-# The most changes and reasons to print on the terminal. The page has all of them.
-MAX_PRINTED_LINES = 10
+MAX_PRINTED_LINES = 10  # of changes, and of lab failures; the page has all of them
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -62,14 +61,13 @@ def _print_summary(history: grid.Grid) -> None:
         print_message(history.incomplete_warning)
     changes = history.changes
     for change in changes[:MAX_PRINTED_LINES]:
-        before, after = change.before, change.after
         note = message(
             "changed: {name}: was {was} {old_share}, now {now} {share}",
             name=change.row.name,
-            was=from_stored_text(before.outcome),
-            old_share=before.share,
-            now=from_stored_text(after.outcome),
-            share=after.share,
+            was=from_stored_text(change.before.outcome),
+            old_share=change.before.share,
+            now=from_stored_text(change.after.outcome),
+            share=change.after.share,
         )
         print_message(note)
     if len(changes) > MAX_PRINTED_LINES:

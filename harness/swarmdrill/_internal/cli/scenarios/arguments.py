@@ -16,8 +16,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import OPTIONS, Option, Settings
 from swarmdrill._internal.reports import owned_files
 
-# The fixtures that a project's conftest.py may override for the built-in scenarios.
-OVERRIDABLE_FIXTURES = {"procedure", "stack"}
+OVERRIDABLE_FIXTURES = {"procedure", "stack"}  # a project's conftest.py may override these for the built-in scenarios
 # For scenarios without Hypothesis: its plugin imports the whole library for the summary, which takes over a second.
 DISABLE_HYPOTHESIS_OPTION = "-pno:hypothesispytest"
 # Use the same name as the checkout's conftest.py, so that pytest loads the plugin only once.
@@ -57,7 +56,8 @@ def pytest_arguments(
         # This command has already imported modules whose asserts pytest would rewrite. None is a scenario.
         *("-W", "ignore:Module already imported so cannot be rewritten:pytest.PytestAssertRewriteWarning"),
     ]
-    if not {"--collect-only", "--co", "--junitxml", "--junit-xml"} & {word.partition("=")[0] for word in user_argv}:
+    user_options = {word.partition("=")[0] for word in user_argv}
+    if user_options.isdisjoint({"--collect-only", "--co", "--junitxml", "--junit-xml"}):
         junit_file = owned_files.junit_file_path(settings.reports_dir)
         base_options += [f"--junitxml={junit_file}", "-o", f"junit_suite_name={owned_files.JUNIT_SUITE_NAME}"]
     return [*base_options, *options, *user_argv, *([] if paths else [str(scenarios)])]
@@ -110,8 +110,7 @@ def paths_in_arguments(user_argv: Sequence[str]) -> list[Path]:
         positional = config._parser.parse_known_args(user_argv).file_or_dir
         return [absolutepath(word.partition("::")[0]) for word in positional]
     except (pytest.UsageError, ImportError):
-        # Pytest itself will report the error.
-        return []
+        return []  # pytest itself will report the error
 
 
 def _settings_as_options(settings: Settings) -> dict[str, str]:
@@ -137,8 +136,8 @@ def non_default_settings(settings: Settings) -> dict[Option, str]:
         value = getattr(settings, option.name)
         if isinstance(value, tuple):
             value = ",".join(value) or "yes"
-        if option.is_flag:
-            values |= {option: "yes"} if value else {}
-        elif value is not None and str(value) != option.default:
+        if option.is_flag and value:
+            values[option] = "yes"
+        elif not option.is_flag and value is not None and str(value) != option.default:
             values[option] = str(value)
     return values

@@ -1,4 +1,4 @@
-"""Run scenarios with pytest, and distinguish a failed scenario from a broken lab on exit (`swarmdrill drill`)."""
+"""Run scenarios with pytest, here or on remote hosts, and tell a failure from a broken lab (`swarmdrill drill`)."""
 
 import argparse
 
@@ -26,21 +26,22 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Run the selected scenarios with pytest, on this host or on remote hosts."""
     status_plugin = ExitStatusPlugin()
     plugins: list[object] = [status_plugin]
-    scenarios, rest = arguments.scenario, arguments.rest
+    scenarios = arguments.scenario
+    user_argv = arguments.rest  # the arguments that swarmdrill does not know are pytest's
     if getattr(arguments, "quick", False):
         from swarmdrill._internal.cli.scenarios import quick  # noqa: PLC0415  (it loads the installer)
 
         quick.reject_conflicting_options(arguments, settings)
         if (status := quick.install_requirements(settings)) is not ExitStatus.GOOD:
             return status
-        scenarios, rest = [each.scenario for each in quick.QUESTIONS], [f"-n{quick.count_workers(settings)}", *rest]
+        scenarios = [each.scenario for each in quick.QUESTIONS]
+        user_argv = [f"-n{quick.count_workers(settings)}", *user_argv]
         plugins.append(quick.QuickOutput())
     # Each pytest option maps to its origin, for error messages (see `pytest_arguments`).
     selection = {f"--swarmdrill-scenario={id_}": "swarmdrill_scenario=--scenario" for id_ in scenarios}
-    pytest_argv = pytest_arguments(rest, selection, settings, locations.scenarios_directory())
+    pytest_argv = pytest_arguments(user_argv, selection, settings, locations.scenarios_directory())
     if hosts := load_remote_hosts(arguments.hosts, arguments.host):
         from swarmdrill._internal.cli.scenarios import host_preparation, remote_run  # noqa: PLC0415  (rarely remote)
 
@@ -61,7 +62,7 @@ class ExitStatusPlugin:
     def __init__(self) -> None:
         self._interrupted = False
         self._has_collection_error = False
-        self._statuses: set[str] = set()
+        self._statuses: set[str] = set()  # of the scenarios; "broken" means that the lab failed
 
     def pytest_keyboard_interrupt(self, excinfo: pytest.ExceptionInfo[BaseException]) -> None:
         """Note Ctrl-C or SIGTERM. Pytest also calls this hook for collection errors and for `pytest.exit`."""
@@ -87,12 +88,11 @@ class ExitStatusPlugin:
                 return ExitStatus.BAD_REQUEST
             case pytest.ExitCode.INTERNAL_ERROR if "failed" not in self._statuses:
                 return ExitStatus.LAB_BROKE
-        has_broken = "broken" in self._statuses
         if "failed" in self._statuses:
             return ExitStatus.FAILED
         if self._has_collection_error:
             return ExitStatus.BAD_REQUEST
-        if pytest_exit_code == pytest.ExitCode.TESTS_FAILED and not has_broken:
+        if pytest_exit_code == pytest.ExitCode.TESTS_FAILED and "broken" not in self._statuses:
             return ExitStatus.FAILED
         # A lab broke, or the session was cut short, as by `pytest.exit`.
         return ExitStatus.LAB_BROKE

@@ -25,17 +25,11 @@ _UNSUPPORTED_SETTINGS = ("claims", "reuse", "pause", "daemon_json")
 
 @dataclass(frozen=True)
 class WorkerOptions:
-    """The options that are sent to a remote worker.
+    """The options that are sent to a remote worker."""
 
-    Args:
-        settings: the non-default settings as command-line text, by name.
-        given: the user's own pytest arguments.
-        wanted: the options that select scenarios (`selection` in `arguments.pytest_arguments`).
-    """
-
-    settings: Mapping[str, str]
-    given: tuple[str, ...]
-    wanted: Mapping[str, str]
+    settings: Mapping[str, str]  # the non-default settings as command-line text, by name
+    given: tuple[str, ...]  # the user's own pytest arguments
+    wanted: Mapping[str, str]  # the options that select scenarios, as for `arguments.pytest_arguments`
 
     def to_plain_data(self) -> dict[str, Any]:
         return {
@@ -65,10 +59,11 @@ def build_worker_options(
         )
     if settings.profile:
         # The hosts lack the profile file, so select by id. The controller checks that enough trials ran.
-        origin, ids = settings.origin["profile"], read_profile(settings.profile).scenarios
+        origin = settings.origin["profile"]
+        ids = read_profile(settings.profile).scenarios
         selection = {**selection, **{f"--swarmdrill-scenario={id_}": f"swarmdrill_scenario={origin}" for id_ in ids}}
-    sent = {name: text for name, text in values.items() if name not in _LOCAL_ONLY_SETTINGS}
-    return WorkerOptions(sent, tuple(user_argv), selection)
+    remote_settings = {name: text for name, text in values.items() if name not in _LOCAL_ONLY_SETTINGS}
+    return WorkerOptions(remote_settings, tuple(user_argv), selection)
 
 
 def reject_fixture_overrides(pytest_argv: Sequence[str]) -> None:
@@ -94,7 +89,8 @@ class ReadyHost:
 def gateway_options(hosts: Sequence[ReadyHost]) -> Iterator[str]:
     """Yield the pytest-xdist options that connect to the hosts and start workers there."""
     for each in hosts:
-        ssh, python = " ".join(shell.ssh_arguments(each.host)), f"{each.directory}/{provisioning.PYTHON}"
+        ssh = " ".join(shell.ssh_arguments(each.host))
+        python = f"{each.directory}/{provisioning.PYTHON}"
         yield f"--px=ssh={ssh}//id={each.host.name}//execmodel=thread//chdir={each.directory}//python={python}"
         yield f"--tx={each.lab_capacity}*popen//via={each.host.name}"
     # Apply xdist's limit for local workers, four restarts each. It has none for remote ones, which may keep failing.
@@ -132,4 +128,4 @@ def _prepare_host(options: WorkerOptions, host: RemoteHost) -> ReadyHost:
     output = provisioning.run_readiness_check(host, options.settings, *lab_limit)
     # `pytestplugin.xdist.ready` prints this JSON.
     readiness = json.loads(output.splitlines()[-1])
-    return ReadyHost(host, directory, readiness["clusters"], readiness["place"])  # lab capacity, host facts
+    return ReadyHost(host, directory, lab_capacity=readiness["clusters"], host_facts=readiness["place"])

@@ -95,7 +95,7 @@ class QuickOutput:
 
     def pytest_configure(self, config: pytest.Config) -> None:
         if config.option.verbose == 0 and not config.option.collectonly:
-            config.option.verbose = -2
+            config.option.verbose = -2  # like -qq
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         reporting: Any = session.config.pluginmanager.get_plugin(REPORTING)

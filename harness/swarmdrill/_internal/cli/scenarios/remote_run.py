@@ -38,34 +38,30 @@ class RemoteWorkersPlugin:
         hosts: Sequence[ReadyHost],
         worker_options: WorkerOptions,
         settings: Settings,
-        lost_hosts: Mapping[str, str],
+        lost_hosts: Mapping[str, str],  # the error of each host that was lost before the workers started
     ) -> None:
-        """Set up the plugin. `lost_hosts` has the error of each host that was lost before the workers started."""
-        # The reason why each host was dropped, by name.
-        self.given_up = dict(lost_hosts)
-        # Failing verdicts by worker and node id, used if the worker dies mid-scenario (`remote_worker.ResultSender`).
-        self._failing_verdicts: dict[tuple[object, str], Mapping[str, Any]] = {}
+        self.__name__ = REMOTE_CONTROLLER  # pytest registers a plugin object under this name
         self._options = worker_options
-        self._reports_dir, self._heartbeat_seconds = settings.reports_dir, HEARTBEAT_SECONDS * settings.timeout_scale
-        self._leases: dict[object, WorkerLease] = {}
-        self._lost_hosts: set[str] = set()
-        # Hosts that still answer but cannot run drills. No new work starts there.
-        self._unfit_hosts: set[str] = set()
-        self._replacement_workers: set[object] = set()
-        # Workers that quit because their host is unfit, with the reason.
-        self._quit_reasons: dict[object, str] = {}
-        self._has_dead_worker = False
-        # Whether the next worker to start replaces one whose host was lost.
-        self._next_worker_is_replacement = False
-        # Scenarios that have an outcome, by worker. Their teardown may be unfinished.
-        self._scenarios_with_outcome: set[tuple[object, str]] = set()
-        # Scenarios that have already failed or finished their teardown, so that `_failing_verdicts` is not needed.
-        self._finalized_scenarios: set[tuple[object, str]] = set()
-        # Pytest registers a plugin object under this name.
-        self.__name__ = REMOTE_CONTROLLER
-        # The facts that each host reported about itself, by name. The run file records them.
-        self.places = {each.host.name: each.host_facts for each in hosts}
+        self._reports_dir = settings.reports_dir
+        self._heartbeat_seconds = HEARTBEAT_SECONDS * settings.timeout_scale
+
         self._hosts = [each.host for each in hosts]
+        self.places = {each.host.name: each.host_facts for each in hosts}  # as each host reported, for the run file
+        self.given_up = dict(lost_hosts)  # why each host was dropped, by name
+        self._lost_hosts: set[str] = set()
+        self._unfit_hosts: set[str] = set()
+
+        self._leases: dict[object, WorkerLease] = {}  # a worker's lease expires if its heartbeats stop
+        self._quit_reasons: dict[object, str] = {}  # of the workers that quit because their host is unfit
+        self._spares: set[object] = set()
+        self._next_worker_is_spare = False
+        self._has_dead_worker = False
+
+        # Keyed by worker and test id. A failing verdict is sent early, in case the worker dies mid-scenario. It is not
+        # needed once the scenario is finalized: it has failed or finished its teardown.
+        self._failing_verdicts: dict[tuple[object, str], Mapping[str, Any]] = {}
+        self._finalized_scenarios: set[tuple[object, str]] = set()
+        self._scenarios_with_outcome: set[tuple[object, str]] = set()  # their teardown may be unfinished
 
     def prepare(self, versions: Collection[str]) -> None:
         """Build the node images for these Docker versions on every host. If a build fails, the scenario that needs the
@@ -92,37 +88,33 @@ class RemoteWorkersPlugin:
     @pytest.hookimpl(optionalhook=True, trylast=True)
     def pytest_configure_node(self, node: Any) -> None:
         """Give a worker its options, its heartbeat lease and a channel for its results."""
-        results = node.gateway.newchannel()
+        channel = node.gateway.newchannel()
         collection_path = node.workerinput.get(COLLECTED, "")
         host = node.gateway.spec.via
         # If the host hangs, kill its SSH connection so that it is handled as lost.
         self._leases[node] = WorkerLease(node.gateway._group[host]._io.kill, self._heartbeat_seconds)
-        results.setcallback(partial(self._receive, node, results, collection_path), endmarker=False)
+        channel.setcallback(partial(self._receive, node, channel, collection_path), endmarker=False)
         node.workerinput |= {
             HOST: host,
             remote_worker.OPTIONS_KEY: self._options.to_plain_data(),
-            remote_worker.RESULTS_KEY: results,
+            remote_worker.RESULTS_KEY: channel,
         }
-        if self._next_worker_is_replacement:
-            self._replacement_workers.add(node)
+        if self._next_worker_is_spare:
+            self._spares.add(node)
         node.nodemanager.teardown_nodes = partial(_terminate_workers, node.nodemanager.group)
 
     def _receive(self, node: object, channel: Any, collection_path: str, payload: Any) -> None:
-        """Handle a worker's message according to its type.
-
-        False ends the channel, True is a heartbeat, a string is the reason for quitting, a dict has failing verdicts by
-        node id, and a tuple is a chunk of a file.
-        """
+        """Handle a worker's message according to its type (see `remote_worker`)."""
         self._leases[node].renew()
-        if payload is False:
+        if payload is False:  # the channel has closed
             self._leases[node].stop()
-        elif payload is True:
+        elif payload is True:  # a heartbeat
             _echo_heartbeat(channel)
         elif isinstance(payload, str):
             self._quit_reasons[node] = payload
-        elif isinstance(payload, dict):
-            self._failing_verdicts |= {(node, nodeid): notes for nodeid, notes in payload.items()}
-        else:
+        elif isinstance(payload, dict):  # failing verdicts, by test id
+            self._failing_verdicts |= {(node, nodeid): verdict for nodeid, verdict in payload.items()}
+        else:  # a file's name, a byte offset and the content from there
             self._write_chunk(collection_path, *payload)
 
     def _write_chunk(self, collection_path: str, name: str, offset: int, content: bytes) -> None:
@@ -138,8 +130,9 @@ class RemoteWorkersPlugin:
         target = Path(collection_path) if name == remote_worker.COLLECTED_FILE else self._reports_dir / path
         target.parent.mkdir(parents=True, exist_ok=True)
         # Write a file's first chunk atomically: every worker sends the collection, possibly while it is being read.
-        destination = target if offset else target.with_name(f".{target.name}.{get_ident()}")
-        with destination.open("r+b" if offset else "wb") as file:
+        is_first_chunk = offset == 0
+        destination = target.with_name(f".{target.name}.{get_ident()}") if is_first_chunk else target
+        with destination.open("wb" if is_first_chunk else "r+b") as file:
             file.seek(offset)
             file.write(content)
         destination.replace(target)
@@ -180,9 +173,9 @@ class RemoteWorkersPlugin:
     def pytest_testnodedown(self, node: Any, error: object) -> None:
         """Find out whether a dead worker's whole host is gone or unfit, so that it is replaced on another host."""
         self._leases[node].stop()
-        self._next_worker_is_replacement = False
+        self._next_worker_is_spare = False
         if not error:
-            # The last worker has finished, but the scenarios that an unfit host returned are still pending.
+            # Exit if this was the last worker, and the scenarios that an unfit host returned are still pending.
             dsession = self._dsession()
             if self._unfit_hosts and dsession._active_nodes == {node} and not dsession.sched.tests_finished:
                 pytest.exit(NO_HOST_LEFT_MESSAGE)
@@ -195,7 +188,8 @@ class RemoteWorkersPlugin:
             if _is_connected(group[spec.via]):
                 return
             self._drop_lost_host(spec.via, group)
-        node.lost = self._next_worker_is_replacement = True
+        node.lost = True
+        self._next_worker_is_spare = True
 
     def _drop_unfit_host(self, name: str, reason: str) -> None:
         """Drop an unfit host, and report that once. The results of its remaining workers still count."""
@@ -221,7 +215,7 @@ class RemoteWorkersPlugin:
     def _next_host(self) -> str | None:
         """Return the next usable host in round-robin order, or None. If no worker is alive either, end the session."""
         if usable := [name for name in self.places if name not in self._lost_hosts | self._unfit_hosts]:
-            return usable[len(self._replacement_workers) % len(usable)]
+            return usable[len(self._spares) % len(usable)]
         workers = self._dsession()._active_nodes
         if all(each.gateway.spec.via in self._lost_hosts or self.is_lost(each) for each in workers):
             pytest.exit(NO_HOST_LEFT_MESSAGE)
@@ -251,15 +245,15 @@ class RemoteWorkersPlugin:
         self._config.get_terminal_writer().line(f"\n{localized(text)}")
 
     def is_lost(self, node: object) -> bool:
+        """Return whether the worker died because its host is lost or unfit."""
         return getattr(node, "lost", False)
 
     def is_spare(self, node: object) -> bool:
-        """Return whether the worker replaces one from a lost or unfit host."""
-        return node in self._replacement_workers
+        return node in self._spares
 
     def spares(self) -> Collection[Any]:
-        """Return the active workers that replace those from lost or unfit hosts."""
-        return self._replacement_workers.intersection(self._dsession()._active_nodes)
+        """Return the spares that are still active."""
+        return self._spares.intersection(self._dsession()._active_nodes)
 
     def begins_again(self, node: object, nodeid: str) -> bool:
         """Return whether a lost worker's scenario must be run again, and if so discard its reports.

@@ -36,8 +36,9 @@ from swarmdrill._internal.lab.machines import registry
 from swarmdrill._internal.lab.remote.lease import HEARTBEAT_SECONDS, WorkerLease
 from swarmdrill._internal.observe.assertions import expected_claim_outcome
 
-# The controller sends these in addition to xdist's own data: a `WorkerOptions`, and the channel for the results.
-OPTIONS_KEY, RESULTS_KEY = "swarmdrill_order", "swarmdrill_results"
+# The keys that the controller adds to xdist's worker input.
+OPTIONS_KEY = "swarmdrill_order"  # a `WorkerOptions`
+RESULTS_KEY = "swarmdrill_results"  # the results channel
 COLLECTED_FILE = "collected.json"
 # Blocks on a pipe that only the worker holds open, then removes its labs and files.
 # $0 is the Python interpreter, and $1 is the worker's reports directory.
@@ -56,8 +57,8 @@ def run_worker(channel: Any) -> None:
     locations.set_state_directory(settings.state_dir)
     settings.reports_dir.mkdir(parents=True, exist_ok=True)
     worker_input[COLLECTED] = str(settings.reports_dir / COLLECTED_FILE)
-    # "given" has the user's own pytest arguments, and "wanted" the options that select scenarios.
-    argv = arguments.pytest_arguments(options["given"], options["wanted"], settings, locations.scenarios_directory())
+    user_argv, selection = options["given"], options["wanted"]
+    argv = arguments.pytest_arguments(user_argv, selection, settings, locations.scenarios_directory())
     load_this_plugin = ("-p", __name__)
     _start_cleaner(settings)
     xdist_main = Path(xdist.remote.__file__)
@@ -77,12 +78,12 @@ def _read_worker_settings(worker_input: Mapping[str, Any]) -> Settings:
 
 def _start_heartbeat(channel: Any, settings: Settings) -> None:
     """Send heartbeats for the controller to echo. If the echoes stop, kill this worker and its proxy."""
-    proxy = os.getppid()
+    proxy_pid = os.getppid()
 
     def exit_with_proxy() -> None:
         with suppress(ProcessLookupError):
-            if os.getppid() == proxy:
-                os.kill(proxy, signal.SIGKILL)
+            if os.getppid() == proxy_pid:
+                os.kill(proxy_pid, signal.SIGKILL)
         os._exit(1)
 
     lease = WorkerLease(exit_with_proxy, HEARTBEAT_SECONDS * settings.timeout_scale)
@@ -107,10 +108,10 @@ class _FirstMessageChannel:
 
     def __init__(self, channel: Any, first_message: object) -> None:
         self._channel = channel
-        self._first = [first_message]
+        self._pending = [first_message]
 
     def receive(self) -> object:
-        return self._first.pop() if self._first else self._channel.receive()
+        return self._pending.pop() if self._pending else self._channel.receive()
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._channel, name)
@@ -135,7 +136,8 @@ def why_host_is_unfit(settings: Settings) -> Message:
         resources.require_temp_space()
         resources.require_disk(settings.reports_dir, 1, resources.MIN_TEMP_BYTES)
         # Skip the memory check for virtual machines: the running ones have already taken that memory.
-        if (provider := registry.selected_provider(settings)).hypervisor is None:
+        provider = registry.selected_provider(settings)
+        if provider.hypervisor is None:
             provider.require_room(1)
     except (UsageProblem, LabBroken) as problem:
         return problem.message
@@ -196,6 +198,7 @@ class ResultSender:
         """Send a failing verdict at once. Otherwise it could be lost with the host, and a retry might pass."""
         if not isinstance(event, VerdictGiven) or event.outcome is Outcome.UNKNOWN:
             return
+        # A verdict fails if its outcome is not the expected one. A claim expected to be VARIED allows any outcome.
         expected = [expected_claim_outcome(claim) for claim in event.claims] or [Outcome.HELD]
         if any(each not in (event.outcome, Outcome.VARIED) for each in expected):
             reporting: Any = item.config.pluginmanager.get_plugin(REPORTING)
@@ -213,17 +216,16 @@ class ResultSender:
         self._send()
 
     def _send(self) -> None:
-        # The controller may be gone.
-        with suppress(OSError):
-            self._send_all()
+        with suppress(OSError):  # the controller may be gone
+            self._send_changed_files()
 
-    def _send_all(self) -> None:
+    def _send_changed_files(self) -> None:
         for path in sorted(self._directory.rglob("*")):
             info = path.stat()
-            length, modified, checksum = self._sent_file_states.get(path, (0, 0, 0))
-            if path.is_file() and (info.st_size, info.st_mtime_ns) != (length, modified):
+            sent_size, sent_mtime, sent_checksum = self._sent_file_states.get(path, (0, 0, 0))
+            if path.is_file() and (info.st_size, info.st_mtime_ns) != (sent_size, sent_mtime):
                 content = path.read_bytes()
                 # Resend from the start if the part already sent has changed, as by redaction.
-                offset = length if zlib.crc32(content[:length]) == checksum else 0
+                offset = sent_size if zlib.crc32(content[:sent_size]) == sent_checksum else 0
                 self._channel.send((path.relative_to(self._directory).as_posix(), offset, content[offset:]))
                 self._sent_file_states[path] = len(content), info.st_mtime_ns, zlib.crc32(content)

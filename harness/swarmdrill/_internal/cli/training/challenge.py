@@ -31,12 +31,7 @@ from swarmdrill._internal.training import (
     curriculum,
     setup_actions,
 )
-from swarmdrill._internal.training.challenge import (
-    HINT_COUNT,
-    BilingualText,
-    list_challenges,
-    load_challenge,
-)
+from swarmdrill._internal.training.challenge import HINT_COUNT, BilingualText, list_challenges, load_challenge
 from swarmdrill._internal.training.challenge_state import ChallengeState
 from swarmdrill._internal.training.check_result import EXIT_STATUSES, RepairStatus
 from swarmdrill._internal.training.classroom import scores
@@ -98,10 +93,11 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     lab = default_lab()
     aftermath_start = time.time() - GAME_DAY_AFTERMATH_SECONDS
     try:
-        return _act_on_current(action, target, lab, printer, settings)
+        return _act_on_challenge(action, target, lab, printer, settings)
     except (SwarmdrillError, OSError):
         # A game day removes its lab as soon as it ends, which can be in the middle of this command.
-        if (ending := scores.find_game_day_end(lab, aftermath_start)) is None:
+        ending = scores.find_game_day_end(lab, aftermath_start)
+        if ending is None:
             raise
     if action != "check" or ending != "repaired":
         raise UsageProblem(_GAME_DAY_OVER)
@@ -118,8 +114,7 @@ def _print_list(language: str) -> None:
     print(f"\n{translated(curriculum.describe_progress(attempts), language)}", file=sys.stderr)
 
 
-def _act_on_current(action: str, target: str | None, lab: Lab, printer: Printer, settings: Settings) -> ExitStatus:
-    """Apply an action to the challenge that is running in the lab."""
+def _act_on_challenge(action: str, target: str | None, lab: Lab, printer: Printer, settings: Settings) -> ExitStatus:
     command_history.record_ssh_command(lab, "manager1", f"swarmdrill challenge {action}")
     if command_history.is_recording(lab) and not challenge_state.has_challenge(lab):
         raise UsageProblem(message("a game day is running, and nothing has broken yet"))
@@ -186,7 +181,8 @@ def _run_self_test(cluster: Cluster, state: ChallengeState, printer: Printer) ->
     for each in run_self_test(cluster, state):
         mark = message("PASS") if each.checker_was_right else message("FAIL")
         printer.print_message(message("{mark}: {what}: {said}", mark=mark, what=each.attempt, said=each.checker_output))
-        status = status if each.checker_was_right else ExitStatus.FAILED
+        if not each.checker_was_right:
+            status = ExitStatus.FAILED
     return status
 
 
@@ -247,17 +243,17 @@ def _report_verdict(lab: Lab, verdict: ChallengeVerdict, printer: Printer) -> Ex
 
 def _check_step(cluster: Cluster, lab: Lab, state: ChallengeState, number: int, printer: Printer) -> ExitStatus:
     step = state.challenge.steps[number - 1]
-    incomplete, unanswered = challenge_setup.check_step(cluster, step)
+    failed_on, timed_out_on = challenge_setup.check_step(cluster, step)
     title = step.title.in_language(printer.language)
-    if incomplete:
+    if failed_on:
         state.after_check(time.time(), ()).save(lab)
         printer.print_message(
-            message("step {number} is not done on {machines}: {title}", number=number, machines=incomplete, title=title)
+            message("step {number} is not done on {machines}: {title}", number=number, machines=failed_on, title=title)
         )
         printer.print_message(step.otherwise)  # the challenge's text for a step that is not done
         return ExitStatus.FAILED
-    if unanswered:
-        verdict = judge_timed_out_check(cluster, state, number, unanswered)
+    if timed_out_on:
+        verdict = judge_timed_out_check(cluster, state, number, timed_out_on)
         verdict.updated_state.save(lab)
         printer.print_message(verdict.findings[0].describe())
         return _report_verdict(lab, verdict, printer)
@@ -308,7 +304,8 @@ def _count_done_steps(cluster: Cluster, state: ChallengeState) -> int:
     """Count the steps before the first unfinished one. They must not be repeated, because that can spoil a backup."""
     steps = state.challenge.steps
     for number, step in enumerate(steps, 1):
-        # The check returns two lists of machines: where the step is incomplete, and where no answer came.
-        if number not in state.done and any(challenge_setup.check_step(cluster, step)):
-            return number - 1
+        if number not in state.done:
+            check = challenge_setup.check_step(cluster, step)
+            if check.failed_machines or check.timed_out_machines:
+                return number - 1
     return len(steps)

@@ -34,7 +34,8 @@ ACTIONS = ("up", "serve", "start", "board", "down")
 SHARED_SETTINGS = ("provider", "docker_host", "engine", "managers", "workers", "even_managers", "timeout_scale")
 MIN_MEMORY_MIB = 256
 SCOREBOARD_REFRESH_SECONDS = 2
-NOTICE_SECONDS, MAX_NOTICE_SECONDS = 15, 3600
+NOTICE_SECONDS = 15
+MAX_NOTICE_SECONDS = 3600
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -45,8 +46,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "`up` boots the labs, `serve` accepts logins, `start` starts a challenge for everyone, `board` shows the "
         "scores, `down` ends the class"
     )
-    add("what", nargs="?", default="board", choices=ACTIONS, metavar="WHAT", help=action_help)
-    add("which", nargs="?", metavar="CHALLENGE", help=message("with `start`: the challenge's name or number"))
+    add("action", nargs="?", default="board", choices=ACTIONS, metavar="WHAT", help=action_help)
+    add("challenge", nargs="?", metavar="CHALLENGE", help=message("with `start`: the challenge's name or number"))
     notice_help = message("with `start`: how long to warn trainees before their shells end (default 15)")
     add("--notice", type=int, default=NOTICE_SECONDS, metavar="SECONDS", help=notice_help)
     add("--labs", type=int, metavar="N", help=message("with `up`: number of labs, one per trainee"))
@@ -64,14 +65,14 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     language = resolve_language(arguments.lang)
-    has_challenge_name = arguments.which is not None
-    if has_challenge_name != (arguments.what == "start"):
+    has_challenge_name = arguments.challenge is not None
+    if has_challenge_name != (arguments.action == "start"):
         raise UsageProblem(message("`class start` requires a challenge name; the other class commands take none"))
-    match arguments.what:
+    match arguments.action:
         case "up":
             return _boot_class(arguments, settings, language)
         case "start":
-            return _start_challenge(arguments.which, arguments.notice, language)
+            return _start_challenge(arguments.challenge, arguments.notice, language)
         case "serve":
             _serve(arguments.listen, arguments.port, language)
         case "board" if arguments.csv:
@@ -112,15 +113,15 @@ def _boot_class(arguments: argparse.Namespace, settings: Settings, language: str
         class_roster, settings={**class_roster.settings, **shared}, challenges={**class_roster.challenges, **offered}
     )
     class_roster = class_roster.with_seats(seat_count)
-    without_lab = [seat for seat in class_roster.seats if not seat.lab.kept and not seat.lab.in_use()]
+    seats_to_boot = [seat for seat in class_roster.seats if not seat.lab.kept and not seat.lab.in_use()]
     show_progress()
-    stored = {each.name: class_roster.settings.get(each.environment_variable) for each in OPTIONS}
-    class_settings = Settings.read(stored, lambda _: None)
-    all_seats.prepare_host(class_settings, seat_count, len(without_lab))
+    stored_values = {each.name: class_roster.settings.get(each.environment_variable) for each in OPTIONS}
+    class_settings = Settings.read(stored_values, lambda _: None)  # no ini file
+    all_seats.prepare_host(class_settings, seat_count, len(seats_to_boot))
     class_roster.save()
     node_limits.save()
-    _print_line(message("labs to boot: {number}", number=len(without_lab)), language)
-    status = _report_seats(all_seats.run_for_each_seat(class_roster, without_lab, "up"), language)
+    _print_line(message("labs to boot: {number}", number=len(seats_to_boot)), language)
+    status = _report_seats(all_seats.run_for_each_seat(class_roster, seats_to_boot, "up"), language)
     hint = message("logins: swarmdrill class serve    board: swarmdrill class board    end: swarmdrill class down")
     _print_line(hint, language)
     return status
@@ -137,7 +138,8 @@ def _start_challenge(name: str, notice_seconds: int, language: str) -> ExitStatu
 
 
 def _read_limits(memory: int | None, cpus: float | None) -> MachineLimits:
-    current, cores = limits.load_class_limits(), os.cpu_count() or 1
+    current = limits.load_class_limits()
+    cores = os.cpu_count() or 1
     node_limits = MachineLimits(current.memory if memory is None else memory, current.cpus if cpus is None else cpus)
     if node_limits.memory < MIN_MEMORY_MIB:
         raise UsageProblem(message("--memory: each node needs at least {least} MiB", least=MIN_MEMORY_MIB))
@@ -194,7 +196,7 @@ def _render_scoreboard(class_roster: ClassRoster, language: str) -> str:
 
 def _follow_scoreboard(language: str) -> None:
     with suppress(KeyboardInterrupt):
-        while True:
+        while True:  # the escape codes clear the screen
             print(f"\x1b[H\x1b[J{_render_scoreboard(roster.load_roster(), language)}", flush=True)
             time.sleep(SCOREBOARD_REFRESH_SECONDS)
 

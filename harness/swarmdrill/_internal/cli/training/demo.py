@@ -27,8 +27,7 @@ from swarmdrill._internal.training.demo.recordings import RecordedRun
 
 LIST_ACTION = "list"
 MAX_PAUSE_SECONDS = 3600
-# The output formats, by option: file suffix and help text.
-_OUTPUTS = {
+_OUTPUTS = {  # the file suffix and help text of each output format, by option
     "lesson": (".html", message("with --replay: write an HTML lesson with a quiz and an animated timeline")),
     "record": (".cast", message("with --replay: write an asciinema recording with English and Japanese captions")),
     "timeline": (".svg", message("with --replay: write the timeline")),
@@ -41,10 +40,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add("scenario", nargs="?", help=message("ID of a scenario to run in a lab; omit it to list them"))
     replay_help = message("replay a recording by name or from a reports directory; `list` shows the names")
     add("--replay", metavar="RUN", help=replay_help)
-    pace = parser.add_mutually_exclusive_group().add_argument
-    pace("--pace", action="store_true", help=message("wait for Enter after each page (default on a terminal)"))
+    pacing = parser.add_mutually_exclusive_group()
+    add_flag(pacing, "--pace", message("wait for Enter after each page (default on a terminal)"))
     auto_help = message("advance automatically after this many seconds; 0 for no pause")
-    pace("--auto", metavar="SECONDS", type=float, help=auto_help)
+    pacing.add_argument("--auto", metavar="SECONDS", type=float, help=auto_help)
     add("--from", dest="first", metavar="N", type=int, default=0, help=message("start at the step marked [sN]"))
     add_flag(parser, "--view", message("use a full-screen view with one column per node"))
     screens.add_serve_options(parser)
@@ -78,7 +77,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         screens.require_full_screen_support()
     if recorded_run is None:
         return _present_live(arguments, settings)
-    return _present(PageCursor(build_pages(recorded_run.events, all_claims(), current_language())), arguments, None)
+    return _present(PageCursor(build_pages(recorded_run.events, all_claims(), current_language())), arguments, lab=None)
 
 
 def _output_files(arguments: argparse.Namespace) -> dict[str, Path]:
@@ -86,7 +85,8 @@ def _output_files(arguments: argparse.Namespace) -> dict[str, Path]:
     for option, file in files.items():
         if arguments.replay in (None, LIST_ACTION):
             raise UsageProblem(message("--{option} requires --replay=RUN", option=option))
-        if file.suffix != (suffix := _OUTPUTS[option][0]):
+        suffix, _ = _OUTPUTS[option]
+        if file.suffix != suffix:
             error = message(
                 "--{option} {file}: the file name must end with {ending}", option=option, file=file, ending=suffix
             )
@@ -101,7 +101,8 @@ def _recording_rows() -> list[tuple[str, ...]]:
 
 def _scenario_rows(provider: str) -> list[tuple[str, ...]]:
     """Return a row per scenario, with the recorded duration of its slowest case."""
-    durations, rows = shipped_durations(provider), list[tuple[str, ...]]()
+    durations = shipped_durations(provider)
+    rows: list[tuple[str, ...]] = []
     for id_, title in sorted(builtin_titles().items()):
         seconds = max((durations[name] for name in durations if scenario_id_of(name) == id_), default=0)
         rows.append((id_, f"{seconds:4.0f} s" if seconds else "", localized(from_stored_text(title))))
@@ -113,13 +114,14 @@ def _write_outputs(recorded_run: RecordedRun, files: dict[str, Path]) -> None:
     from swarmdrill._internal.training.demo import lesson  # noqa: PLC0415  (needed only to make a page)
 
     texts: dict[Path, str] = {}
-    language, timeline = current_language(), ScenarioTimeline(recorded_run.events)
+    language = current_language()
+    timeline = ScenarioTimeline(recorded_run.events)
     pages = {each: list(build_pages(recorded_run.events, all_claims(), each)) for each in LANGUAGES}
     if file := files.get("record"):
         texts[file] = asciicast.render_asciicast(localized(recorded_run.title), pages[language])
-        texts |= {
-            file.with_suffix(f".{each}.vtt"): asciicast.render_captions(pages[each], pages[language]) for each in pages
-        }
+        for caption_language, caption_pages in pages.items():
+            captions_file = file.with_suffix(f".{caption_language}.vtt")
+            texts[captions_file] = asciicast.render_captions(caption_pages, pages[language])
     if file := files.get("timeline"):
         if not timeline.samples:
             raise UsageProblem(message("--timeline: that run recorded no node states"))

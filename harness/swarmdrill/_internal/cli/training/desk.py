@@ -58,7 +58,8 @@ class TraineeShell:
     def _dispatch(self, line: str) -> int:
         # Accept a trailing --lang, because the course's commands have one.
         if with_language := re.fullmatch(r"((?:challenge|gameday) .*?) *--lang[= ](\S+)", line):
-            line, self.language = with_language[1], resolve_language(with_language[2])
+            line, language = with_language.groups()
+            self.language = resolve_language(language)
         match line.split():
             case []:
                 pass
@@ -107,7 +108,6 @@ class TraineeShell:
         return translated(message("The challenge was not started in your lab. Ask the trainer."), self.language)
 
     def run_prompt_loop(self) -> None:
-        """Prompt for commands until the trainee logs out."""
         with suppress(ImportError):
             self._readline = import_module("readline")  # gives `input` a history and the arrow keys
         seat = locations.current_trainee()

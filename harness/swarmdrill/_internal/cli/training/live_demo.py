@@ -31,6 +31,7 @@ from swarmdrill._internal.reports.timeline.scenes import Machines, ScenarioTimel
 
 # A subdirectory of the reports. Pauses and shells affect a demo's times and verdicts, so it is not drill evidence.
 FOLDER = "demo"
+_PYTEST_OPTIONS = ("-n0", "-q", "-rs", "--tb=short")
 
 
 class _Paused(NamedTuple):
@@ -48,8 +49,9 @@ class LiveDrill:
         self._output = TemporaryFile()  # noqa: SIM115  (`close` reads it)
         self._socket, child_socket = socket.socketpair()
         with child_socket:
-            self._wait_for_child = programs.run_in_fork(lambda: self._run_child(child_socket, scenario, settings))
-        self._events, self._samples = SimpleQueue[Event | _Paused | None](), SimpleQueue[Event]()
+            self._wait_for_child = programs.run_in_fork(lambda: self._child_main(child_socket, scenario, settings))
+        self._events = SimpleQueue[Event | _Paused | None]()  # None marks the end
+        self._samples = SimpleQueue[Event]()
         self._timeline = ScenarioTimeline()
         self._ssh_config: Path | None = None
         self._connection = self._socket.makefile("rb")
@@ -61,8 +63,7 @@ class LiveDrill:
         while each := self._events.get():
             if isinstance(each, _Paused):
                 with suppress(OSError):
-                    # Any byte lets the child begin one step.
-                    self._socket.sendall(b".")
+                    self._socket.sendall(b".")  # any byte lets the child begin one step
             else:
                 yield each
 
@@ -100,8 +101,7 @@ class LiveDrill:
         finally:
             self._events.put(None)
 
-    def _run_child(self, connection: socket.socket, scenario: str, settings: Settings) -> None:
-        """Run the scenario; this is the child process's main function."""
+    def _child_main(self, connection: socket.socket, scenario: str, settings: Settings) -> None:
         self._socket.close()
         os.setsid()
         os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
@@ -109,9 +109,9 @@ class LiveDrill:
             os.dup2(self._output.fileno(), stream)
         signal.signal(signal.SIGINT, signal.default_int_handler)
         selection = {f"--swarmdrill-scenario={scenario}": "swarmdrill_scenario=SCENARIO"}
-        status_plugin, options = ExitStatusPlugin(), ["-n0", "-q", "-rs", "--tb=short"]
+        status_plugin = ExitStatusPlugin()
         try:
-            argv = pytest_arguments(options, selection, settings, locations.scenarios_directory())
+            argv = pytest_arguments(_PYTEST_OPTIONS, selection, settings, locations.scenarios_directory())
             exit_code = pytest.main(argv, plugins=[status_plugin, _PresenterPlugin(connection)])
             sys.exit(status_plugin.exit_status(exit_code))
         except KeyboardInterrupt:
@@ -125,7 +125,9 @@ class _PresenterPlugin:
     """The child's pytest plugin: sends each event to the presenting process, and waits for it before each step."""
 
     def __init__(self, connection: socket.socket) -> None:
-        self._connection, self._lock, self._step_permits = connection, Lock(), Semaphore(0)
+        self._connection = connection
+        self._send_lock = Lock()
+        self._step_permits = Semaphore(0)
         self._is_over = False
         Thread(target=self._receive_step_permits, daemon=True).start()
 
@@ -135,31 +137,30 @@ class _PresenterPlugin:
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Generator[None, None, None]:
         yield
-        # Run only the scenario's first case.
-        del items[1:]
+        del items[1:]  # run only the scenario's first case
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_call(self, item: pytest.Function) -> Generator[None, None, None]:
         lab = getattr(item.funcargs.get("cluster"), "lab", None)
 
-        def wait() -> None:
+        def wait_for_presenter() -> None:
             if lab:
                 self._send(_Paused(lab.ssh_config))
                 self._step_permits.acquire()
 
         try:
-            with trace.using_phase_hook(trace.BEFORE_PHASE, wait):
+            with trace.using_phase_hook(trace.BEFORE_PHASE, wait_for_presenter):
                 yield
         finally:
             # Keep the lab until the last verdict has been presented.
             self._is_over = True
-            wait()
+            wait_for_presenter()
 
     def pytest_runtest_teardown(self) -> None:
         self._is_over = True
 
     def _send(self, event: Event | _Paused) -> None:
-        with self._lock, suppress(OSError):
+        with self._send_lock, suppress(OSError):
             self._connection.sendall(pickle.dumps(event))
 
     def _receive_step_permits(self) -> None:

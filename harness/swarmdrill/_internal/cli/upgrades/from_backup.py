@@ -26,14 +26,14 @@ _INCOMPATIBLE_OPTIONS = ("stack", "drill", "http_port", "backup", "pair", "shard
 def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmCopy | None:
     """Read the backups and plan their restore in a lab; None without --from-backup. Raises UsageProblem if unusable."""
     options = vars(arguments)
-    if not (paths := options.get("from_backup")):
+    paths = options.get("from_backup")
+    if not paths:
         if options.get("images") or options.get("latest"):
             raise UsageProblem(message("--images and --latest require --from-backup"))
         return None
     if excluded := [f"--{name.replace('_', '-')}" for name in _INCOMPATIBLE_OPTIONS if options.get(name)]:
         raise UsageProblem(message("--from-backup cannot be combined with {options:,}", options=excluded))
-    # `arguments.before` is --from, and `arguments.after` is --to.
-    if not arguments.after:
+    if not arguments.after:  # --to
         raise UsageProblem(message("--from-backup requires --to=VERSION"))
     key_text = unlock.read_key_text(arguments)
     keys = unlock.parse_keys(key_text)
@@ -44,30 +44,31 @@ def plan_swarm_copy(arguments: argparse.Namespace, settings: Settings) -> SwarmC
     if damaged := [message("{backup}: {why:,}", backup=each.name, why=each.fatal) for each in inspected if each.fatal]:
         raise UsageProblem(message("A damaged backup cannot be used for a rehearsal: {why:;}", why=damaged))
     restore = plan_restore(files, inspected, keys)
-    # `together` assesses all backups jointly. If they are inconsistent (not `of_one_moment`), the result depends on who
-    # is elected, unless --force-new-cluster is used (`forced`).
-    if restore.together and not restore.together.of_one_moment and not restore.forced:
+    # With inconsistent backups the result depends on who is elected, unless the restore uses --force-new-cluster.
+    are_inconsistent = restore.together and not restore.together.of_one_moment
+    if are_inconsistent and not restore.forced:
         raise UsageProblem(message("the backups are inconsistent, so the result of a restore is unpredictable"))
     restore = replace(restore, members=tuple(sorted(restore.members, key=lambda each: each.name)))
     facts = read_backups(files, keys)
     workers = None if arguments.workers is None else settings.workers
     return SwarmCopy(
         restore,
-        assign_nodes(facts, [each.node_id for each in restore.members], workers),
-        facts,
-        unlock.find_matching_key(key_text, restore.members[0].files) if restore.locked else "",
-        verify_in_lab.find_image_archives(arguments),
+        nodes=assign_nodes(facts, [each.node_id for each in restore.members], workers),
+        facts=facts,
+        unlock_key=unlock.find_matching_key(key_text, restore.members[0].files) if restore.locked else "",
+        images=verify_in_lab.find_image_archives(arguments),
     )
 
 
 def starting_engine(swarm_copy: SwarmCopy, arguments: argparse.Namespace, settings: Settings) -> str:
     """Return the Docker version to upgrade from: `--from`, else the backup's or a close one. Raises UsageProblem."""
     original = swarm_copy.restore.engine  # the version that wrote the backup
-    match = EngineMatch(arguments.before) if arguments.before else match_engine(original, settings.engine)
+    requested = arguments.before  # --from
+    match = EngineMatch(requested) if requested else match_engine(original, settings.engine)
     start = match.name
     if original == start == releases.resolve_version(arguments.after):
         raise UsageProblem(message("The backup already runs Docker {version}. Choose another --to.", version=original))
-    if not arguments.before and (is_older_release(start, original) or is_older_release(original, start)):
+    if not requested and (is_older_release(start, original) or is_older_release(original, start)):
         # Starting on another release would skip the very changes that are to be tested.
         raise UsageProblem(
             message("The backup's Docker {version} is not built in. Add --from={version}.", version=original)

@@ -26,10 +26,10 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     pair_options = [vars(arguments) | {"before": old, "after": new} | batches.JOB_SETTINGS for old, new in pairs]
     jobs = [job for each in pair_options for job in _build_jobs(argparse.Namespace(**each), settings)]
     if arguments.plan:
-        record = batches.plan_shards(jobs, settings)
-        if record.unmet_requirements:
+        shard_plan = batches.plan_shards(jobs, settings)
+        if shard_plan.unmet_requirements:
             return ExitStatus.BAD_REQUEST
-        shards = record.shard.planned
+        shards = shard_plan.shard.planned
         command_result.publish(summarize_plan([", ".join(each) for each in shards], {"shards": shards}))
         return ExitStatus.GOOD
     return batches.run(jobs, settings)
@@ -37,7 +37,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
 def _build_jobs(arguments: argparse.Namespace, settings: Settings) -> Iterator[BatchJob]:
     """Yield one job per seed for the upgrade from `arguments.before` (--from) to `arguments.after` (--to)."""
-    versions, drill = options.resolve_engines(arguments, settings), options.load_upgrade_drill(arguments, settings)
+    versions = options.resolve_engines(arguments, settings)
+    drill = options.load_upgrade_drill(arguments, settings)
     lab = replace(derive_settings(drill, arguments, engine=versions[0]), engine=versions[0])
     request = options.build_request(arguments, versions, SwarmSize(lab.managers, lab.workers, len(versions) - 1))
     resolved_engines = {"pair": None, "before": versions[0], "via": versions[1:-1], "after": versions[-1]}

@@ -19,10 +19,10 @@ def format_next_step(arguments: argparse.Namespace, status: ExitStatus, target_v
 def _choose_next_step(
     arguments: argparse.Namespace, status: ExitStatus, target_version: str
 ) -> tuple[Message, list[str]]:
-    target = _repeat_options(arguments, after="--to")
-    sources = _repeat_options(arguments, stack="--stack", backup="--backup", check_context="--check-context")
-    others = _repeat_options(arguments, daemon_json="--daemon-json", api_client="--api-client", rules="--rules")
-    others += _repeat_options(arguments, unlock_key_file="--unlock-key-file")
+    target = _rebuild_options(arguments, after="--to")  # `after` is the attribute that stores --to
+    sources = _rebuild_options(arguments, stack="--stack", backup="--backup", check_context="--check-context")
+    others = _rebuild_options(arguments, daemon_json="--daemon-json", api_client="--api-client", rules="--rules")
+    others += _rebuild_options(arguments, unlock_key_file="--unlock-key-file")
     if vars(arguments).get("ask_unlock_key"):
         others.append("--ask-unlock-key")
     if status is ExitStatus.FAILED:
@@ -31,14 +31,14 @@ def _choose_next_step(
         return message("Next, check for the risks of one exact version:"), ["--to=X.Y.Z", *sources, *others]
     if not sources:
         return message("Next, check your services too:"), [*target, "--stack=COMPOSE_FILE", *others]
-    if backups := _repeat_options(arguments, backup="--from-backup"):
+    if backups := _rebuild_options(arguments, backup="--from-backup"):
         return message("Next, rehearse the upgrade on a copy of your swarm:"), [*backups, *target, *others]
     instruction = message("Next, rehearse the upgrade in a lab. Replace CURRENT with your Docker version:")
     registry = ["--registry"] if vars(arguments).get("stack") else []
     return instruction, ["--from=CURRENT", *target, *sources, *registry, *others]
 
 
-def _repeat_options(arguments: argparse.Namespace, **option_by_attribute: str) -> list[str]:
+def _rebuild_options(arguments: argparse.Namespace, **option_by_attribute: str) -> list[str]:
     """Rebuild options that the user gave, as OPTION=VALUE, for use in the suggested command. Each keyword maps an
     attribute of `arguments` to its option. For example, `after="--to"` returns `["--to=29.0.0"]`.
     """

@@ -30,11 +30,10 @@ def resolve_engines(arguments: argparse.Namespace, settings: Settings) -> tuple[
     """Return the engine names in upgrade order: --from (`before`), --via, --to (`after`). Raises UsageProblem."""
     requested = (arguments.before, *arguments.via, arguments.after)
     if None in requested or arguments.engine or arguments.engine_from:
-        available = releases.known_releases()
         error = message(
             "specify --from=VERSION and --to=VERSION to rehearse an upgrade (available: {versions:,}), "
             "or --to=VERSION with --stack or --backup to check it offline",
-            versions=available,
+            versions=releases.known_releases(),
         )
         raise UsageProblem(error)
     # Skip resolving if there are duplicates, because resolving an engine copies its files.
@@ -62,16 +61,16 @@ def build_request(
         raise UsageProblem(
             message("--trials {number}: expected 1 or more, together with --order=random", number=arguments.trials)
         )
-    has_moves = arguments.moves is not None
+    moves = arguments.moves
     return UpgradeRequest(
-        engine_names,
-        swarm_size.parse_moves(arguments.moves) if has_moves else swarm_size.generate_moves(order, arguments.seed),
-        "moves as given" if has_moves else order.value,
-        _parse_choice(Depth, "--depth", arguments.depth),
-        arguments.seed,
-        max_outage,
-        arguments.max_failed,
-        read_daemon_json(arguments),
+        versions=engine_names,
+        moves=swarm_size.parse_moves(moves) if moves is not None else swarm_size.generate_moves(order, arguments.seed),
+        order="moves as given" if moves is not None else order.value,
+        depth=_parse_choice(Depth, "--depth", arguments.depth),
+        seed=arguments.seed,
+        max_outage=max_outage,
+        max_failed=arguments.max_failed,
+        daemon_json=read_daemon_json(arguments),
     )
 
 
@@ -85,11 +84,11 @@ def load_upgrade_drill(arguments: argparse.Namespace, settings: Settings) -> Loa
         return read_drill(WORKLOAD_DIRECTORY / "restored.yaml")
     if not arguments.stack:
         return read_drill(Path(arguments.drill) if arguments.drill else WORKLOAD_DIRECTORY / "drill.yaml")
-    ports = [port.first for port in read_compose(Path(arguments.stack), {}).ports() if not port.udp]
+    tcp_ports = [port.first for port in read_compose(Path(arguments.stack), {}).ports() if not port.udp]
     document = {
         **yaml.safe_load((WORKLOAD_DIRECTORY / "document.yaml").read_text(encoding="utf-8")),
         "stack": str(Path(arguments.stack).resolve()),
-        "probes": [{"http": f"http://{{node}}:{port}/"} for port in arguments.http_port or ports],
+        "probes": [{"http": f"http://{{node}}:{port}/"} for port in arguments.http_port or tcp_ports],
     }
     if arguments.plan:
         with TemporaryDirectory() as directory:

@@ -41,16 +41,13 @@ _REHEARSAL_OPTIONS = ("via", "http_port", "drill", "order", "trials", "moves", "
 
 
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    """Print whether the upgrade looks safe, then the checks and the next command.
-
-    Exit with 1 if a check finds an error, or with 3 if the checks cannot decide.
-    """
+    """Print the verdict, the checks and the next command. Return FAILED for an error, or LAB_BROKE if undecided."""
     validate_inputs(arguments)
     # Checking daemon.json needs a target version, so use the configured file only with --to (`arguments.after`).
     if arguments.after:
         arguments.daemon_json = settings.daemon_json
-    # --max-failed=0 needs its own test, because it is falsy.
-    if arguments.depth != Depth.QUICK or any(map(vars(arguments).get, _REHEARSAL_OPTIONS)) or arguments.max_failed == 0:
+    has_rehearsal_option = any(vars(arguments).get(name) for name in _REHEARSAL_OPTIONS)
+    if arguments.depth != Depth.QUICK or has_rehearsal_option or arguments.max_failed == 0:  # 0 is set, but falsy
         raise UsageProblem(
             message("rehearsal options require --from=VERSION; without it only the preflight checks run")
         )
@@ -76,13 +73,18 @@ def run_checks(
 ) -> list[Check]:
     """Check the inputs and `extra_swarms` against each target version. `current_version` is --from, if given."""
     json_text = read_daemon_json(arguments)
-    clients, rule_files = arguments.api_client, getattr(arguments, "rules", ())
+    clients = arguments.api_client
+    rule_files = getattr(arguments, "rules", ())
     if not target_versions and (json_text or clients or rule_files):
         raise UsageProblem(message("--daemon-json, --api-client and --rules require --to=VERSION"))
-    rules, config = load_rules(rule_files), json.loads(json_text) if json_text else None
-    swarms, results = [*extra_swarms, *_read_sources(arguments)], list[Check]()
-    # Facts without nodes or backups come from a Compose file. A rehearsal (--from) checks the deployed stack instead.
-    for swarm in (each for each in swarms if each.nodes or each.backups or not current_version):
+    rules = load_rules(rule_files)
+    config = json.loads(json_text) if json_text else None
+    swarms = [*extra_swarms, *_read_sources(arguments)]
+    results: list[Check] = []
+    for swarm in swarms:
+        is_compose_file = not swarm.nodes and not swarm.backups
+        if is_compose_file and current_version:
+            continue  # a rehearsal (--from) checks the deployed stack instead
         results += run_preflight_checks(swarm, *target_versions)
         if current_version:
             results += check_start_version(swarm, current_version)
@@ -136,7 +138,7 @@ def _read_sources(arguments: argparse.Namespace) -> Iterator[SwarmFacts]:
         yield read_stack(Path(stack), process_environment())
 
 
-def _check_with_engine(target: str, config: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
+def _check_with_engine(target: str, json_text: str, clients: Sequence[str], settings: Settings) -> Iterator[Check]:
     from swarmdrill._internal.cli import progress
     from swarmdrill._internal.commands.upgrade.preflight import engine
     from swarmdrill._internal.lab.machines import registry
@@ -146,7 +148,7 @@ def _check_with_engine(target: str, config: str, clients: Sequence[str], setting
     # Building the node image can take minutes.
     unsubscribe = progress.show_progress()
     try:
-        yield from engine.check_with_engine(releases.find_release(target), containers, config, clients)
+        yield from engine.check_with_engine(releases.find_release(target), containers, json_text, clients)
     finally:
         unsubscribe()
 

@@ -3,7 +3,6 @@
 import argparse
 import dataclasses
 import time
-from collections.abc import Mapping
 from pathlib import Path
 
 from swarmdrill._internal.base.errors import ExitStatus, UsageProblem
@@ -42,23 +41,26 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     A version matrix is passed on to `matrix`, and --trials to `trials`. `arguments.before` is --from.
     """
     # Remove the previous decision first, so that a rejected request cannot leave it behind.
-    previous_digest = "" if arguments.plan else page.remove(settings.reports_dir)
+    previous_digest = ""
     if not arguments.plan:
+        previous_digest = page.remove(settings.reports_dir)
         batch.remove_last_batch(settings.reports_dir)
     preflight.validate_inputs(arguments)
-    if not arguments.plan and (arguments.trials or arguments.pair or settings.shard or settings.profile):
+    is_matrix = arguments.pair or settings.shard or settings.profile
+    if not arguments.plan and (arguments.trials or is_matrix):
         preflight.reject_piped_backups(arguments)
     if copy := from_backup.plan_swarm_copy(arguments, settings):  # the user's swarm, to be restored in the lab
         arguments.before = from_backup.starting_engine(copy, arguments, settings)
-    elif arguments.pair or settings.shard or settings.profile:
+    elif is_matrix:
         return matrix.run(arguments, settings)
-    versions, drill = options.resolve_engines(arguments, settings), options.load_upgrade_drill(arguments, settings)
+    versions = options.resolve_engines(arguments, settings)
+    drill = options.load_upgrade_drill(arguments, settings)
     arguments.publish_as_host |= drill.drill.lab.publish_as_host
     drill_settings = derive_settings(drill, arguments, engine=versions[0])
     lab = dataclasses.replace(drill_settings, engine=versions[0], reuse=False, keep="never", repeat=1)
     lab = from_backup.lab_settings(copy, lab) if copy else lab
     arguments.daemon_json = lab.daemon_json  # the drill file or the environment may name it
-    swarm_size = SwarmSize(lab.managers, lab.workers, len(versions) - 1)
+    swarm_size = SwarmSize(lab.managers, lab.workers, passes=len(versions) - 1)
     results = UpgradeResults(UpgradePlan(options.build_request(arguments, versions, swarm_size), swarm_size, copy))
     results.notes.not_covered += [
         message("substituted: {what}", what=each)
@@ -66,7 +68,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         for each in describe_substitute_build(requested, engine)
     ]
     stacks = prepare_stacks(drill, lab, publish_as_host=arguments.publish_as_host)
-    if not (probe_urls := [probe.http for probe in drill.drill.probes if probe.http]):
+    probe_urls = [probe.http for probe in drill.drill.probes if probe.http]
+    if not probe_urls:
         raise drill.file.error_at((), message("an upgrade drill needs at least one http probe"))
     if len(swarm_size.roles) == 1 and not (copy or arguments.drill or arguments.stack):
         raise UsageProblem(message("The default stack needs two nodes. Add --workers=1, or pass your own --stack."))
@@ -82,10 +85,8 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     engine_choice.require_upgradable(versions)
     # The risks of the default stack are of no interest, and `run_checks` reads the file of --stack itself.
     user_swarms = [copy.facts] if copy else [*map(describe_stack, stacks.values() if arguments.drill else ())]
-    results.checks = [
-        *preflight.run_checks(arguments, lab, versions[1:], versions[0], user_swarms),
-        *([] if arguments.backup or copy else [missing_backup_check()]),
-    ]
+    checks = preflight.run_checks(arguments, lab, versions[1:], versions[0], user_swarms)
+    results.checks = checks if arguments.backup or copy else [*checks, missing_backup_check()]
     key = files.signing_key(arguments.key, find_key_directory(lab))
     request = UpgradeJob(drill, stacks, results, as_host=arguments.publish_as_host)
     return _rehearse(arguments, request, lab, key, previous_digest)
@@ -102,9 +103,9 @@ def _rehearse(
     started = time.monotonic()
     job = Job[UpgradeJob, UpgradeResults](request)
     status = launcher.run_job(job, SCENARIO, settings, arguments)
-    # If no lab booted, only the results so far (`done`) are known: those of the preflight checks.
+    # If no lab booted, only the results of the preflight checks are known.
     results = job.results[0] if job.results else request.done
-    ending, swarm_copy = results.ending, results.plan.copy
+    ending = results.ending
     refusal = ending.refused  # why the upgrade could not start; empty if it started
     if status is ExitStatus.BAD_REQUEST and not refusal:
         rejected = (each for each in results.checks if each.id == "daemon-json" and each.result is CheckResult.ERROR)
@@ -124,7 +125,9 @@ def _rehearse(
         lab_failure = refusal or (NO_MESSAGE if status_matches else launcher.why_no_result(job, settings))
     engines = {name: releases.find_release(name).source for name in results.plan.request.versions}
     repeat_command = batches.format_command_line(arguments.command_line)
-    lab_description = {**_describe_lab(settings), **(from_backup.describe_backup(swarm_copy) if swarm_copy else {})}
+    lab_description = _describe_lab(settings)
+    if results.plan.copy:
+        lab_description |= from_backup.describe_backup(results.plan.copy)
     observations = write_recordings(settings.reports_dir, [Recording(tuple(results.notes.checkpoints)).dump()])
     seconds = time.monotonic() - started
     metadata = RunMetadata(lab_description, repeat_command, seconds, engines, digests, previous_digest, observations)
@@ -144,7 +147,7 @@ def _print_decision(outcome: UpgradeOutcome, reports_dir: Path) -> None:
     command_result.publish(command_result.CommandResult(verdict, reasons, json_text, text))
 
 
-def _describe_lab(settings: Settings) -> Mapping[str, str]:
+def _describe_lab(settings: Settings) -> dict[str, str]:
     lab = {name: str(getattr(settings, name)) for name in ("provider", "managers", "workers")}
     is_emulated = registry.selected_provider(settings).pace() > 1  # pace: the machines' slowdown factor
     if config := daemon_json.load_daemon_config(settings).text:

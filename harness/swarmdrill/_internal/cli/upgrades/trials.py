@@ -33,7 +33,8 @@ def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Sett
     for option in _PER_TRIAL_OPTIONS:
         parser.add_argument(option)
     _, base_argv = parser.parse_known_args(argv)
-    verdicts, reasons = Counter[Decision](), list[str]()
+    verdicts = Counter[Decision]()
+    reasons: list[str] = []
     results: dict[str, tuple[ExitStatus, Path | None]] = {}
     for seed in seeds:
         directory = settings.reports_dir / f"seed-{seed}"
@@ -45,9 +46,9 @@ def run(argv: Sequence[str], swarm_size: SwarmSize, seeds: range, settings: Sett
         if outcome.verdict is Decision.NO_GO:
             _shrink_failing_plan(base_argv, swarm_size, outcome, settings.reports_dir / f"seed-{seed}-shrunk")
             break
-    labels, total = page.DECISION_LABELS, verdicts.total()
+    labels = page.DECISION_LABELS
     counts = (
-        message("{verdict} {number} of {total}", verdict=labels[each], number=verdicts[each], total=total)
+        message("{verdict} {number} of {total}", verdict=labels[each], number=verdicts[each], total=verdicts.total())
         for each in Decision
         if verdicts[each]
     )
@@ -90,8 +91,8 @@ class _Reproducer:
             print(*map(localized, (page.DECISION_LABELS[Decision.UNKNOWN], message_from_error(problem))), flush=True)
             self.undecided_count += 1
             return False
-        # A run is undecided if it stopped before the last step without a cause for a NO-GO.
-        self.undecided_count += len(outcome.steps) < len(moves) and not outcome.causes
+        if len(outcome.steps) < len(moves) and not outcome.causes:  # it stopped early, without a cause for a NO-GO
+            self.undecided_count += 1
         return bool(set(outcome.causes) & set(self.causes))
 
 

@@ -20,7 +20,7 @@ def _check_or_rehearse(arguments: argparse.Namespace, settings: Settings) -> Exi
     # `arguments.before` is --from, and `arguments.after` is --to.
     has_check_input = arguments.check_context or arguments.backup or arguments.daemon_json or arguments.api_client
     checks_stack = arguments.stack and arguments.after and not (settings.shard or settings.profile)
-    has_rehearsal_input = any(map(vars(arguments).get, ("pair", "from_backup", "images", "latest")))
+    has_rehearsal_input = any(vars(arguments).get(name) for name in ("pair", "from_backup", "images", "latest"))
     if arguments.before is None and not has_rehearsal_input and (has_check_input or checks_stack):
         return preflight.run(arguments, settings)
     from swarmdrill._internal.cli.upgrades import rehearsal  # noqa: PLC0415  (importing it takes longer than the checks)
