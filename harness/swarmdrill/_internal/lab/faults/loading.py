@@ -18,7 +18,8 @@ def list_faults() -> list[str]:
 
 def load_fault(name: str) -> Fault:
     """Instantiate the named fault. Raises UsageProblem if it is unknown, not importable, or not a `Fault`."""
-    fault = cast(type[Fault], plugins.load_entry_point(plugins.FAULTS, name))()
+    fault_class = cast(type[Fault], plugins.load_entry_point(plugins.FAULTS, name))
+    fault = fault_class()
     if not all(hasattr(fault, each) for each in ("name", "available", "inject")):
         problem = message(
             "{group}: {name} is not a fault: it needs name, available(cluster) and inject(cluster, victims)",

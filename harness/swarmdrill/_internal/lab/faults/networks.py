@@ -12,9 +12,8 @@ def limit_bandwidth(machine: Machine, *, megabits_per_second: int) -> Iterator[N
     """Temporarily limit outgoing traffic to `megabits_per_second`. Raises CommandFailed without tc-tbf(8) support."""
     interface = f"$(ip -oneline -4 address show to {machine.address} | awk '{{ print $2; exit }}')"
     why = message("limit outgoing traffic to {megabits} Mbit/s", megabits=megabits_per_second)
-    machine.run(
-        f"tc qdisc replace dev {interface} root tbf rate {megabits_per_second}mbit burst 256kb latency 50ms", why=why
-    )
+    token_bucket = f"tbf rate {megabits_per_second}mbit burst 256kb latency 50ms"
+    machine.run(f"tc qdisc replace dev {interface} root {token_bucket}", why=why)
     try:
         yield
     finally:

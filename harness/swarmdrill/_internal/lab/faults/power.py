@@ -1,4 +1,4 @@
-"""Cut the power to virtual machines, and boot them again. `Machine.taken` holds a machine's injected faults."""
+"""Cut the power to virtual machines, and boot them again."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -21,7 +21,7 @@ def cut_power(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """Power off `machines` immediately. Data that they have not flushed to disk is lost."""
     with trace.step("cut the power to {machines:,}", machines=machines):
         for machine in machines:
-            machine.taken.add(InjectedFault.POWER)
+            machine.taken.add(InjectedFault.POWER)  # `taken` is the set of faults injected into the machine
         cluster.hypervisor.cut_power([machine.name for machine in machines])
         cluster.disconnect(machines)
 
@@ -38,8 +38,8 @@ def reboot(cluster: Cluster, machines: Sequence[Machine]) -> None:
 def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
     """Boot `machines`, and wait until they are reachable and Docker has started or failed.
 
-    After 120 s (scaled), raises LabBroken if a machine is unreachable, or ConditionNotMet if it is reachable but still
-    booting, for example because it waits for Docker.
+    After 120 s (multiplied by the lab's time scale), raises LabBroken if a machine is unreachable, or ConditionNotMet
+    if it is reachable but still booting, for example because it waits for Docker.
     """
 
     def boot(machine: Machine) -> None:
@@ -47,6 +47,7 @@ def power_on(cluster: Cluster, machines: Sequence[Machine]) -> None:
         try:
             cluster.wait(what, partial(_poll_booted, machine), seconds=BOOT_SECONDS)
         except ConditionNotMet:
+            # If the machine is unreachable, this raises LabBroken instead.
             machine.run("true", why=message("check that the node is reachable"), check=False)
             raise
         clock.sync_with_host(machine)
@@ -75,7 +76,7 @@ class PowerCut:
     name = "power-cut"
 
     def available(self, cluster: Cluster) -> Message | None:
-        """Refuse providers without a hypervisor, because only virtual machines can lose power."""
+        """Return None if the fault is available, otherwise the reason: only virtual machines can lose power."""
         provider = registry.provider_of_lab(cluster.lab)
         if provider.hypervisor is None:
             return message(

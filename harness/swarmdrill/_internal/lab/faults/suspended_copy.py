@@ -6,7 +6,6 @@ from swarmdrill._internal.backup.backup import Backup
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# The timeout for the copy to start.
 COPY_START_SECONDS = 20
 
 
@@ -18,9 +17,8 @@ class SuspendedCopy:
     pid: int
 
     def require_alive(self) -> None:
-        self.machine.run(
-            f"ps -o args= -p {self.pid}", why=message("check that the copy is still running before the power cut")
-        )
+        why = message("check that the copy is still running before the power cut")
+        self.machine.run(f"ps -o args= -p {self.pid}", why=why)
 
 
 def start_suspended_copy(machine: Machine, backup: Backup) -> SuspendedCopy:

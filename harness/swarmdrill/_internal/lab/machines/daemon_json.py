@@ -15,7 +15,7 @@ from swarmdrill._internal.host.tools import parse_version
 
 DATA_ROOT_KEYS = ("data-root", "graph")
 # The text is passed as one argument, which Linux limits to 128 KiB.
-MAX_BYTES = 64 << 10
+MAX_BYTES = 64 * 1024
 _ALWAYS_DROPPED = {
     # Listeners, and paths that the nodes' units rely on.
     *("hosts", "tls", "tlsverify", "tlscacert", "tlscert", "tlskey", "group", "pidfile", "exec-root", "containerd"),
@@ -39,7 +39,7 @@ _PORTABLE_VALUES = {
     "seccomp-profile": "builtin|unconfined|",
     "storage-driver": "(?!(aufs|btrfs|devicemapper|fuse-overlayfs|nydus|overlay|soci|stargz|zfs)$).*",
 }
-# Each of these keys is dropped together with the key that it depends on.
+# Dependent key -> main key. The dependent key is dropped whenever its main key is.
 _DROPPED_WITH = {"log-opts": "log-driver", "storage-opts": "storage-driver", "fixed-cidr": "bridge"}
 # The first major version of Docker that lacks each driver. For such versions the key is kept, so that Docker rejects it
 # as it would in production.
@@ -76,10 +76,11 @@ class DaemonConfig:
 def read(file: Path) -> str:
     """Return the text of a daemon.json. Raises UsageProblem unless it is a JSON object."""
     text = read_text(file)
-    if not isinstance(config := parse_json(text, file), dict):
+    config = parse_json(text, file)
+    if not isinstance(config, dict):
         raise UsageProblem(message("{file}: expected a JSON object", file=file))
     if max(len(text.encode()), len(json.dumps(config))) > MAX_BYTES:
-        raise UsageProblem(message("{file} exceeds the size limit of {limit} KiB", file=file, limit=MAX_BYTES >> 10))
+        raise UsageProblem(message("{file} exceeds the size limit of {limit} KiB", file=file, limit=MAX_BYTES // 1024))
     return text
 
 
@@ -88,7 +89,8 @@ def adapt_for_lab(text: str, version: str) -> DaemonConfig:
     config = json.loads(text or "{}")
     dropped = {key for key, value in config.items() if _is_host_specific(key, value, version)}
     dropped |= {key for key in config if _DROPPED_WITH.get(key) in dropped}
-    return DaemonConfig({key: value for key, value in config.items() if key not in dropped}, tuple(sorted(dropped)))
+    applied = {key: value for key, value in config.items() if key not in dropped}
+    return DaemonConfig(applied, tuple(sorted(dropped)))
 
 
 def _is_host_specific(key: str, value: object, version: str) -> bool:

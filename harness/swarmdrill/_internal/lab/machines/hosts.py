@@ -1,4 +1,4 @@
-"""Select the host for a lab. Hosts differ only by the Docker Engine that the lab runs on.
+"""Select the host for a lab. A `Host` is this computer together with the address of one Docker Engine.
 
 Each engine is recorded before anything is created on it, so that its labs and the leftovers of a dead run can be found.
 """
@@ -13,7 +13,7 @@ from swarmdrill._internal.host import engine
 from swarmdrill._internal.host.host import AUTO, Host, this_host
 from swarmdrill._internal.lab.machines.lab import Lab
 
-# A file in the state directory, with one engine address per line.
+# A file in the state directory that lists the hosts used from there: one engine address per line.
 USED_HOSTS_FILE = "docker-hosts"
 
 
@@ -28,13 +28,12 @@ def require_selected_host(settings: Settings) -> Host:
     """
     host = selected_host(settings)
     if settings.docker_host != AUTO and (error := engine.query_engine(host).error):
-        raise LabBroken(
-            message(
-                "the engine at {engine} does not answer, so its resources cannot be listed: {error}",
-                engine=host.engine,
-                error=error,
-            )
+        problem = message(
+            "the engine at {engine} does not answer, so its resources cannot be listed: {error}",
+            engine=host.engine,
+            error=error,
         )
+        raise LabBroken(problem)
     return host
 
 
@@ -54,7 +53,6 @@ def known_hosts(host: Host) -> Sequence[Host]:
 
 
 def used_hosts() -> Sequence[Host]:
-    """Return the hosts that this state directory has used."""
     return tuple(map(this_host, _read_used_engines()))
 
 
@@ -75,7 +73,6 @@ def record_host(host: Host) -> None:
 
 
 def forget_hosts() -> None:
-    """Delete the state directory's list of used hosts."""
     (locations.state_directory() / USED_HOSTS_FILE).unlink(missing_ok=True)
 
 

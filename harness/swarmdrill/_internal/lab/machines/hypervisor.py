@@ -18,16 +18,15 @@ class LabHypervisor:
 
     @property
     def there(self) -> bool:
-        """Whether the lab's provider has a hypervisor."""
         return registry.provider_of_lab(self.lab).hypervisor is not None
 
     def has(self, name: str, machines: Sequence[str]) -> bool:
         """Whether every machine has a snapshot of that name; False without a hypervisor."""
-        return self.there and all(name in snapshots for snapshots in self._snapshots(machines).values())
+        return self.there and all(name in names for names in self._snapshots_by_machine(machines).values())
 
     def save(self, name: str, machines: Sequence[str]) -> None:
         """Snapshot the machines, replacing any snapshot of that name. Raises LabBroken."""
-        to_replace = [machine for machine, snapshots in self._snapshots(machines).items() if name in snapshots]
+        to_replace = [machine for machine, names in self._snapshots_by_machine(machines).items() if name in names]
         self._require_hypervisor().forget(self.lab.id, name, to_replace)  # deletes the old snapshots
         self._require_hypervisor().save(self.lab.id, name, machines)
 
@@ -37,8 +36,9 @@ class LabHypervisor:
 
     def forget_all_but(self, name: str, machines: Sequence[str]) -> None:
         """Delete every snapshot of `machines` except those called `name`. Raises LabBroken."""
-        snapshots = self._snapshots(machines)
-        for other in {snapshot for names in snapshots.values() for snapshot in names} - {name}:
+        snapshots = self._snapshots_by_machine(machines)
+        all_names: set[str] = set().union(*snapshots.values())
+        for other in all_names - {name}:
             holders = [machine for machine in machines if other in snapshots[machine]]
             self._require_hypervisor().forget(self.lab.id, other, holders)
 
@@ -50,13 +50,12 @@ class LabHypervisor:
         """Start `machines`; returns before they have booted. Raises LabBroken."""
         self._require_hypervisor().power_on(self.lab.id, machines)
 
-    def _snapshots(self, machines: Sequence[str]) -> dict[str, list[str]]:
+    def _snapshots_by_machine(self, machines: Sequence[str]) -> dict[str, list[str]]:
         return {machine: self._require_hypervisor().snapshots(self.lab.id, machine) for machine in machines}
 
     def _require_hypervisor(self) -> Hypervisor:
         provider = registry.provider_of_lab(self.lab)
         if provider.hypervisor is None:
-            raise UsageProblem(
-                message("provider {provider} has no hypervisor; use --provider=libvirt", provider=provider.name)
-            )
+            problem = message("provider {provider} has no hypervisor; use --provider=libvirt", provider=provider.name)
+            raise UsageProblem(problem)
         return provider.hypervisor

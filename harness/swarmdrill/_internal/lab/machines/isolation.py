@@ -12,8 +12,8 @@ from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.machines.plan import Plan
 
-# In an allow-list: the lab's host, at its address on the lab's network.
-HOST = "host"
+HOST = "host"  # the allow-list entry for the lab's host, at its address on the lab's network
+_DESTINATION_PATTERN = r"(?P<host>[0-9./]+|(?:[\w-]{1,63}\.)*[\w-]{1,63})(?::(?P<port>[0-9]{1,5}))?"
 
 
 @dataclass(frozen=True)
@@ -26,12 +26,13 @@ class Destination:
     @classmethod
     def parse(cls, text: str) -> "Destination":
         """Parse `HOST` or `HOST:PORT`. Raises ValueError."""
-        match = re.fullmatch(r"([0-9./]+|(?:[\w-]{1,63}\.)*[\w-]{1,63})(?::([0-9]{1,5}))?", text, re.ASCII)
-        if not match or not 0 < int(match[2] or 1) < 2**16:
+        match = re.fullmatch(_DESTINATION_PATTERN, text, re.ASCII)
+        port = int(match["port"]) if match and match["port"] else None
+        if not match or (port is not None and not 1 <= port <= 65535):
             raise ValueError("expected a host name, IPv4 address or CIDR block, with an optional :PORT")
-        destination = cls(match[1], int(match[2]) if match[2] else None)
+        destination = cls(match["host"], port)
         if not destination.is_hostname:
-            IPv4Network(destination.host)
+            IPv4Network(destination.host)  # raises ValueError for an invalid address
         return destination
 
     @property
@@ -39,11 +40,14 @@ class Destination:
         return bool(self.host.strip("0123456789./"))
 
     def resolve(self, gateway: str) -> list[str]:
-        """Resolve the entry on this host. Raises UsageProblem."""
+        """Return the entry's addresses as this host resolves them, or `gateway` for `HOST`. Raises UsageProblem."""
         if self.host == HOST:
             return [gateway]
+        if not self.is_hostname:
+            return [self.host]
         try:
-            return socket.gethostbyname_ex(self.host)[2] if self.is_hostname else [self.host]
+            _name, _aliases, addresses = socket.gethostbyname_ex(self.host)
+            return addresses
         except OSError as error:
             raise UsageProblem(message("lab.allow: cannot resolve {name}: {why}", name=self.host, why=error)) from None
 
@@ -72,5 +76,4 @@ class IsolatingProvider(Protocol):
 
 
 def gateway_address(plan: Plan) -> str:
-    """Return the first host address of the lab's subnet."""
-    return str(IPv4Network(plan.subnet)[1])
+    return str(IPv4Network(plan.subnet)[1])  # the subnet's first host address

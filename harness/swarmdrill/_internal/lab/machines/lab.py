@@ -1,7 +1,6 @@
 """Manage a lab's directory. A lab is a disposable set of machines.
 
-The directory holds the SSH key and the plan, `lab.json`. The plan lists the machines for the Vagrantfile. A lock marks
-the lab as in use.
+The directory holds the SSH key and the plan (`lab.json`), which lists the machines for the Vagrantfile.
 """
 
 import dataclasses
@@ -26,7 +25,6 @@ from swarmdrill._internal.base.serialization import describe_validation_error
 from swarmdrill._internal.lab.machines import ownership
 from swarmdrill._internal.lab.machines.plan import PLAN_ADAPTER, Plan
 
-# Below the state directory.
 LABS_DIRECTORY_NAME = "labs"
 DEFAULT_LAB_NAME = "default"
 # In a training class, each trainee has one lab, which is named after the trainee's account ("seat").
@@ -46,7 +44,6 @@ class Lab:
 
     @property
     def of_trainee(self) -> bool:
-        """Whether the lab belongs to a trainee in a class."""
         return TRAINEE_NAME_PATTERN.fullmatch(self.directory.name) is not None
 
     @property
@@ -72,7 +69,6 @@ class Lab:
 
     @property
     def log(self) -> Path:
-        """The path of Vagrant's log."""
         return self.directory / "vagrant.log"
 
     @property
@@ -86,7 +82,7 @@ class Lab:
         return (self.directory / "keep").exists()
 
     def keep(self) -> None:
-        """Let the lab outlive its process, so that only `down` and `clean` remove it."""
+        """Let the lab outlive its process, until `down` or `clean`. The `keep` file records the project directory."""
         self.directory.mkdir(parents=True, exist_ok=True)
         if not self.kept:
             (self.directory / "keep").write_bytes(bytes(locations.project_directory()))
@@ -107,7 +103,6 @@ class Lab:
 
     @property
     def used_up(self) -> bool:
-        """Whether the lab is marked as not reusable."""
         return (self.directory / "used-up").exists()
 
     def plan(self) -> Plan:
@@ -118,29 +113,25 @@ class Lab:
             return PLAN_ADAPTER.validate_json(self.plan_file.read_bytes())
         except ValidationError as error:
             problem = describe_validation_error(error)
-            raise UsageProblem(
-                message("{path} is not a valid lab plan: {problem}", path=self.plan_file, problem=problem)
-            ) from None
+            summary = message("{path} is not a valid lab plan: {problem}", path=self.plan_file, problem=problem)
+            raise UsageProblem(summary) from None
 
     def _describe_missing_plan(self) -> Message:
         name = self.directory.name
-        here, *others = locations.search_directories(locations.state_directory())
-        for other in others:
+        current, *other_state_directories = locations.search_directories(locations.state_directory())
+        for other in other_state_directories:
             if Lab(other / LABS_DIRECTORY_NAME / name).plan_file.exists():
                 return message(
                     "there is no lab '{lab}' in {work_directory}, but there is one in {other}: add {option}",
                     lab=name,
-                    work_directory=here,
+                    work_directory=current,
                     other=other,
                     option=shlex.quote(f"--state-dir={other}"),
                 )
         return message("there is no lab '{lab}': run `swarmdrill up` first", lab=name)
 
     def plan_engine(self, machines: Sequence[str], version: str, made_from: str) -> None:
-        """Change the plan so that `machines` get Docker `version` when they are recreated.
-
-        `made_from` is the image or box that they will boot.
-        """
+        """Change the plan so that `machines`, once recreated, boot Docker `version` from image or box `made_from`."""
         plan = self.plan()
         nodes = tuple(
             dataclasses.replace(node, engine=version, made_from=made_from) if node.name in machines else node
@@ -149,7 +140,6 @@ class Lab:
         self.store(dataclasses.replace(plan, nodes=nodes))
 
     def store(self, plan: Plan) -> None:
-        """Write the plan to `lab.json`."""
         self.plan_file.write_bytes(PLAN_ADAPTER.dump_json(plan, indent=2) + b"\n")
 
     @property
@@ -191,7 +181,6 @@ class Lab:
 
     @property
     def marked(self) -> bool:
-        """Whether the lab has a process token (`mark`), and so may have processes."""
         return self._process_token_file.exists()
 
     @property
@@ -199,7 +188,6 @@ class Lab:
         return self.directory / "process-mark"
 
     def in_use(self) -> bool:
-        """Whether a process holds the lab's lock."""
         return locks.is_lock_held(self.lock_file)
 
     def being_removed(self) -> bool:
@@ -214,7 +202,6 @@ class Lab:
 
 
 def labs_dir() -> Path:
-    """Return the directory that holds one subdirectory per lab, with symbolic links resolved."""
     return (locations.state_directory() / LABS_DIRECTORY_NAME).resolve()
 
 
@@ -240,4 +227,4 @@ def own_labs() -> list[Lab]:
 def running_lab() -> Lab:
     """Return the lab to use if none is named: the default lab, unless it is down and another one is up."""
     running = [lab for lab in (default_lab(), *own_labs()) if lab.ssh_config.exists()]
-    return next(iter(running), default_lab())
+    return running[0] if running else default_lab()

@@ -48,7 +48,7 @@ def lab_id(directory: Path) -> str:
 
 
 def find_ownership_problem(lab: str, directory: str) -> str:
-    """Return why the directory cannot be verified as this user's lab `lab`, or an empty string if it can.
+    """Return why the directory cannot be verified as this user's lab with the id `lab`, or "" if it can.
 
     If the directory is gone, its parent is verified instead. Without a readable plan, it counts as an interrupted lab
     if its lock file exists or it is still empty.
@@ -60,7 +60,7 @@ def find_ownership_problem(lab: str, directory: str) -> str:
         return message("that path contains unprintable characters")
     try:
         with directories.open_directory(path.parent) as labs_fd:
-            return _check_lab(lab, path, labs_fd)
+            return _find_lab_problem(lab, path, labs_fd)
     except OSError as problem:
         return _describe_error(problem)
 
@@ -70,16 +70,15 @@ def delete_lab_directory(lab: str, directory: Path) -> None:
     try:
         with directories.open_directory(directory.parent) as labs_fd:
             with directories.open_subdirectory(labs_fd, directory) as lab_fd:
-                if reason := _check_contents(lab, directory, labs_fd, lab_fd):
+                if reason := _find_contents_problem(lab, directory, labs_fd, lab_fd):
                     raise LabBroken(message("{path} was not removed: {reason}", path=directory, reason=reason))
                 directories.remove_contents(lab_fd)
             os.rmdir(directory.name, dir_fd=labs_fd)
     except FileNotFoundError:
         return
     except OSError as problem:
-        raise LabBroken(
-            message("{path} cannot be removed: {reason}", path=directory, reason=_describe_error(problem))
-        ) from None
+        summary = message("{path} cannot be removed: {reason}", path=directory, reason=_describe_error(problem))
+        raise LabBroken(summary) from None
 
 
 def _derive_lab_id(directory: Path, identity: bytes) -> str:
@@ -87,26 +86,27 @@ def _derive_lab_id(directory: Path, identity: bytes) -> str:
     return f"{directory.name}-{digest[:8]}"
 
 
-def _check_lab(lab: str, path: Path, labs_fd: int) -> str:
-    """Return why `path` is not the lab `lab`, or "". The other `_check` functions also return a reason or ""."""
-    identity = _read(labs_fd, IDENTITY_FILE)
+def _find_lab_problem(lab: str, path: Path, labs_fd: int) -> str:
+    """Return why `path` is not the lab with the id `lab`, or "". `labs_fd` is its open parent directory."""
+    identity = _read_file(labs_fd, IDENTITY_FILE)
     if identity is None or not _IDENTITY_FORMAT.fullmatch(identity):
         return message("{path} is not a directory where swarmdrill stores labs", path=path.parent)
-    if lab != (expected := _derive_lab_id(path, identity)):
-        return message("that directory belongs to lab '{lab}'", lab=expected)
+    derived_id = _derive_lab_id(path, identity)
+    if lab != derived_id:
+        return message("that directory belongs to lab '{lab}'", lab=derived_id)
     try:
         with directories.open_subdirectory(labs_fd, path) as lab_fd:
-            return _check_contents(lab, path, labs_fd, lab_fd)
+            return _find_contents_problem(lab, path, labs_fd, lab_fd)
     except FileNotFoundError:
-        return _check_owner(path.parent, labs_fd)
+        return _find_owner_problem(path.parent, labs_fd)
 
 
-def _check_contents(lab: str, path: Path, labs_fd: int, lab_fd: int) -> str:
-    if reason := _check_owner(path, lab_fd):
+def _find_contents_problem(lab: str, path: Path, labs_fd: int, lab_fd: int) -> str:
+    if reason := _find_owner_problem(path, lab_fd):
         return reason
     if directories.contains_mount(path):
         return message("{path} contains a mount point", path=path)
-    text = _read(lab_fd, PLAN_FILE)
+    text = _read_file(lab_fd, PLAN_FILE)
     try:
         plan = None if text is None else json.loads(text)
     except ValueError:  # the write was interrupted
@@ -120,14 +120,14 @@ def _check_contents(lab: str, path: Path, labs_fd: int, lab_fd: int) -> str:
     return ""
 
 
-def _check_owner(path: Path, descriptor: int) -> str:
+def _find_owner_problem(path: Path, descriptor: int) -> str:
     user = os.fstat(descriptor).st_uid
     if user == os.geteuid():
         return ""
     return message("{path} belongs to {owner}", path=path, owner=directories.name_of_user(user))
 
 
-def _read(directory_fd: int, name: str) -> bytes | None:
+def _read_file(directory_fd: int, name: str) -> bytes | None:
     """Read a regular file in an open directory; None if there is none. Raises OSError for a symbolic link."""
     try:
         descriptor = os.open(name, _OPEN_FLAGS, dir_fd=directory_fd)

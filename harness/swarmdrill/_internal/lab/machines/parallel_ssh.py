@@ -14,6 +14,7 @@ from swarmdrill._internal.lab.machines.lab import Lab
 # The roles of the machines that each group name stands for.
 GROUP_ROLES = {"managers": ("manager",), "workers": ("worker",), "all": ("manager", "worker")}
 _CHUNK_BYTES = 32768
+_STDIN_FD = 0
 _OUTPUT_LOCK = Lock()
 
 
@@ -30,20 +31,21 @@ def run_on_machines(lab: Lab, machines: Sequence[str], command: Sequence[str]) -
     """
     width = max(map(len, machines))
     is_output_closed = Event()
-    processes, connections, readers = {}, [], []
+    processes: dict[str, programs.Process] = {}
+    connections, readers = [], []
     for machine in machines:
         # The socket is both standard input and standard output of `ssh`.
-        ours, theirs = socket.socketpair()
-        with theirs:
+        our_socket, ssh_socket = socket.socketpair()
+        with ssh_socket:
             ssh = ["ssh", "-F", str(lab.ssh_config), "-T", "--", machine, *command]
-            process = processes[machine] = programs.start_on_socket(ssh, theirs.fileno())
-        connections.append(ours)
+            process = programs.start_on_socket(ssh, ssh_socket.fileno())
+        processes[machine] = process
+        connections.append(our_socket)
         label = f"{machine:<{width}} | ".encode()
-        for source, target in ((ours.makefile("rb"), sys.stdout.buffer), (process.stderr, sys.stderr.buffer)):
-            readers.append(
-                Thread(target=_copy_lines, args=(source, label, target, process, is_output_closed), daemon=True)
-            )
-    for thread in (*readers, Thread(target=_share_input, args=(connections,), daemon=True)):
+        for source, target in ((our_socket.makefile("rb"), sys.stdout.buffer), (process.stderr, sys.stderr.buffer)):
+            arguments = (source, label, target, process, is_output_closed)
+            readers.append(Thread(target=_copy_lines, args=arguments, daemon=True))
+    for thread in (*readers, Thread(target=_broadcast_stdin, args=(connections,), daemon=True)):
         thread.start()
     try:
         for reader in readers:
@@ -61,6 +63,7 @@ def run_on_machines(lab: Lab, machines: Sequence[str], command: Sequence[str]) -
 
 
 def _copy_lines(source: BinaryIO, label: bytes, target: BinaryIO, process: programs.Process, is_closed: Event) -> None:
+    """Copy lines with the prefix `label`. If `target` is a broken pipe, set `is_closed` and end the `process`."""
     # The connection is reset if the command ends without reading all of its input.
     with source, suppress(ConnectionResetError):
         for line in source:
@@ -74,9 +77,9 @@ def _copy_lines(source: BinaryIO, label: bytes, target: BinaryIO, process: progr
                 return
 
 
-def _share_input(connections: Iterable[socket.socket]) -> None:
+def _broadcast_stdin(connections: Iterable[socket.socket]) -> None:
     with suppress(OSError):
-        while not os.isatty(0) and (data := os.read(0, _CHUNK_BYTES)):
+        while not os.isatty(_STDIN_FD) and (data := os.read(_STDIN_FD, _CHUNK_BYTES)):
             for connection in connections:
                 with suppress(OSError):
                     connection.sendall(data)

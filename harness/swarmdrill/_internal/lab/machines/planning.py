@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from pathlib import Path
+from typing import NamedTuple
 
 from swarmdrill._internal.base.directories import hide_from_git
 from swarmdrill._internal.base.errors import UsageProblem
@@ -36,10 +37,9 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
     provider.require()
     provider.require_room(settings.machines)
     image_or_box = prepare_engine(provider, release)
-    client_images = _client_images(settings, provider, release)
+    client_image = _prepare_client_image(settings, provider, release)
     lab.directory.mkdir(parents=True, exist_ok=True)
     network, subnet = provider.claim_network(lab.id, lab.directory, settings.subnet)
-    prefix = subnet.rsplit(".", 1)[0]
     options = provider.machine_options(lab.id, lab.directory, image_or_box)
     plan = Plan(
         id=lab.id,
@@ -50,17 +50,13 @@ def make_plan(lab: Lab, settings: Settings) -> Plan:
         registry=settings.registry,
         pace=provider.pace(),  # the factor for all timeouts
         machine=options if settings.limit_disks else {**options, "disk": 0},  # 0: no size limit
-        nodes=(
-            *(Node(f"manager{i + 1}", "manager", f"{prefix}.{FIRST_MANAGER + i}") for i in range(settings.managers)),
-            *(Node(f"worker{i + 1}", "worker", f"{prefix}.{FIRST_WORKER + i}") for i in range(settings.workers)),
-            *(Node("client", "client", f"{prefix}.{CLIENT}", made_from=each) for each in client_images),
-        ),
+        nodes=_plan_nodes(settings, subnet, client_image),
         docker_host=provider.host.engine,
         definition=_definition_path(provider.definition),
         daemon_json=config.text,
     )
     hide_from_git(settings.state_dir)
-    _make_key(lab)
+    _ensure_ssh_key(lab)
     lab.store(plan)
     return plan
 
@@ -71,7 +67,8 @@ def check_daemon_json(settings: Settings) -> list[Message]:
     Only container nodes can be tried before a boot. Other machines report the error when they are configured.
     """
     config = daemon_json.load_daemon_config(settings)
-    if config.text and isinstance(provider := registry.selected_provider(settings), Containers):
+    provider = registry.selected_provider(settings) if config.text else None
+    if isinstance(provider, Containers):
         release = releases.find_release(settings.engine)
         image = prepare_engine(provider, release)
         if error := engine_probe.try_daemon_json(image, provider.host, config.text, release.version):
@@ -96,18 +93,21 @@ def prepare_engine(provider: Provider, release: EngineRelease) -> str:
     return image_or_box
 
 
-def _client_images(settings: Settings, provider: Provider, release: EngineRelease) -> tuple[str | None, ...]:
-    """Return the image of the client (the optional machine outside the swarm) as a tuple; empty without a client.
+def _plan_nodes(settings: Settings, subnet: str, client_image: str | None) -> tuple[Node, ...]:
+    """Return the managers, the workers and the client, an optional machine outside the swarm."""
+    prefix = subnet.rsplit(".", 1)[0]
+    nodes = [Node(f"manager{i + 1}", "manager", f"{prefix}.{FIRST_MANAGER + i}") for i in range(settings.managers)]
+    nodes += [Node(f"worker{i + 1}", "worker", f"{prefix}.{FIRST_WORKER + i}") for i in range(settings.workers)]
+    if settings.client is not None:
+        nodes.append(Node("client", "client", f"{prefix}.{CLIENT}", made_from=client_image))
+    return tuple(nodes)
 
-    `(None,)` means that the client boots from the nodes' image.
-    """
-    if settings.client is None:
-        return ()
-    # `settings.client` lists the client's extra packages.
+
+def _prepare_client_image(settings: Settings, provider: Provider, release: EngineRelease) -> str | None:
+    """Build an image with the client's extra packages (`settings.client`). Return None if it needs none."""
     if not settings.client:
-        return (None,)
-    # Extra packages need an image of their own, and so a provider that can mix images in one lab.
-    can_mix_images, _ = provider.can(ENGINE_CHANGE)
+        return None
+    can_mix_images, _ = provider.can(ENGINE_CHANGE)  # the client's image differs from the nodes'
     if not can_mix_images:
         problem = message(
             "{origin}: the {name} provider cannot install extra packages on the client",
@@ -115,7 +115,7 @@ def _client_images(settings: Settings, provider: Provider, release: EngineReleas
             name=provider.name,
         )
         raise UsageProblem(problem)
-    return (provider.prepare(replace(release, packages=(*release.packages, *settings.client))),)
+    return provider.prepare(replace(release, packages=(*release.packages, *settings.client)))
 
 
 def _definition_path(file: Path) -> str:
@@ -125,30 +125,31 @@ def _definition_path(file: Path) -> str:
 
 def require_matching_plan(lab: Lab, settings: Settings) -> None:
     """Raise UsageProblem when a planned lab differs from the request: results would be reported for the wrong lab."""
-    plan, name = lab.plan(), lab.directory.name
-    requested = (settings.provider, settings.engine, settings.managers, settings.workers, settings.client is not None)
+    plan = lab.plan()
+    name = lab.directory.name
+    wants_client = settings.client is not None
+    requested = _LabShape(settings.provider, settings.engine, settings.managers, settings.workers, wants_client)
     roles = [node.role for node in plan.nodes]
-    planned = (plan.provider, plan.engine, roles.count("manager"), roles.count("worker"), "client" in roles)
+    planned = _LabShape(plan.provider, plan.engine, roles.count("manager"), roles.count("worker"), "client" in roles)
     if requested != planned:
         problem = message(
             "lab '{lab}' is running with different settings ({there}) from those requested ({asked}): run "
             "`swarmdrill down` first",
             lab=name,
-            there=_describe(planned),
-            asked=_describe(requested),
+            there=planned.describe(),
+            asked=requested.describe(),
         )
         raise UsageProblem(problem)
-    if (
-        settings.docker_host != AUTO
-        and (service := registry.provider_of_lab(lab).service) != registry.selected_provider(settings).service
-    ):
-        problem = message(
-            "lab '{lab}' is on {here}, but you requested {asked}: run `swarmdrill down` first",
-            lab=name,
-            here=service,
-            asked=settings.docker_host,
-        )
-        raise UsageProblem(problem)
+    if settings.docker_host != AUTO:
+        lab_backend = registry.provider_of_lab(lab).service
+        if lab_backend != registry.selected_provider(settings).service:
+            problem = message(
+                "lab '{lab}' is on {here}, but you requested {asked}: run `swarmdrill down` first",
+                lab=name,
+                here=lab_backend,
+                asked=settings.docker_host,
+            )
+            raise UsageProblem(problem)
     if plan.daemon_json != daemon_json.load_daemon_config(settings).text:
         problem = message(
             "lab '{lab}' was started with a different --daemon-json: run `swarmdrill down` first", lab=name
@@ -163,19 +164,25 @@ def require_matching_plan(lab: Lab, settings: Settings) -> None:
         raise UsageProblem(problem)
 
 
-def _describe(shape: tuple[str, str, int, int, bool]) -> Message:
-    provider, engine, managers, workers, client = shape
-    machines = message(
-        "{provider}, engine {engine}, {managers} managers, {workers} workers",
-        provider=provider,
-        engine=engine,
-        managers=managers,
-        workers=workers,
-    )
-    return message("{machines} and a client", machines=machines) if client else machines
+class _LabShape(NamedTuple):
+    provider: str
+    engine: str
+    managers: int
+    workers: int
+    has_client: bool
+
+    def describe(self) -> Message:
+        machines = message(
+            "{provider}, engine {engine}, {managers} managers, {workers} workers",
+            provider=self.provider,
+            engine=self.engine,
+            managers=self.managers,
+            workers=self.workers,
+        )
+        return message("{machines} and a client", machines=machines) if self.has_client else machines
 
 
-def _make_key(lab: Lab) -> None:
+def _ensure_ssh_key(lab: Lab) -> None:
     # These imports are slow, and most sessions create no lab in this process.
     from cryptography.hazmat.primitives import serialization  # noqa: PLC0415
     from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey  # noqa: PLC0415

@@ -20,12 +20,11 @@ from swarmdrill._internal.lab.machines import hosts
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.machines.provider import Provider
 
-# The attributes that a provider class must have.
 REQUIRED_ATTRIBUTES = tuple(name for name in (*Provider.__annotations__, *vars(Provider)) if not name.startswith("_"))
 
 
 def provider_names() -> tuple[str, ...]:
-    """Return the names of all providers. Raises UsageProblem if a name is defined twice."""
+    """Return the providers' names, built-in ones first. Raises UsageProblem if a name is defined twice."""
     return (*PROVIDERS, *sorted(plugins.find_entry_points(plugins.PROVIDERS).keys() - set(PROVIDERS)))
 
 
@@ -35,10 +34,10 @@ def create_provider(name: str, host: Host) -> Provider:
     Raises UsageProblem if the name is unknown or defined twice, or its class cannot be imported or is incomplete.
     """
     if name not in plugins.find_entry_points(plugins.PROVIDERS):
-        raise UsageProblem(
-            message("unknown provider '{name}'; available: {names:,}", name=name, names=provider_names())
-        )
-    instance = cast(Any, plugins.load_entry_point(plugins.PROVIDERS, name))(host)
+        summary = message("unknown provider '{name}'; available: {names:,}", name=name, names=provider_names())
+        raise UsageProblem(summary)
+    provider_class: Any = plugins.load_entry_point(plugins.PROVIDERS, name)
+    instance = provider_class(host)
     if missing := [each for each in REQUIRED_ATTRIBUTES if not hasattr(instance, each)]:
         problem = message(
             "{group}: {name} is not a provider: it has no {lacking:,}",

@@ -42,17 +42,15 @@ class SkippedLab:
     remedy: str = message("Remove the directory by hand if nobody needs it.")
 
     def describe(self) -> str:
-        """Return a message that says what was not removed, and why."""
         where = message("lab {lab!r} in {directory!r}", lab=self.lab, directory=self.directory)
         if not self.resources:
             return message(
                 "not removed: {where}: {reason}. {remedy}", where=where, reason=self.reason, remedy=self.remedy
             )
         if not self.lab:
-            things = ", ".join(self.resources)
             return message(
                 "not removed: {things} in {directory!r}: it has no lab ID. Remove it by hand if nobody needs it.",
-                things=things,
+                things=", ".join(self.resources),
                 directory=self.directory,
             )
         command = shlex.join(["swarmdrill", "clean", f"--lab={self.lab}"])
@@ -94,7 +92,7 @@ def remove_without_vagrant(lab: Lab) -> None:
     require_ownership(lab)
     if reason := unreachable_reason(lab):
         raise LabBroken(message("lab '{lab}' was not removed: {reason}", lab=lab.id, reason=reason))
-    if lab.marked:  # its processes carry a token, `mark`, in their environment
+    if lab.marked:  # the lab's processes carry this token in their environment
         terminate_marked_processes(lab.mark())
     for provider in running_providers(hosts.candidate_hosts(lab)):
         provider.remove_lab(lab.id, str(lab.directory))
@@ -123,24 +121,25 @@ def require_ownership(lab: Lab) -> None:
 
 def discover_labs(host: Host) -> LabInventory:
     """Find all labs on the known hosts, from the providers' labels and this checkout's directories."""
+    # The names of each lab's resources, by lab id and directory.
     resources: dict[tuple[str, str], list[str]] = {(lab.id, str(lab.directory)): [] for lab in list_labs()}
     labs: dict[str, Lab] = {}
     skipped: list[SkippedLab] = []
-    for label in _labels(host):
-        # `doubt` says why a resource is not part of the lab despite its label.
+    for label in _list_labels(host):
+        # `what` names the resource. `doubt` says why it is not part of the lab despite its label.
         if label.doubt and not ownership.find_ownership_problem(label.lab, label.directory):
             skipped.append(SkippedLab(label.lab, label.directory, (label.what,), str(label.doubt)))
         else:
             resources.setdefault((label.lab, label.directory), []).append(label.what)
-    for (lab, directory), names in resources.items():
-        if reason := ownership.find_ownership_problem(lab, directory):
-            skipped.append(SkippedLab(lab, directory, tuple(names), reason))
+    for (lab_id, directory), names in resources.items():
+        if reason := ownership.find_ownership_problem(lab_id, directory):
+            skipped.append(SkippedLab(lab_id, directory, tuple(names), reason))
         else:
             labs[directory] = Lab(Path(directory))
     return LabInventory(tuple(labs.values()), tuple(skipped))
 
 
-def _labels(host: Host) -> list[Label]:
+def _list_labels(host: Host) -> list[Label]:
     return [label for provider in running_providers(hosts.known_hosts(host)) for label in provider.labels()]
 
 
@@ -158,7 +157,7 @@ def remove_dead_labs(host: Host) -> tuple[SkippedLab, ...]:
                 continue
             if reason := unreachable_reason(lab):
                 remedy = message("It will be removed once that service is back.")
-                skipped.append(SkippedLab(lab.id, str(lab.directory), (), str(reason), remedy))
+                skipped.append(SkippedLab(lab.id, str(lab.directory), resources=(), reason=str(reason), remedy=remedy))
                 continue
             with suppress(UsageProblem), lab.lock(LockPurpose.REMOVAL):
                 if not lab.kept:  # check again: its process may have marked it as kept just before it exited
@@ -179,7 +178,7 @@ def _remove_stale_locks() -> None:
         lab = Lab(file.with_suffix(""))
         with suppress(OSError, UsageProblem):  # it has gone meanwhile, or a living process holds it
             is_own = file.is_file() and not file.is_symlink() and file.stat().st_uid == os.geteuid()
-            if is_own and not lab.directory.exists() and file.read_bytes().isdigit():
+            if is_own and not lab.directory.exists() and file.read_bytes().isdigit():  # a lock file holds a PID
                 with lab.lock(LockPurpose.REMOVAL):
                     pass  # releasing the lock deletes its file, as the lab has no directory
 
@@ -208,22 +207,21 @@ def remove_labelled_resources(lab_id: str, host: Host, *, include_kept_by_others
     No directory is deleted. Raises UsageProblem if there are no resources, if the lab is in use, or if another checkout
     keeps it and `include_kept_by_others` is false.
     """
-    directories = {label.directory for label in _labels(host) if lab_id and label.lab == lab_id}
+    directories = {label.directory for label in _list_labels(host) if lab_id and label.lab == lab_id}
     if not directories:
         raise UsageProblem(message("no resources are labelled with lab '{lab}'", lab=lab_id))
     with ExitStack() as held_locks:
-        for each in (Lab(Path(directory)) for directory in directories):
-            if each.in_use():
-                raise UsageProblem(
-                    message("lab '{lab}' is in use: wait for it, or end the process that uses it", lab=lab_id)
-                )
-            if _is_kept(each) and each.directory.parent != labs_dir() and not include_kept_by_others:
-                raise UsageProblem(
-                    message("{directory} is a kept lab; add `--everybody` to remove it", directory=each.directory)
-                )
-            if ownership.find_ownership_problem(lab_id, str(each.directory)):
+        for directory in directories:
+            lab = Lab(Path(directory))
+            if lab.in_use():
+                problem = message("lab '{lab}' is in use: wait for it, or end the process that uses it", lab=lab_id)
+                raise UsageProblem(problem)
+            if _is_kept(lab) and lab.directory.parent != labs_dir() and not include_kept_by_others:
+                problem = message("{directory} is a kept lab; add `--everybody` to remove it", directory=lab.directory)
+                raise UsageProblem(problem)
+            if ownership.find_ownership_problem(lab_id, str(lab.directory)):
                 continue  # never create a lock file next to an unverified directory
-            held_locks.enter_context(each.lock(LockPurpose.REMOVAL))
+            held_locks.enter_context(lab.lock(LockPurpose.REMOVAL))
         with trace.phase("remove the resources labelled with lab '{lab}'", lab=lab_id):
             for provider in running_providers(hosts.known_hosts(host)):
                 if any(label.lab == lab_id for label in provider.labels()):

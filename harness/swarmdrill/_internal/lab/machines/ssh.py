@@ -136,9 +136,8 @@ class SshConnection:
                         keepalive_count_max=KEEPALIVE_MISSES,
                     )
                 except (OSError, asyncssh.Error) as problem:
-                    raise MachineUnreachable(
-                        message("{name} cannot be reached by ssh: {problem}", name=self, problem=problem)
-                    ) from problem
+                    summary = message("{name} cannot be reached by ssh: {problem}", name=self, problem=problem)
+                    raise MachineUnreachable(summary) from problem
             return self._connection
 
     async def _run(self, command: str, timeout: float, stdin: str | Path, stdout: Path | None = None) -> CommandResult:
@@ -147,41 +146,41 @@ class SshConnection:
         connection = await self._ensure_connected()
         started = time.monotonic()
         try:
-            # The command must get an end of file even without input: asyncssh sends none after an empty `input`.
-            streams: dict[str, Any] = {"input": stdin} if stdin else {"stdin": asyncssh.DEVNULL}
-            if stdout:
-                # Output to a file is binary, so text input has to be encoded here.
-                source = {"stdin": stdin} if isinstance(stdin, Path) else {"input": stdin.encode()}
-                streams = {**(source if stdin else streams), "stdout": stdout, "encoding": None}
+            streams: dict[str, Any] = {"stdout": stdout, "encoding": None} if stdout else {}
+            if not stdin:  # asyncssh sends no end of file after an empty `input`, but the command needs one
+                streams["stdin"] = asyncssh.DEVNULL
+            elif not stdout:
+                streams["input"] = stdin
+            elif isinstance(stdin, Path):
+                streams["stdin"] = stdin
+            else:  # output to a file makes the channel binary, so text input has to be encoded here
+                streams["input"] = stdin.encode()
             result = await connection.run(
                 _with_timeout(command, timeout), **streams, timeout=timeout + 2 * GRACE_SECONDS, errors="replace"
             )
         except asyncssh.TimeoutError:
-            raise CommandTimeout(
-                message(
-                    "{name}: timed out after {timeout:.0f} s and could not be killed: {command}",
-                    name=self,
-                    timeout=timeout,
-                    command=command,
-                )
-            ) from None
+            summary = message(
+                "{name}: timed out after {timeout:.0f} s and could not be killed: {command}",
+                name=self,
+                timeout=timeout,
+                command=command,
+            )
+            raise CommandTimeout(summary) from None
         except (OSError, asyncssh.Error) as problem:
-            raise MachineUnreachable(
-                message(
-                    "{name}: connection lost during {command!r}: {problem}", name=self, command=command, problem=problem
-                )
-            ) from problem
+            summary = message(
+                "{name}: connection lost during {command!r}: {problem}", name=self, command=command, problem=problem
+            )
+            raise MachineUnreachable(summary) from problem
         duration = time.monotonic() - started
         if result.returncode is None:
             raise MachineUnreachable(message("{name}: connection lost during {command!r}", name=self, command=command))
         # asyncssh reports death by signal n as -n. Use 128 + n, as a shell does.
         status = result.returncode if result.returncode >= 0 else 128 - result.returncode
         if status in TIMEOUT_STATUSES and duration >= timeout:
-            raise CommandTimeout(
-                message(
-                    "{name}: timed out after {timeout:.0f} s: {command}", name=self, timeout=timeout, command=command
-                )
+            summary = message(
+                "{name}: timed out after {timeout:.0f} s: {command}", name=self, timeout=timeout, command=command
             )
+            raise CommandTimeout(summary)
         if stdout:
             return CommandResult(status, "", "", duration)
         return CommandResult(status, str(result.stdout), str(result.stderr), duration)
@@ -200,14 +199,12 @@ class SshConnection:
             try:
                 listener = await connection.forward_local_path(str(local), remote)
             except (OSError, asyncssh.Error) as problem:
-                raise MachineUnreachable(
-                    message("{name}: cannot tunnel {remote}: {problem}", name=self, remote=remote, problem=problem)
-                ) from problem
+                text = message("{name}: cannot tunnel {remote}: {problem}", name=self, remote=remote, problem=problem)
+                raise MachineUnreachable(text) from problem
             if self._connection is not connection:  # reconnected meanwhile
                 listener.close()
-                raise MachineUnreachable(
-                    message("{name}: connection lost while tunnelling {remote}", name=self, remote=remote)
-                )
+                summary = message("{name}: connection lost while tunnelling {remote}", name=self, remote=remote)
+                raise MachineUnreachable(summary)
             self._tunnels[local] = listener
 
     async def _close(self) -> None:

@@ -20,9 +20,8 @@ def validate_subnet(text: str, host: Host, option_name: str = "--subnet") -> ipa
     try:
         subnet = ipaddress.IPv4Network(text)
     except ValueError as problem:
-        raise UsageProblem(
-            message("{origin} {text}: {problem}", origin=option_name, text=text, problem=problem)
-        ) from None
+        summary = message("{origin} {text}: {problem}", origin=option_name, text=text, problem=problem)
+        raise UsageProblem(summary) from None
     if subnet.prefixlen != 24 or not subnet.is_private:
         raise UsageProblem(
             message("{origin} {text}: must be a private /24, such as 10.213.7.0/24", origin=option_name, text=text)
@@ -57,9 +56,8 @@ def claim_subnet(requested: str, create: Callable[[str], None], host: Host, *, i
             create(str(candidate))
         except ClientFailed as problem:
             if requested != "auto":
-                raise UsageProblem(
-                    message("--subnet {asked}: {said}; choose another or auto", asked=requested, said=problem.stderr)
-                ) from None
+                text = message("--subnet {asked}: {said}; choose another or auto", asked=requested, said=problem.stderr)
+                raise UsageProblem(text) from None
             if in_use_error not in problem.stderr:
                 raise
         else:

@@ -1,4 +1,4 @@
-"""Bring a lab's machines up and down through Vagrant, with time-outs and a log that python-vagrant lacks."""
+"""Bring a lab's machines up and down through Vagrant. "Scaled" timeouts are multiplied by the lab's time scale."""
 
 import os
 import re
@@ -20,15 +20,13 @@ from swarmdrill._internal.lab.machines import hosts, registry
 from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.machines.plan import Plan
 
-# For up to three machines; scaled proportionally for more.
-UP_SECONDS = 180
+UP_SECONDS = 180  # for up to three machines; proportionally longer for more
 DOWN_SECONDS = 120
 # Long enough for a host's maximum number of labs to boot one after another.
 BOOT_QUEUE_SECONDS = 1800
 # The Vagrantfile's directory, in a checkout and in a wheel.
 VAGRANTFILE_DIRECTORY = Path(__file__).parent
-# After SIGINT, Vagrant cleans up and ends by itself; after this it is killed.
-GRACE_SECONDS = 30
+GRACE_SECONDS = 30  # the time for Vagrant to clean up after SIGINT, before it is killed
 # The plan's key for a Vagrant home that all labs of a provider share.
 SHARED_HOME = "vagrant_home"
 # Start Ruby with a large heap: otherwise Vagrant collects garbage for a quarter of its time. Ruby 3.3 renamed the
@@ -94,12 +92,13 @@ def up(lab: Lab, clock: Clock) -> None:
     Raises UsageProblem if Vagrant is missing, and LabBroken on failure or timeout (180 s for three machines, scaled).
     """
     plan = lab.plan()
+    timeout = _boot_timeout_seconds(plan, len(plan.nodes))
     with _boot_slot():
-        _run_vagrant(lab, clock, _boot_timeout_seconds(plan, plan.nodes), "up", lambda v: v.up(provider=plan.provider))
+        _run_vagrant(lab, clock, timeout, "up", lambda client: client.up(provider=plan.provider))
 
 
-def _boot_timeout_seconds(plan: Plan, machines: Sequence[object]) -> float:
-    return UP_SECONDS * plan.pace * max(1.0, len(machines) / 3)  # `pace` is above 1 for slow machines
+def _boot_timeout_seconds(plan: Plan, machine_count: int) -> float:
+    return UP_SECONDS * plan.pace * max(1.0, machine_count / 3)  # `pace` is above 1 for slow machines
 
 
 def _boot_slot() -> AbstractContextManager[None]:
@@ -115,7 +114,7 @@ def _boot_slot() -> AbstractContextManager[None]:
 
 def destroy(lab: Lab, clock: Clock) -> None:
     """Run `vagrant destroy -f`. Raises LabBroken on failure or timeout (120 s, scaled)."""
-    _run_vagrant(lab, clock, DOWN_SECONDS, "destroy", lambda v: v.destroy())
+    _run_vagrant(lab, clock, DOWN_SECONDS, "destroy", lambda client: client.destroy())
 
 
 def recreate_machines(lab: Lab, machines: Sequence[str], clock: Clock) -> None:
@@ -123,11 +122,12 @@ def recreate_machines(lab: Lab, machines: Sequence[str], clock: Clock) -> None:
 
     Raises LabBroken on failure or timeout (180 s for three machines, scaled).
     """
-    names, plan = " ".join(machines), lab.plan()
+    plan = lab.plan()
     with _boot_slot():
         started = time.monotonic()
-        timeout = _boot_timeout_seconds(plan, machines)
-        _run_vagrant(lab, clock, timeout, "up", lambda v: v.recreate(machines, plan.provider))
+        timeout = _boot_timeout_seconds(plan, len(machines))
+        _run_vagrant(lab, clock, timeout, "up", lambda client: client.recreate(machines, plan.provider))
+    names = " ".join(machines)
     trace.emit_command_finished(
         "host",
         f"vagrant destroy --force {names} && vagrant up {names}",
@@ -147,11 +147,12 @@ def rebuild(lab: Lab, machines: Sequence[str], plan: Plan, clock: Clock) -> None
     """
     surviving = {node.name for node in lab.plan().nodes} - set(machines)
     to_boot = [node.name for node in plan.nodes if node.name not in surviving]
-    _run_vagrant(lab, clock, DOWN_SECONDS, "destroy", lambda v: v.destroy_machines(machines))
+    _run_vagrant(lab, clock, DOWN_SECONDS, "destroy", lambda client: client.destroy_machines(machines))
     registry.provider_of_lab(lab).remove_disks(lab.id, machines)
     lab.store(plan)
     with _boot_slot():
-        _run_vagrant(lab, clock, _boot_timeout_seconds(plan, to_boot), "up", lambda v: v.boot(to_boot, plan.provider))
+        timeout = _boot_timeout_seconds(plan, len(to_boot))
+        _run_vagrant(lab, clock, timeout, "up", lambda client: client.boot(to_boot, plan.provider))
 
 
 def _run_vagrant(
@@ -179,10 +180,13 @@ def _run_vagrant(
 
 def _log_tail(log: str) -> str:
     """Return the last lines of Vagrant's log without Ruby backtraces, which would push the error out of view."""
-    return "\n".join([line for line in log.splitlines() if not re.fullmatch(r"\S+:\d+:in [`'][^']*'", line)][-15:])
+    lines = [line for line in log.splitlines() if not re.fullmatch(r"\S+:\d+:in [`'][^']*'", line)]
+    return "\n".join(lines[-15:])
 
 
 def _exited_machine_logs(lab: Lab) -> list[str]:
     """Return the name and last output of each machine that exited by itself. Vagrant reports only that it is gone."""
-    outputs = registry.provider_of_lab(lab).last_words(lab.id)
-    return [line for name, text in outputs.items() for line in (f"{name} exited; its last output:", *text.splitlines())]
+    lines = []
+    for name, output in registry.provider_of_lab(lab).last_words(lab.id).items():
+        lines += [f"{name} exited; its last output:", *output.splitlines()]
+    return lines

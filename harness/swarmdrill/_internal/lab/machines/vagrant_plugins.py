@@ -19,8 +19,9 @@ def share_plugin(name: str, home: Path, host: Host) -> None:
     if user_home == home.resolve():
         return
     links = [each for each in (home / _GEMS_DIRECTORY).glob("*") if each.is_symlink()]
-    if (plugin := _read_plugin(user_home, name)) is None:
-        if links:  # the user has uninstalled it
+    plugin = _read_plugin(user_home, name)
+    if plugin is None:
+        if links:  # the plugin was shared earlier, but the user has since uninstalled it
             for each in (home / _PLUGINS_FILE, *links):
                 each.unlink(missing_ok=True)
         return

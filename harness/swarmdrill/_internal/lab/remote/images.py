@@ -29,19 +29,17 @@ class NodeImageDistributor:
     def __init__(self, settings: Settings, directory: Path, build_on_host: Callable[[RemoteHost], object]) -> None:
         self._local_host = hosts.selected_host(settings)
         self._directory = directory
-        self._build = build_on_host
+        self._build_on_host = build_on_host
         self._lock = Lock()
         self._required_tag = image.node_image_tag(releases.find_release(settings.engine))
-        # Keyed by tag and architecture, since a tag does not include the architecture.
-        self._files: dict[tuple[str, str], Path] = {}
-        tags = set()
+        # These two identify an image by (tag, architecture), since a tag does not include the architecture.
+        self._tar_files: dict[tuple[str, str], Path] = {}
+        self._local_images: set[tuple[str, str]] = set()
         if shutil.which(self._local_host.client):  # this host does not need Docker to run drills on others
-            tags = {self._required_tag, *map(image.node_image_tag, releases.builtin_releases().values())}
-        self._local_images = {
-            (tag, self._local_host.docker("image", "inspect", "--format={{.Architecture}}", tag))
-            for tag in tags
-            if image.is_built(tag, self._local_host)
-        }
+            for tag in {self._required_tag, *map(image.node_image_tag, releases.builtin_releases().values())}:
+                if image.is_built(tag, self._local_host):
+                    architecture = self._local_host.docker("image", "inspect", "--format={{.Architecture}}", tag)
+                    self._local_images.add((tag, architecture))
 
     def copy_to(self, host: RemoteHost) -> None:
         """Load the images that `host` lacks into its engine. Raises LabBroken."""
@@ -50,24 +48,24 @@ class NodeImageDistributor:
         for tag in sorted({self._required_tag, *local_tags}):
             if _has_image(host, tag):
                 continue
-            file = self._save(tag, architecture, host)
+            file = self._ensure_tar_file(tag, architecture, host)
             if not _has_image(host, tag):  # the host may have just built it
                 with trace.phase("copy {image} to {host}", image=tag, host=host.name):
                     shell.check_output(host, _docker_command(host, "load", "--quiet"), timeout=COPY_SECONDS, stdin=file)
 
-    def _save(self, tag: str, architecture: str, host: RemoteHost) -> Path:
+    def _ensure_tar_file(self, tag: str, architecture: str, host: RemoteHost) -> Path:
         """Return the image as a tar file, saved from this host or built by the first remote host that needs it."""
         with self._lock:
-            if (tag, architecture) not in self._files:
-                file = self._directory / f"image-{len(self._files)}.tar"
+            if (tag, architecture) not in self._tar_files:
+                file = self._directory / f"image-{len(self._tar_files)}.tar"
                 if (tag, architecture) in self._local_images:
                     self._local_host.docker("save", "--output", str(file), tag, timeout=COPY_SECONDS)
                 else:
                     with trace.phase("build {image} on {host}", image=tag, host=host.name):
-                        self._build(host)
+                        self._build_on_host(host)
                         shell.download(host, _docker_command(host, "save", tag), file, timeout=COPY_SECONDS)
-                self._files[tag, architecture] = file
-            return self._files[tag, architecture]
+                self._tar_files[tag, architecture] = file
+            return self._tar_files[tag, architecture]
 
 
 def _has_image(host: RemoteHost, tag: str) -> bool:

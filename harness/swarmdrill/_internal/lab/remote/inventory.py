@@ -18,8 +18,7 @@ from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, read_
 DIRECTORY = "swarmdrill-host"
 MAX_CLUSTERS = 100
 HOST_NAME_PATTERN = r"^[A-Za-z0-9][\w.-]*$"
-# The names of pytest-xdist's workers.
-WORKER_NAME_PATTERN = r"gw\d+"
+WORKER_NAME_PATTERN = r"gw\d+"  # pytest-xdist's workers
 
 
 @dataclass(frozen=True, config=FORBID_UNKNOWN_FIELDS)
@@ -58,13 +57,11 @@ def load_remote_hosts(file: Path | None, addresses: Iterable[str]) -> tuple[Remo
     hosts = [] if file is None else _read_hosts(file)
     hosts += [RemoteHost(_host_name(address), (address,)) for address in addresses]
     if workers := [host.name for host in hosts if re.fullmatch(WORKER_NAME_PATTERN, host.name)]:
-        raise UsageProblem(
-            message("host name {name} is reserved for pytest workers: rename it in a --hosts file", name=workers[0])
-        )
+        text = message("host name {name} is reserved for pytest workers: rename it in a --hosts file", name=workers[0])
+        raise UsageProblem(text)
     if duplicates := [name for name, number in Counter(host.name for host in hosts).items() if number > 1]:
-        raise UsageProblem(
-            message("duplicate host {name}: give each a unique name in a --hosts file", name=duplicates[0])
-        )
+        problem = message("duplicate host {name}: give each a unique name in a --hosts file", name=duplicates[0])
+        raise UsageProblem(problem)
     return tuple(hosts)
 
 
@@ -78,14 +75,12 @@ def _parse_host(name: str, entry: _HostEntry) -> RemoteHost:
     try:
         arguments = shlex.split(entry.ssh)
     except ValueError as problem:
-        raise UsageProblem(
-            message("host {name}: invalid ssh arguments: {problem}", name=name, problem=problem)
-        ) from None
+        summary = message("host {name}: invalid ssh arguments: {problem}", name=name, problem=problem)
+        raise UsageProblem(summary) from None
     # execnet, which starts the workers, splits the arguments at spaces again.
     if any(re.search(r"\s", argument) for argument in arguments):
-        raise UsageProblem(
-            message("host {name}: an ssh argument contains a space; move that option to ~/.ssh/config", name=name)
-        )
+        summary = message("host {name}: an ssh argument contains a space; move that option to ~/.ssh/config", name=name)
+        raise UsageProblem(summary)
     return RemoteHost(name, tuple(arguments), entry.directory, entry.clusters)
 
 

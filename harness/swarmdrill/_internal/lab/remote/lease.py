@@ -1,4 +1,4 @@
-"""Count heartbeats, so that a controller and its remote worker each detect when the other has stopped responding.
+"""Count heartbeats, so that pytest-xdist's controller and a remote worker each detect when the other stops.
 
 SSH detects a host that is gone, but not a worker that hangs behind a responsive sshd. And sshd takes hours to detect a
 controller that has lost its network.
@@ -17,8 +17,10 @@ class WorkerLease:
     """A watchdog that calls `on_expiry` once, after `MAX_MISSED_HEARTBEATS` intervals without a `renew`."""
 
     def __init__(self, on_expiry: Callable[[], None], interval_seconds: float) -> None:
-        self._on_expiry, self._interval_seconds = on_expiry, interval_seconds
-        self._missed_heartbeats, self._ended = 0, Event()
+        self._on_expiry = on_expiry
+        self._interval_seconds = interval_seconds
+        self._missed_heartbeats = 0
+        self._stopped = Event()
         self.on_each_heartbeat(self.count_missed_heartbeat)
 
     def on_each_heartbeat(self, action: Callable[[], None]) -> None:
@@ -26,15 +28,14 @@ class WorkerLease:
 
         def repeat() -> None:
             with suppress(OSError):
-                while not self._ended.wait(self._interval_seconds):
+                while not self._stopped.wait(self._interval_seconds):
                     action()
 
         Thread(target=repeat, daemon=True).start()
 
     def count_missed_heartbeat(self) -> None:
-        """Count one missed heartbeat, and call `on_expiry` once too many have been missed."""
         self._missed_heartbeats += 1
-        if self._missed_heartbeats > MAX_MISSED_HEARTBEATS and not self._ended.is_set():
+        if self._missed_heartbeats > MAX_MISSED_HEARTBEATS and not self._stopped.is_set():
             self.stop()
             self._on_expiry()
 
@@ -43,4 +44,4 @@ class WorkerLease:
 
     def stop(self) -> None:
         """Stop the watchdog and the `on_each_heartbeat` threads without calling `on_expiry`."""
-        self._ended.set()
+        self._stopped.set()

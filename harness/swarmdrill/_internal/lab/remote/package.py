@@ -54,9 +54,8 @@ def build_wheel(directory: Path) -> Path:
     result = programs.run([*command, str(locations.CHECKOUT)], timeout=BUILD_SECONDS)
     wheels = list(directory.glob("*.whl"))
     if not result.ok or not wheels:
-        raise LabBroken(
-            message("cannot build the wheel for remote hosts: {words}", words=quoted(result.stderr.strip()))
-        )
+        problem = message("cannot build the wheel for remote hosts: {words}", words=quoted(result.stderr.strip()))
+        raise LabBroken(problem)
     return wheels[0]
 
 
@@ -66,14 +65,14 @@ def _repack_installed(directory: Path) -> Path:
     files = [each for each in installed if _belongs_in_wheel(PurePosixPath(each))]
     (dist_info,) = {each.parts[0] for each in files if each.parts[0].endswith(".dist-info")}
     path = directory / f"{dist_info.removesuffix('.dist-info')}-py3-none-any.whl"
-    record = []
+    record_lines = []
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
         for each in files:
             content = each.read_binary()
             archive.write(str(each.locate()), str(each))  # keeps the mode: the nodes' scripts must stay executable
             checksum = base64.urlsafe_b64encode(hashlib.sha256(content).digest()).rstrip(b"=").decode()
-            record.append(f"{each},sha256={checksum},{len(content)}\n")
-        archive.writestr(f"{dist_info}/RECORD", "".join([*record, f"{dist_info}/RECORD,,\n"]))
+            record_lines.append(f"{each},sha256={checksum},{len(content)}\n")
+        archive.writestr(f"{dist_info}/RECORD", "".join([*record_lines, f"{dist_info}/RECORD,,\n"]))
     return path
 
 

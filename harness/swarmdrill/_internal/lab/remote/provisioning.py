@@ -21,8 +21,7 @@ from swarmdrill._internal.lab.swarm.parallel import run_in_parallel
 T = TypeVar("T")
 
 INSTALL_SECONDS = 600
-# Setup installs system packages, and possibly Docker.
-SETUP_SECONDS = 1800
+SETUP_SECONDS = 1800  # setup installs system packages, and possibly Docker
 CLEAN_SECONDS = 600
 # Setup creates this file in its directory, to prove later that the directory is swarmdrill's.
 MARKER = ".made-by-swarmdrill"
@@ -35,10 +34,11 @@ REQUIRE_VENV = (
     "{ python3 -c 'import ensurepip' 2> /dev/null || "
     '{ echo "no Python environment can be made there: apt-get install python3-venv" >&2; exit 1; }; }'
 )
-# Fails if another run, perhaps of another version, uses the directory's Python. The brackets in `pytho[n]` keep the
-# pattern from matching grep's own command line.
+# `PYTHON` as a grep pattern. The brackets keep it from matching grep's own command line.
+_PYTHON_PATTERN = "venv/bin/pytho[n]"
+# Fails if another run, perhaps of another version, uses the directory's Python.
 REQUIRE_UNUSED = (
-    f'{{ ! grep -qsa "$(pwd -P)/{PYTHON[:-1]}[{PYTHON[-1]}]" /proc/[0-9]*/cmdline || '
+    f'{{ ! grep -qsa "$(pwd -P)/{_PYTHON_PATTERN}" /proc/[0-9]*/cmdline || '
     '{ echo "another run is using this host: wait for it, or set another directory in a --hosts file" >&2; exit 1; }; }'
 )
 DIGEST_COMMAND = f"{PYTHON} -c 'from swarmdrill._internal.lab.remote import package; print(package.digest())'"
@@ -57,7 +57,7 @@ def run_on_hosts(hosts: Sequence[RemoteHost], action: Callable[[RemoteHost], T])
     futures = run_in_parallel(action, hosts)
     errors = [error for future in futures.values() if (error := future.exception())]
     for error in errors:
-        if not isinstance(error, LabBroken) or len(errors) == 1:
+        if not isinstance(error, LabBroken) or len(errors) == 1:  # only several LabBroken errors are combined
             raise error
     if errors:
         raise LabBroken(join_messages(map(str, errors)))
@@ -86,26 +86,12 @@ def _set_up_host(
     shell.require_quiet_login(host)
     directory = shlex.quote(host.directory)
     # `mkdir` fails on an existing directory without the marker, which belongs to someone else.
-    shell.check_output(
-        host,
-        f'test -e {directory}/{MARKER} || {{ mkdir -p "$(dirname {directory})" && mkdir {directory} && '
-        f"touch {directory}/{MARKER}; }}",
-    )
+    create = f'mkdir -p "$(dirname {directory})" && mkdir {directory} && touch {directory}/{MARKER}'
+    shell.check_output(host, f"test -e {directory}/{MARKER} || {{ {create}; }}")
     if shell.run(host, f"{cd} && {DIGEST_COMMAND}").stdout.strip() != package.digest():
         shell.check_output(host, f"{cd} && {REQUIRE_UNUSED}")
         with trace.phase("install swarmdrill on {host}", host=host.name):
-            # An interrupted installation leaves a virtual environment without pip.
-            ensure_venv = (
-                f"{PYTHON} -m pip --version > /dev/null 2>&1 || {{ {REQUIRE_VENV} && python3 -m venv --clear venv; }}"
-            )
-            shell.check_output(host, f"{cd} && {{ {ensure_venv}; }}", timeout=INSTALL_SECONDS)
-            for file in (constraints, wheel):
-                shell.check_output(host, f"{cd} && cat > {shlex.quote(file.name)}", timeout=INSTALL_SECONDS, stdin=file)
-            install, wheel_name = f"{PYTHON} -m {PIP_INSTALL}", shlex.quote(wheel.name)
-            # Force the reinstallation: the sources can differ while the version is the same.
-            install_all = f"{install} --constraint constraints.txt {wheel_name}"
-            install_all += f" && {install} --no-deps --force-reinstall {wheel_name}"
-            shell.check_output(host, f"{cd} && {install_all} && rm -f ./*.whl", timeout=INSTALL_SECONDS)
+            _install_wheel(host, wheel, constraints)
     with trace.phase("set up {host}", host=host.name):
         command = f"{cd} && venv/bin/swarmdrill setup {_remote_options(settings)}"
         result = shell.run(host, command, timeout=SETUP_SECONDS)
@@ -117,6 +103,19 @@ def _set_up_host(
     with trace.phase("prepare {hosts:,}", hosts=[host.name]):
         _prepare_one_lab(settings, host)
         shell.check_output(host, f"{cd} && venv/bin/swarmdrill drill {_remote_options(settings)} --collect-only -q")
+
+
+def _install_wheel(host: RemoteHost, wheel: Path, constraints: Path) -> None:
+    cd = shell.cd_command(host)
+    # An interrupted installation leaves a virtual environment without pip.
+    ensure_venv = f"{PYTHON} -m pip --version > /dev/null 2>&1 || {{ {REQUIRE_VENV} && python3 -m venv --clear venv; }}"
+    shell.check_output(host, f"{cd} && {{ {ensure_venv}; }}", timeout=INSTALL_SECONDS)
+    for file in (constraints, wheel):
+        shell.check_output(host, f"{cd} && cat > {shlex.quote(file.name)}", timeout=INSTALL_SECONDS, stdin=file)
+    install = f"{PYTHON} -m {PIP_INSTALL} --constraint constraints.txt {shlex.quote(wheel.name)}"
+    # Force the reinstallation: the sources can differ while the version is the same.
+    reinstall = f"{PYTHON} -m {PIP_INSTALL} --no-deps --force-reinstall {shlex.quote(wheel.name)}"
+    shell.check_output(host, f"{cd} && {install} && {reinstall} && rm -f ./*.whl", timeout=INSTALL_SECONDS)
 
 
 def run_readiness_check(host: RemoteHost, settings: Mapping[str, str], *options: str) -> str:
@@ -153,11 +152,10 @@ def clean_host(host: RemoteHost) -> None:
     with trace.phase("clean {host}", host=host.name):
         shell.check_output(host, f"{cd} && {REQUIRE_UNUSED}")
         if shell.run(host, f"{cd} && test -x venv/bin/swarmdrill").ok:
-            shell.check_output(
-                host, f"{cd} && venv/bin/swarmdrill clean --state-dir=.swarmdrill", timeout=CLEAN_SECONDS
-            )
+            remove_labs = f"{cd} && venv/bin/swarmdrill clean --state-dir=.swarmdrill"
+            shell.check_output(host, remove_labs, timeout=CLEAN_SECONDS)
         shell.check_output(host, f"{cd} && rm -rf -- {CONTENTS}", timeout=CLEAN_SECONDS)
-        # If someone else put files there, keep them and restore the marker.
+        # If someone else put files there, `rmdir` fails: keep them, recreate the marker and report the failure.
         directory = shlex.quote(host.directory)
         shell.check_output(host, f"rmdir -- {directory} || {{ : > {directory}/{MARKER}; false; }}")
 

@@ -8,7 +8,8 @@ from pathlib import Path
 async def install(package: str, prefix: Path, cache: Path) -> None:
     import rattler  # type: ignore[import-not-found, unused-ignore]  # noqa: PLC0415  (optional)
 
-    gateway, system = rattler.Gateway(cache_dir=cache), rattler.VirtualPackage.detect()
+    gateway = rattler.Gateway(cache_dir=cache)
+    system = rattler.VirtualPackage.detect()
     records = await rattler.solve(["conda-forge"], [package], gateway=gateway, virtual_packages=system)
     await rattler.install(records, prefix, cache_dir=cache, show_progress=False)
 

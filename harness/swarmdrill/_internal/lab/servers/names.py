@@ -9,7 +9,9 @@ from swarmdrill._internal.lab.machines.lab import Lab
 from swarmdrill._internal.lab.servers import units
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-AUTHORITY, CERTIFICATE, KEY = (f"{units.DIRECTORY}/{name}" for name in ("ca.crt", "tls.crt", "tls.key"))
+AUTHORITY = f"{units.DIRECTORY}/ca.crt"
+CERTIFICATE = f"{units.DIRECTORY}/tls.crt"
+KEY = f"{units.DIRECTORY}/tls.key"
 CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt"
 _NEW_KEY = "openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 
@@ -37,7 +39,7 @@ def configure_name_and_trust(host: Machine, machine: Machine, addresses: Mapping
     machine.shell.quietly("cat >> /etc/hosts", "".join(f"{address} {name}\n" for name, address in addresses.items()))
     # Also store the CA certificate as a file of its own, so that update-ca-certificates keeps it in the bundle.
     trust = f"tee /usr/local/share/ca-certificates/swarmdrill.crt >> {CA_BUNDLE}"
-    machine.shell.quietly(trust, host.shell.quietly(f"cat {AUTHORITY}"))
+    machine.shell.quietly(trust, stdin=host.shell.quietly(f"cat {AUTHORITY}"))
 
 
 def start_dns(lab: Lab, host: Machine, addresses: Mapping[str, str]) -> None:
@@ -50,7 +52,7 @@ def start_dns(lab: Lab, host: Machine, addresses: Mapping[str, str]) -> None:
     command += [f"--listen-address={host.address}"]
     for name, address in addresses.items():
         command += [f"--address=/{name}/{address}", f"--local=/{name}/"]
-    use_dns(host, host)
+    use_dns(host, machine=host)
     units.start(host, "dns", command, probe=f"getent --service=dns ahostsv4 {next(iter(addresses))}")
 
 
@@ -58,4 +60,5 @@ def use_dns(host: Machine, machine: Machine) -> None:
     """Make `host` the first name server of `machine`."""
     first_line = f"nameserver {host.address}"
     lines = machine.shell.quietly("cat /etc/resolv.conf").splitlines()
-    machine.shell.quietly("cat > /etc/resolv.conf", "\n".join(dict.fromkeys([first_line, *lines])) + "\n")
+    unique_lines = dict.fromkeys([first_line, *lines])
+    machine.shell.quietly("cat > /etc/resolv.conf", stdin="\n".join(unique_lines) + "\n")

@@ -25,17 +25,17 @@ class Registry:
 
     def start(self, lab: Lab, address: str) -> None:
         """Install and start the registry. Its host must resolve its name and have a certificate. Raises LabBroken."""
-        port = self.name.partition(":")[2] or 443
+        _, _, port = self.name.partition(":")
         # Configure no cache, so that files which a restore puts back are served at once.
         config = {
             "version": "0.1",
             "log": {"level": "error", "accesslog": {"disabled": True}},
             "storage": {"filesystem": {"rootdirectory": STORAGE}, "delete": {"enabled": True}},
-            "http": {"addr": f"{address}:{port}", "tls": {"certificate": names.CERTIFICATE, "key": names.KEY}},
+            "http": {"addr": f"{address}:{port or 443}", "tls": {"certificate": names.CERTIFICATE, "key": names.KEY}},
         }
         units.install(lab, self.host, "docker-registry")
         units.write(self.host, "registry.yml", json.dumps(config))
-        units.write(self.host, "read-registry", (files(__package__) / "read-registry").read_text("utf-8"), "755")
+        units.write(self.host, "read-registry", (files(__package__) / "read-registry").read_text("utf-8"), mode="755")
         self.host.run(f"mkdir -p {STORAGE}")
         probe = f"curl --fail --silent --show-error https://{self.name}/v2/"
         units.start(self.host, "registry", ["docker-registry", "serve", "registry.yml"], probe)
@@ -51,7 +51,8 @@ class Registry:
 
     def read_image_ids(self, images: Iterable[str]) -> dict[str, str]:
         """Return each image's id, or an empty string if its manifest or a layer is unavailable. Raises LabBroken."""
-        return dict(json.loads(self.host.shell.quietly(f"{units.DIRECTORY}/read-registry", json.dumps([*images]))))
+        output = self.host.shell.quietly(f"{units.DIRECTORY}/read-registry", stdin=json.dumps(list(images)))
+        return dict(json.loads(output))
 
     def wipe(self) -> None:
         """Delete all the registry's data. It keeps running, like a freshly installed replacement."""
@@ -60,14 +61,14 @@ class Registry:
     def remove_images_from(self, node: Machine) -> None:
         """Remove the registry's images and their containers from a node. Raises ConditionNotMet if one remains."""
         condition = message("{machine} has no image from the registry", machine=node)
-        attempt = partial(self._try_remove_images, node, {*self._local_images(node).values()})
+        attempt = partial(self._try_remove_images, node, set(self._local_images(node).values()))
         wait_until(condition, attempt, timeout=_REMOVAL_SECONDS, clock=node.shell.clock)
 
-    def _try_remove_images(self, node: Machine, ids: Collection[str]) -> Answer[None]:
+    def _try_remove_images(self, node: Machine, image_ids: Collection[str]) -> Answer[None]:
         """Try one removal. Swarm creates and removes containers concurrently, so only an empty listing means done."""
         output = node.engine.docker("ps", "--all", "--no-trunc", "--format={{.ID}} {{.Image}}").or_raise()
         rows = map(str.split, output.splitlines())
-        containers = [id_ for id_, image in rows if image.startswith(f"{self.name}/") or image in ids]
+        containers = [id_ for id_, image in rows if image.startswith(f"{self.name}/") or image in image_ids]
         if containers:
             node.engine.docker("rm", "--force", *containers)
         if images := self._local_images(node):

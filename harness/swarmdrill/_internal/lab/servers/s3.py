@@ -21,7 +21,7 @@ from swarmdrill._internal.lab.swarm.machine import Machine
 
 _PACKAGE = "seaweedfs=4.18"
 _STORAGE = "/var/lib/seaweedfs"
-# SeaweedFS's internal servers listen here, because its S3 gateway (the only part that others reach) takes 127.0.0.1.
+# SeaweedFS's internal servers listen here. Its S3 gateway, the only part that others reach, occupies 127.0.0.1.
 _INTERNAL_ADDRESS = "127.0.0.2"
 # SeaweedFS's filer, which shows the objects as files below /buckets.
 FILER_URL = f"http://{_INTERNAL_ADDRESS}:8888"
@@ -38,13 +38,14 @@ def start(host: Machine, address: str, endpoint: str, buckets: Sequence[str], cr
     url = urlsplit(endpoint)
     is_secure = url.scheme == "https"
     units.upload(host, _ensure_seaweedfs(), "/usr/local/bin/weed")
-    key_pair = {"accessKey": credentials[0], "secretKey": credentials[1]}
-    identity = {"name": "lab", "credentials": [key_pair], "actions": ["Admin"]}
-    units.write(host, "s3.json", json.dumps({"identities": [identity]}), "600")
+    access_key, secret = credentials
+    identity = {"name": "lab", "credentials": [{"accessKey": access_key, "secretKey": secret}], "actions": ["Admin"]}
+    units.write(host, "s3.json", json.dumps({"identities": [identity]}), mode="600")
     host.run(f"mkdir -p {_STORAGE}")
     command = ["weed", "server", *_OPTIONS, f"-s3.ip.bind={address}", f"-s3.domainName={url.hostname}"]
     command += [f"-s3.port={url.port or (443 if is_secure else 80)}"]
-    command += [f"-s3.cert.file={names.CERTIFICATE}", f"-s3.key.file={names.KEY}"] if is_secure else []
+    if is_secure:
+        command += [f"-s3.cert.file={names.CERTIFICATE}", f"-s3.key.file={names.KEY}"]
     curl = "curl --fail --silent --show-error"
     units.start(host, "s3", command, probe=f"{curl} {url.scheme}://{url.netloc}/healthz")
     for bucket in dict.fromkeys(buckets):
@@ -59,23 +60,23 @@ def rejecting_uploads(host: Machine, endpoint: str, keys: tuple[str, str]) -> It
     upload = f"curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user {credentials} --request PUT"
     upload += f" --header x-amz-content-sha256:UNSIGNED-PAYLOAD --data probe {endpoint}/{bucket}/probe"
 
-    def set_read_only(*, is_on: bool) -> None:
-        rules = json.dumps({"locations": [{"locationPrefix": "/buckets/", "readOnly": True}] if is_on else []})
+    def configure_buckets(*, read_only: bool) -> None:
+        rules = json.dumps({"locations": [{"locationPrefix": "/buckets/", "readOnly": True}] if read_only else []})
         host.shell.quietly(f"curl --fail --silent --form file=@- {FILER_URL}/etc/seaweedfs/filer.conf", rules)
 
         def poll_effect() -> Answer[None]:
             is_rejected = host.shell.quietly(f"{upload} > /dev/null || echo rejected") != ""
-            return Done(None) if is_rejected == is_on else NotYet(message("the change has had no effect yet"))
+            return Done(None) if is_rejected == read_only else NotYet(message("the change has had no effect yet"))
 
-        what = message("the S3 server rejects uploads") if is_on else message("the S3 server accepts uploads")
+        what = message("the S3 server rejects uploads") if read_only else message("the S3 server accepts uploads")
         wait_until(what, poll_effect, timeout=_QUOTA_SECONDS, clock=host.shell.clock)
 
     host.run(f"curl --fail --silent --request POST {FILER_URL}/buckets/{bucket}/")
     try:
-        set_read_only(is_on=True)
+        configure_buckets(read_only=True)
         yield
     finally:
-        set_read_only(is_on=False)
+        configure_buckets(read_only=False)
     host.run(f"curl --fail --silent --request DELETE '{FILER_URL}/buckets/{bucket}?recursive=true'")
 
 
@@ -98,13 +99,14 @@ def _cache_path() -> Path:
 
 
 def _find_conda() -> str | None:
-    return next(filter(None, map(shutil.which, ("micromamba", "mamba", "conda"))), None)
+    return shutil.which("micromamba") or shutil.which("mamba") or shutil.which("conda")
 
 
 def _install_command(prefix: Path, cache: Path) -> list[str]:
     """Return the command that installs SeaweedFS below `prefix`. Raises UsageProblem if there is no installer."""
     require_available()
-    if not (conda := _find_conda()):
+    conda = _find_conda()
+    if not conda:
         return [sys.executable, "-P", "-m", conda_package.__name__, _PACKAGE, str(prefix), str(cache)]
     options = ("--yes", "--quiet", "--no-deps", "--override-channels", "--channel=conda-forge")
     return ["env", f"CONDA_PKGS_DIRS={cache}", conda, "create", *options, f"--prefix={prefix}", _PACKAGE]
@@ -114,7 +116,8 @@ def _ensure_seaweedfs() -> Path:
     """Return the statically linked server, downloading it once."""
     if path := shutil.which("weed"):
         return Path(path)
-    if not (cache := _cache_path()).exists():
+    cache = _cache_path()
+    if not cache.exists():
         with sandbox.build_lock() as scratch, trace.phase("download SeaweedFS"):
             if not cache.exists():
                 sandbox.run(_install_command(scratch / "env", scratch / "cache"))

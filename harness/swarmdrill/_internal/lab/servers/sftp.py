@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from swarmdrill._internal.lab.servers import units
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# The machine's own SSH server has port 22 on every address, so connections are redirected to this one.
-_PORT = 22022
+# The machine's own SSH server has port 22 on every address, so connections are redirected to this port.
+_LISTEN_PORT = 22022
 _USER_KEY, _HOST_KEY = f"{units.DIRECTORY}/sftp-user", f"{units.DIRECTORY}/sftp-host"
 _CONFIG = f"""HostKey {_HOST_KEY}
 AuthorizedKeysFile {_USER_KEY}.pub
@@ -19,8 +19,8 @@ Subsystem sftp internal-sftp
 
 def start(host: Machine, address: str, port: int, user: str, directories: Sequence[str]) -> None:
     """Start the server, with an account that owns its home and the `directories`. Raises LabBroken."""
-    units.write(host, "sshd_config", f"{_CONFIG}ListenAddress {address}:{_PORT}\nAllowUsers {user}\n")
-    redirect = f"-d {address} -p tcp --dport {port} -j DNAT --to-destination {address}:{_PORT}"
+    units.write(host, "sshd_config", f"{_CONFIG}ListenAddress {address}:{_LISTEN_PORT}\nAllowUsers {user}\n")
+    redirect = f"-d {address} -p tcp --dport {port} -j DNAT --to-destination {address}:{_LISTEN_PORT}"
     lines = [
         f"{{ id {user} || useradd --no-user-group {user}; }}",
         f"usermod --shell /bin/bash --password '*' {user}",
@@ -39,7 +39,7 @@ def configure_ssh_client(host: Machine, machine: Machine, name: str, port: int, 
     """Let root on `machine` log in without a prompt to the server on `host`, under its host name `name`."""
     identity = "/root/.ssh/swarmdrill-sftp"
     host_key = host.shell.quietly(f"cat {_HOST_KEY}.pub")
-    units.write(machine, identity, host.shell.quietly(f"cat {_USER_KEY}"), "600")
+    units.write(machine, identity, host.shell.quietly(f"cat {_USER_KEY}"), mode="600")
     config = f"Host {name}\n  User {user}\n  Port {port}\n  IdentityFile {identity}\n"
     units.write(machine, "/etc/ssh/ssh_config.d/swarmdrill-sftp.conf", config)
     machine.shell.quietly("cat >> /etc/ssh/ssh_known_hosts", f"{name},[{name}]:{port} {host_key}")

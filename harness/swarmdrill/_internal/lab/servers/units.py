@@ -28,7 +28,7 @@ ExecStopPost=/bin/sh -c 'echo $$SERVICE_RESULT $$EXIT_STATUS >> {name}.exits'
 
 
 def write(machine: Machine, path: str, text: str, mode: str = "644") -> None:
-    """Write a file without tracing its content. A relative path is in the servers' directory."""
+    """Write a file, keeping its content out of the event log. A relative path is below `DIRECTORY`."""
     machine.shell.quietly(f"cat | install -D -m {mode} /dev/stdin {shlex.quote(str(Path(DIRECTORY, path)))}", text)
 
 
@@ -36,14 +36,16 @@ def upload(machine: Machine, file: Path, path: str) -> None:
     """Stream a file from this host to a machine, and make it executable. Raises LabBroken."""
     line = f"cat | install -D /dev/stdin {shlex.quote(path)}"
     command = ["ssh", "-F", str(machine.remote.ssh_config), machine.name, line]
-    if not (result := programs.run(command, timeout=TRANSFER_SECONDS, stdin=file)).ok:
+    result = programs.run(command, timeout=TRANSFER_SECONDS, stdin=file)
+    if not result.ok:
         raise LabBroken(message("{name}: {why}", name=shlex.join(command), why=result.stderr.strip()))
 
 
 def install(lab: Lab, machine: Machine, package: str) -> None:
     """Install a Debian package that the host downloads, without starting the package's own service."""
-    status = machine.shell.quietly(f"systemctl mask --now {package} >&2; cat /var/lib/dpkg/status")
-    if files := packages.download_tool_packages(releases.find_release(lab.plan().engine), [package], status):
+    dpkg_status = machine.shell.quietly(f"systemctl mask --now {package} >&2; cat /var/lib/dpkg/status")
+    release = releases.find_release(lab.plan().engine)
+    if files := packages.download_tool_packages(release, [package], dpkg_status):
         for file in files:
             upload(machine, file, f"/var/cache/{package}/{file.name}")
         machine.run(f"dpkg --force-unsafe-io --install /var/cache/{package}/*.deb", timeout=TRANSFER_SECONDS)
@@ -93,7 +95,8 @@ def find_server_failures(machine: Machine) -> Iterator[Message]:
         free_mb, *files = output.split()
         if int(free_mb) < MIN_FREE_MB:
             yield message("{machine} has {free} MB left on its disk", machine=machine.name, free=int(free_mb))
-        for name in (each.removesuffix(".probe") for each in files if each.endswith(".probe")):
+        server_names = [file.removesuffix(".probe") for file in files if file.endswith(".probe")]  # written by `start`
+        for name in server_names:
             is_active = machine.run(f"systemctl is-active swarmdrill-{name}", check=False).exit_status == 0
             if crash := _crash_message(machine, name):
                 yield crash

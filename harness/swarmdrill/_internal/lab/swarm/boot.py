@@ -53,15 +53,14 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
         with in_background(lambda: [import_module(name) for name in _SLOW_IMPORTS]):
             vagrant.up(lab, clock)
         cluster = Cluster.of(lab, clock)
-        if client := cluster.outside:
+        if client := cluster.outside:  # the optional machine outside the swarm
             # Check the client's address here: unlike a node, it never joins the swarm, which would reveal a wrong one.
-            client.run(
-                f"ip -oneline -4 address | grep -F ' {client.address}/'", why=message("check the node's address")
-            )
+            find_address = f"ip -oneline -4 address | grep -F ' {client.address}/'"
+            client.run(find_address, why=message("check the node's address"))
             client.run(_DISABLE_ENGINE, why=message("stop Docker on the client"))
         try:
             ensure_swarm_formed(cluster)
-            require_version(cluster.client, settings.engine)
+            require_version(cluster.client, settings.engine)  # `cluster.client` is the first manager's engine
         except ConditionNotMet as problem:
             raise LabBroken(message("cannot form a swarm: {problem}", problem=problem)) from problem
     save_golden_snapshot(cluster)  # the state that a reset returns to
@@ -69,15 +68,13 @@ def boot(lab: Lab, settings: Settings, clock: Clock) -> Cluster:
 
 
 def require_version(engine: Engine, version: str) -> None:
-    """Raise LabBroken unless the engine reports `version`."""
     server = engine.ask(lambda client: client.version().server, why=message("read the Docker version"))
     actual = str(server.version) if server else "nothing"
-    if actual.partition("+")[0] != version.partition("+")[0]:
-        raise LabBroken(
-            message(
-                "{engine} runs Docker {found}, not {version}: its image is stale; run `swarmdrill clean`",
-                engine=engine,
-                found=actual,
-                version=version,
-            )
+    if actual.partition("+")[0] != version.partition("+")[0]:  # ignore build suffixes such as +dfsg1
+        problem = message(
+            "{engine} runs Docker {found}, not {version}: its image is stale; run `swarmdrill clean`",
+            engine=engine,
+            found=actual,
+            version=version,
         )
+        raise LabBroken(problem)

@@ -8,12 +8,12 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import InjectedFault, Machine
 
-_NOW = "date +%s.%N"
+_PRINT_UNIX_TIME = "date +%s.%N"
 
 
 def read_time(machine: Machine) -> float:
     """Return the machine's Unix time, which its engine log also uses."""
-    return float(machine.run(_NOW, why=message("read the clock")).stdout)
+    return float(machine.run(_PRINT_UNIX_TIME, why=message("read the clock")).stdout)
 
 
 def sync_with_host(machine: Machine) -> None:
@@ -22,18 +22,16 @@ def sync_with_host(machine: Machine) -> None:
     The first command only opens the connection. After a snapshot restore, reconnecting to an emulated machine can take
     7 s or more, which would leave its clock behind by that much.
     """
-    machine.run(_NOW, why=message("read the clock before it is set"))
+    machine.run(_PRINT_UNIX_TIME, why=message("read the clock before it is set"))
     machine.run(f"date --utc --set=@{time.time():.3f}", why=message("reset the clock"))
-    machine.taken.discard(InjectedFault.CLOCK)  # health checks expect the right time again
+    machine.taken.discard(InjectedFault.CLOCK)  # `taken` is the set of faults injected into the machine
 
 
 def shift_clocks(cluster: Cluster, *, days: int) -> None:
-    """Set every machine's clock to `days` days from now."""
     target = datetime.now(UTC) + timedelta(days=days)
     with trace.step("move every machine's clock to {time} UTC", time=f"{target:%Y-%m-%d %H:%M}"):
         for machine in cluster.machines:
             machine.taken.add(InjectedFault.CLOCK)  # tells health checks that the wrong time is intended
         why = message("{days} days later", days=days)
-        cluster.on_each(
-            lambda machine: machine.run(f"date --utc --set=@{target.timestamp():.0f}", why=why), cluster.machines
-        )
+        set_clock = f"date --utc --set=@{target.timestamp():.0f}"
+        cluster.on_each(lambda machine: machine.run(set_clock, why=why), cluster.machines)

@@ -1,8 +1,7 @@
 """Represent a lab's machines as a cluster: find its leader, wait for conditions, and act on machines in parallel.
-Timeouts marked "scaled" are multiplied by the lab's time scale. A manager's "view" is its `docker node ls`.
 
-In the methods that wait, `what` describes the awaited condition, and `last_words` returns diagnostics for the timeout
-error.
+Timeouts marked "scaled" are multiplied by the lab's time scale. A manager's "view" is its `docker node ls`. In the
+methods that wait, `what` describes the awaited condition, and `last_words` returns diagnostics for the timeout error.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -79,11 +78,11 @@ class Cluster:
             raise LabBroken(message("lab {directory!r} is not up: run `swarmdrill up`", directory=lab.directory.name))
         plan = lab.plan()
         clock = Clock(clock.scale * plan.pace)
-        client = hosts.host_of_lab(lab).client
+        docker_client = hosts.host_of_lab(lab).client
         machines = []
         for node in plan.nodes:
             shell = Shell(node.name, SshConnection(node.name, lab.ssh_config), clock)
-            machines.append(Machine(node, shell, Engine(shell, lab.sockets, client)))
+            machines.append(Machine(node, shell, Engine(shell, lab.sockets, docker_client)))
         members = [machine for machine in machines if machine.node.role != "client"]
         outside = next((machine for machine in machines if machine not in members), None)
         hypervisor = LabHypervisor(lab)
@@ -193,8 +192,8 @@ class Cluster:
     def leader(self) -> Machine:
         """Wait until all managers agree on a leader, and return it. Raises ConditionNotMet after 120 s (scaled)."""
         what = message("every manager reports the same leader")
-        leader = self.wait(what, self._poll_agreed_leader, seconds=ELECTION_SECONDS, last_words=self.describe_views)
-        return self.machine(leader)
+        name = self.wait(what, self._poll_agreed_leader, seconds=ELECTION_SECONDS, last_words=self.describe_views)
+        return self.machine(name)
 
     def led(self) -> tuple[Machine, ...]:
         """Wait for a leader, and return all managers with the leader first. Raises ConditionNotMet as `leader` does.
@@ -205,7 +204,7 @@ class Cluster:
         return (leader, *(machine for machine in self.managers if machine != leader))
 
     def followers(self) -> tuple[Machine, ...]:
-        return self.led()[1:]
+        return self.led()[1:]  # the first one is the leader
 
     def change_leader(self) -> None:
         """Stop the leader's engine until the others elect a new leader, then start it and wait until all are ready.
@@ -224,7 +223,8 @@ class Cluster:
         read_view = partial(read_manager_view, why=message("list the nodes to find the leader"))
         views = self.ask_managers(read_view, lambda view: view.leader is not None)
         leaders = {view.leader for view in views}
-        if len(leaders) == 1 and (leader := leaders.pop()) is not None:
+        leader = leaders.pop() if len(leaders) == 1 else None
+        if leader is not None:
             return Done(leader)
         return NotYet(join_messages(view.describe() for view in views))
 
@@ -265,7 +265,8 @@ class Cluster:
 
     def _poll_engine_ready(self, machine: Machine) -> Answer[None]:
         """Return `Done` once the engine answers and, if the lab preloads it, has the workload image."""
-        engine, why = machine.engine, message("check that Docker answers")
+        engine = machine.engine
+        why = message("check that Docker answers")
         try:
             images = engine.listed(IMAGES, {"reference": WORKLOAD_IMAGE}, why=why, timeout=10).rows()
         except DaemonError as problem:
@@ -292,7 +293,8 @@ class Cluster:
 
     def close(self) -> None:
         """Close the connections to all machines permanently."""
-        for machine in (*self.machines, *([self.outside] if self.outside else [])):
+        machines = (*self.machines, self.outside) if self.outside else self.machines
+        for machine in machines:
             machine.engine.end()
             machine.remote.close()
 
@@ -307,7 +309,8 @@ def apply_daemon_json_once(machine: Machine, daemon_json: str) -> None:
     machine.run(_RECONFIGURE_SCRIPT, why=message("configure the engine"), stdin=daemon_json, timeout=START_SECONDS)
     machine.start_docker()
     if error := read_start_error(machine):
-        error_type = LabBroken if any(each in error for each in EXHAUSTION_MARKERS) else UsageProblem
+        is_out_of_resources = any(marker in error for marker in EXHAUSTION_MARKERS)
+        error_type = LabBroken if is_out_of_resources else UsageProblem
         raise error_type(message("dockerd rejects daemon.json: {words}", words=error))
     machine.run("systemctl start swarmdrill-workload", why=message("load the built-in image"), timeout=START_SECONDS)
 

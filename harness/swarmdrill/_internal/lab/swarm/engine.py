@@ -1,5 +1,6 @@
-"""Call a machine's Docker Engine, with a timeout, and record each call in the trace (the drill's event log). `why` is a
-call's purpose, as reports show it. Timeouts are scaled: multiplied by the lab's time scale.
+"""Call a machine's Docker Engine, with a timeout, and record each call in the trace (the drill's event log).
+
+`why` is a call's purpose, as reports show it. Timeouts are scaled: multiplied by the lab's time scale.
 """
 
 import base64
@@ -43,8 +44,7 @@ MAX_CONFLICT_RETRIES = 20
 # swarmdrill's own socket (nodes/common/etc/default/docker). A request to docker.sock would start a stopped engine.
 SOCKET = "/run/swarmdrill.sock"
 SOCKET_NAME = "engine.sock"
-# The longest path that a socket can be bound to (unix(7)).
-MAX_SOCKET_PATH_BYTES = 107
+MAX_SOCKET_PATH_BYTES = 107  # see unix(7)
 # Delay Go's garbage collection: by default it starts at 4 MB and takes a fifth of a 20 ms client run (runtime, GOGC).
 CLIENT_ENVIRONMENT = {"GOGC": "1000"}
 NO_FILTERS: Filters = {}
@@ -67,8 +67,9 @@ class Engine:
         """`sockets` is the directory for the local end of the SSH tunnel, `client` the path of the docker client."""
         self._shell = shell
         self._client = client
-        # One directory per process and machine, because several commands may use a lab at once.
-        # Holds the tunnel's socket, and serves as the docker client's empty configuration directory.
+        self._sockets_directory = sockets
+        # Holds the tunnel's socket, and serves as the docker client's empty configuration directory. There is one per
+        # process and machine, because several commands may use a lab at once.
         self._client_directory = sockets / str(os.getpid()) / shell.name
         # A file descriptor of `_client_directory`, opened only if `_socket` needs a shorter path.
         self._directory_fd: int | None = None
@@ -121,7 +122,8 @@ class Engine:
         self._connect()
         limit = self._scaled_timeout(timeout)
         request = f"{'GET' if body is None else 'POST'} {resource}"
-        status, stdout, error = None, "", ""
+        status = None  # as the docker client would exit; stays None if the daemon does not answer
+        stdout = error = ""
         started = time.monotonic()
         try:
             if body is None:
@@ -158,11 +160,11 @@ class Engine:
         try:
             result = programs.run([self._client, *options, *words], timeout=limit, more=CLIENT_ENVIRONMENT)
         except FileNotFoundError:
-            raise LabBroken(
-                message("the docker client is missing on this host: run `{setup}`", setup=suggest_command("setup"))
-            ) from None
-        status, stderr, command = result.exit_status, result.stderr, shlex.join(words)
-        if status is None:
+            text = message("the docker client is missing on this host: run `{setup}`", setup=suggest_command("setup"))
+            raise LabBroken(text) from None
+        command = shlex.join(words)
+        status, stderr = result.exit_status, result.stderr
+        if status is None:  # the client timed out
             stderr = "\n".join([*stderr.splitlines(), timeout_text(limit)])
         trace.emit_command_finished(
             self.name,
@@ -204,9 +206,9 @@ class Engine:
 
         In `line`, `$n` counts from 1. `timeout` covers all runs, in seconds before scaling.
         """
-        return self._run_on_machine(f"for n in $(seq {count}); do docker {line} || exit; done", line, why, timeout, "")
+        return self._run_on_machine(f"for n in $(seq {count}); do docker {line} || exit; done", line, why, timeout)
 
-    def _run_on_machine(self, script: str, line: str, why: Message, timeout: float, stdin: str) -> Reply:
+    def _run_on_machine(self, script: str, line: str, why: Message, timeout: float, stdin: str = "") -> Reply:
         """Run `script`, which calls `docker LINE`, in the machine's shell. The reply and errors name only `line`."""
         limit = self._scaled_timeout(timeout)
         try:
@@ -244,7 +246,7 @@ class Engine:
         self._connect()
         limit = self._scaled_timeout(timeout)
         # python-on-whales runs the docker client without a timeout or a log. The `recorded-docker` wrapper adds a
-        # timeout and writes a record, which becomes a trace event.
+        # timeout and writes each call to the `ledger`, from which it is added to the trace.
         with recorded_calls.open_ledger() as ledger:
             whales = DockerClient(
                 host=f"unix://{self._socket}",
@@ -255,7 +257,8 @@ class Engine:
             try:
                 return question(whales)
             except DockerException as problem:
-                command, seconds = _subcommand(problem.docker_command), time.monotonic() - started
+                command = _subcommand(problem.docker_command)
+                seconds = time.monotonic() - started
                 stdout, stderr = problem.stdout or "", problem.stderr or ""
                 if not ledger.read():
                     raise LabBroken(message("the docker client was not run: {stderr}", stderr=stderr.strip())) from None
@@ -303,8 +306,7 @@ class Engine:
         with self._tunnel_lock:
             if self._ended:
                 raise MachineUnreachable(message("{name}: the connection to its lab is already closed", name=self.name))
-            # `parents[1]` is the `sockets` directory.
-            ensure_owned_directory(self._client_directory.parents[1], 0o700)
+            ensure_owned_directory(self._sockets_directory, 0o700)
             self._client_directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._shell.remote.forward_socket(self._socket, SOCKET)
 
@@ -319,9 +321,8 @@ class Engine:
             yield
         except DaemonSilent as problem:
             if not self._shell.remote.is_connected:
-                raise MachineUnreachable(
-                    message("{name}: connection lost: {problem}", name=self.name, problem=problem)
-                ) from None
+                summary = message("{name}: connection lost: {problem}", name=self.name, problem=problem)
+                raise MachineUnreachable(summary) from None
             raise
 
     def _report(self, calls: Iterable[RecordedCall], why: Message) -> None:

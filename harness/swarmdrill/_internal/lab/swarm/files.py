@@ -13,7 +13,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.lab.swarm.machine import Machine
 
 # The size of the first read. A WAL segment is preallocated with 64 MB, of which a lab uses some tens of kB.
-FIRST_READ_BYTES = 1 << 19
+FIRST_READ_BYTES = 512 * 1024
 
 
 def read_manifest(machine: Machine, directory: str) -> Manifest:
@@ -27,30 +27,32 @@ def read_manifest(machine: Machine, directory: str) -> Manifest:
             "find . -type f -exec digest-files {} +",
             why=message("record the manifest of the copy"),
         ).stdout.splitlines()
+    # The output has a line of metadata per file, an empty line, and a line "DIGEST  ./PATH" per file.
     separator = lines.index("")
-    digests = {path: digest for digest, _, path in (line.partition("  ./") for line in lines[separator + 1 :])}
+    digests = {}
+    for line in lines[separator + 1 :]:
+        digest, _, path = line.partition("  ./")
+        digests[path] = digest
     files = {}
     for line in lines[:separator]:
         path, size, mode = line.rsplit("\t", 2)
         if path not in digests:
-            raise LabBroken(
-                message(
-                    "{machine}: {directory}/{path} vanished while it was listed",
-                    machine=machine,
-                    directory=directory,
-                    path=path,
-                )
-            )
-        files[path] = File(int(size), digests[path], mode)
-    if appeared := sorted(digests.keys() - files.keys()):
-        raise LabBroken(
-            message(
-                "{machine}: {directory}/{appeared} appeared while it was listed",
+            problem = message(
+                "{machine}: {directory}/{path} vanished while it was listed",
                 machine=machine,
                 directory=directory,
-                appeared=appeared[0],
+                path=path,
             )
+            raise LabBroken(problem)
+        files[path] = File(int(size), digests[path], mode)
+    if appeared := sorted(digests.keys() - files.keys()):
+        problem = message(
+            "{machine}: {directory}/{appeared} appeared while it was listed",
+            machine=machine,
+            directory=directory,
+            appeared=appeared[0],
         )
+        raise LabBroken(problem)
     return files
 
 
@@ -91,7 +93,7 @@ def read_file_prefixes(
     size = FIRST_READ_BYTES
     while True:
         prefixes = _read_prefixes(machine, directory, suffix, size, required, why)
-        if all(whole or is_enough(content) for content, whole in prefixes.values()):
+        if all(is_whole or is_enough(content) for content, is_whole in prefixes.values()):
             return {name: content for name, (content, _) in prefixes.items()}
         size *= 8
 
@@ -117,6 +119,7 @@ def _read_prefixes(
         )
     prefixes = {}
     for line in output.splitlines():
-        name, file_size, packed = line.split(" ")
-        prefixes[name] = gzip.decompress(b64decode(packed)), int(file_size) <= size_bytes
+        name, file_size, encoded_content = line.split(" ")
+        is_whole = int(file_size) <= size_bytes
+        prefixes[name] = (gzip.decompress(b64decode(encoded_content)), is_whole)
     return prefixes

@@ -21,7 +21,7 @@ def ensure_swarm_formed(cluster: Cluster) -> None:
     cluster.wait_engines(cluster.machines)
     first = cluster.managers[0]
     view = read_manager_view(first.engine, why=message("check for an existing swarm"))
-    if view.error or {node.hostname for node in view.nodes} != {m.name for m in cluster.machines}:
+    if view.error or {node.hostname for node in view.nodes} != {machine.name for machine in cluster.machines}:
         with trace.step("form the swarm"):
             why = message("initialise the swarm")
             first.engine.ask(lambda client: client.swarm.init(advertise_address=first.address), why=why)
@@ -63,8 +63,8 @@ def join(cluster: Cluster, role: str, machines: Sequence[Machine], *, via_manage
     for machine in machines:
         try:
             machine.engine.ask(partial(join_as, machine), why=message("join as {role}", role=role))
-        except EngineRefused as refused:
-            if JOIN_TIMEOUT_ERROR not in refused.stderr:
+        except EngineRefused as refusal:
+            if JOIN_TIMEOUT_ERROR not in refusal.stderr:
                 raise
             # The join timed out but continues in the background. Let it finish before the next one starts.
             what = message("{machine} finishes joining in the background", machine=machine)
@@ -80,4 +80,4 @@ def configure_raft_snapshots(via_manager: Machine, *, interval_entries: int, kee
     """Snapshot the Raft logs every `interval_entries`, and keep `keep_old_snapshots` old ones. Raises EngineRefused."""
     line = f"swarm update --snapshot-interval {interval_entries} --max-snapshots {keep_old_snapshots}"
     why = message("snapshot the log every {number} entries", number=interval_entries)
-    via_manager.engine.typed(line, why=why).or_raise()
+    via_manager.engine.typed(line, why=why).or_raise()  # runs `docker LINE` on the machine

@@ -120,15 +120,14 @@ class Machine:
         stop = "systemctl stop docker.socket docker && ! pgrep -x dockerd"
         result = self.run(stop, why=STOP_REASON, check=False, timeout=seconds)
         if result.exit_status != 0:
-            raise CommandFailed(
-                message(
-                    "{machine}: Docker did not stop (exit status {status} from: {command})\n{output}",
-                    machine=self.name,
-                    status=result.exit_status,
-                    command=self.shell.pasteable(stop),
-                    output=(result.stderr + result.stdout).strip(),
-                )
+            problem = message(
+                "{machine}: Docker did not stop (exit status {status} from: {command})\n{output}",
+                machine=self.name,
+                status=result.exit_status,
+                command=self.shell.pasteable(stop),
+                output=(result.stderr + result.stdout).strip(),
             )
+            raise CommandFailed(problem)
 
     def start_docker(self) -> None:
         """Start Docker. Return once the engine is ready or has failed, or after 20 s if the swarm has no leader.

@@ -33,7 +33,7 @@ def on_each(action: Callable[[Machine], T], machines: Sequence[Machine]) -> dict
     failures = list(errors.values())
     all_momentary = all(isinstance(error, ConditionNotMet) and error.momentary for error in failures)
     if len(failures) == 1 or all_momentary or all(isinstance(error, UsageProblem) for error in failures):
-        raise failures[0]  # they are alike, and combining them would lose `momentary` or the type
+        raise failures[0]  # combining the errors would lose their `momentary` flag or their type
     if all(isinstance(error, ConditionNotMet) for error in failures):
         raise ConditionNotMet(join_messages(map(str, failures)))
     raise MachineErrors(errors)

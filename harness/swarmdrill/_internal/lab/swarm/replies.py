@@ -30,10 +30,10 @@ class NoAnswerPattern:
 # The prefixes of a daemon's errors. A manager forwards requests to the leader and passes on gRPC's errors.
 DAEMON_ERROR_PREFIX = "Error response from daemon:"
 DAEMON_ERROR_PREFIXES = (DAEMON_ERROR_PREFIX, "rpc error:")
-_KINDS = ("config", "container", "image", "network", "node", "object", "secret", "service", "task", "volume")
+_OBJECT_KINDS = ("config", "container", "image", "network", "node", "object", "secret", "service", "task", "volume")
 # Refusals by the daemon that the client rephrases (docker/cli, cli/command), in lower case.
 REPHRASED_REFUSALS = (
-    *(f"no such {kind}" for kind in _KINDS),
+    *(f"no such {kind}" for kind in _OBJECT_KINDS),
     "not found",
     "could not be found",
     "nothing found",
@@ -82,8 +82,6 @@ NO_ANSWER_PATTERNS = (
     NoAnswerPattern("docker: command not found", "there is no client", "bash(1), exit status 127"),
     NoAnswerPattern("failed to run command", "there is no client", "timeout(1), exit status 126 or 127"),
 )
-
-
 # A shell and timeout(1) report death by signal N as this value plus N.
 SIGNAL_STATUS_BASE = 128
 # These commands exit with the status of the program in the container.
@@ -100,9 +98,9 @@ class DockerCallFailed(SwarmdrillError):
         self.stderr = stderr
         self._command = redact(command)
         lines = redact(stderr.strip()).splitlines() or [""]
-        main = _main_error_line(lines)
-        lines.remove(main)
-        summary = message("{machine}: docker {command}: {words}", machine=machine, command=self._command, words=main)
+        error = _main_error_line(lines)
+        lines.remove(error)  # the other lines become the details
+        summary = message("{machine}: docker {command}: {words}", machine=machine, command=self._command, words=error)
         super().__init__(summary, "\n".join(lines))
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -235,10 +233,11 @@ def classify_reply(
     signal = _killing_signal(exit_status)
     if signal and (exit_status < 0 or _is_client_exit(command, stderr)):
         raise ClientKilled(machine, command, f"signal {signal} ended the client")
-    if exit_status != 0 and is_no_answer_error(stderr or stdout):
-        raise DaemonSilent(machine, command, (stderr or stdout).strip())
-    if exit_status != 0 and _client_failed(command, exit_status, stderr or stdout):
-        raise DockerClientFailed(machine, command, (stderr or stdout).strip())
+    output = stderr or stdout
+    if exit_status != 0 and is_no_answer_error(output):
+        raise DaemonSilent(machine, command, output.strip())
+    if exit_status != 0 and _client_failed(command, exit_status, output):
+        raise DockerClientFailed(machine, command, output.strip())
     return Reply(machine, f"docker {redact(command)}", exit_status, stdout, stderr, elapsed_seconds)
 
 
@@ -271,7 +270,7 @@ def _is_daemon_error(output: str) -> bool:
 
 def _killing_signal(exit_status: int) -> int:
     """Return the signal that killed a program, or 0. Accepts both Python's negative status and a shell's 128 + N."""
-    return max(0, -exit_status if exit_status < 0 else exit_status - SIGNAL_STATUS_BASE)
+    return -exit_status if exit_status < 0 else max(0, exit_status - SIGNAL_STATUS_BASE)
 
 
 def _main_error_line(lines: Sequence[str]) -> str:

@@ -10,10 +10,7 @@ from swarmdrill._internal.lab.swarm.snapshots import GOLDEN_SNAPSHOT, roll_back
 
 
 def reset(cluster: Cluster) -> None:
-    """Restore the snapshot saved after boot if there is one; otherwise wipe the engines and form a new swarm.
-
-    Raises LabBroken if that fails.
-    """
+    """Restore the snapshot saved after boot, or else wipe the engines and form a new swarm. Raises LabBroken."""
     names = [machine.name for machine in cluster.machines]
     try:
         with trace.phase("reset to an empty swarm"):

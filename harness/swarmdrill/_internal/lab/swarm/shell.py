@@ -51,15 +51,14 @@ class Shell:
             raise
         record(exit_status=result.exit_status, stdout=result.stdout, stderr=result.stderr, duration=result.duration)
         if check and result.exit_status != 0:
-            raise CommandFailed(
-                message(
-                    "{name}: exit status {exit_status} from: {pasteable}\n{stderr}",
-                    name=self,
-                    exit_status=result.exit_status,
-                    pasteable=self.pasteable(command),
-                    stderr=(result.stderr or result.stdout).strip(),
-                )
+            summary = message(
+                "{name}: exit status {exit_status} from: {pasteable}\n{stderr}",
+                name=self,
+                exit_status=result.exit_status,
+                pasteable=self.pasteable(command),
+                stderr=(result.stderr or result.stdout).strip(),
             )
+            raise CommandFailed(summary)
         return result
 
     def limited(self, command: str, seconds: float) -> str:
@@ -81,14 +80,13 @@ class Shell:
 
     def _stdout_or_raise(self, command: str, result: CommandResult) -> str:
         if result.exit_status != 0:
-            raise CommandFailed(
-                message(
-                    "{name}: exit status {exit_status} from: {pasteable}",
-                    name=self,
-                    exit_status=result.exit_status,
-                    pasteable=self.pasteable(command),
-                )
+            problem = message(
+                "{name}: exit status {exit_status} from: {pasteable}",
+                name=self,
+                exit_status=result.exit_status,
+                pasteable=self.pasteable(command),
             )
+            raise CommandFailed(problem)
         return result.stdout
 
     def pasteable(self, command: str) -> str:

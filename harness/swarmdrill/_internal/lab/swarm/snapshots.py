@@ -1,7 +1,4 @@
-"""Save and restore snapshots of whole machines, if the provider supports them.
-
-The golden snapshot holds the state after boot. `reset.reset` restores it.
-"""
+"""Save and restore snapshots of whole machines, if the provider supports them."""
 
 from collections.abc import Sequence
 
@@ -10,7 +7,7 @@ from swarmdrill._internal.lab.swarm import clock
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# The name of the snapshot that is taken after boot and restored between scenarios.
+# The name of the snapshot that is taken after boot, and that `reset.reset` restores between scenarios.
 GOLDEN_SNAPSHOT = "golden"
 
 

@@ -76,7 +76,7 @@ def _describe_condition(node: NodeView) -> Message:
 
 def most_reported_leader(views: Iterable[ManagerView]) -> str | None:
     votes = Counter(view.leader for view in views if view.leader)
-    return votes.most_common(1)[0][0] if votes else None
+    return max(votes, key=lambda leader: votes[leader], default=None)
 
 
 def read_manager_view(engine: Engine, *, why: Message = VIEW_REASON) -> ManagerView:

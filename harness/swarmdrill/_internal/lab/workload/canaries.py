@@ -1,6 +1,4 @@
-"""Check that a test secret and a test config (canaries) keep their contents. They are read in a container, since
-managers do not reveal secrets.
-"""
+"""Check the contents of a test secret and a test config (canaries) in a container: managers do not reveal secrets."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -4,8 +4,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.lab.swarm.api.lists import CONTAINERS, NETWORKS
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# The scope of a network that exists only on one machine.
-LOCAL_SCOPE = "local"
+LOCAL_SCOPE = "local"  # the scope of a network that exists only on one machine
 
 
 def start(machine: Machine, name: str, *, network: str) -> None:

@@ -1,6 +1,4 @@
-"""Write the files of the example stack that the built-in backup tutorial deploys. `cold_backup.STEPS` lists the
-tutorial's numbered steps.
-"""
+"""Write the files of the example stack that the built-in backup tutorial (`cold_backup.STEPS`) deploys."""
 
 from pathlib import Path
 

@@ -10,19 +10,18 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError
 from swarmdrill._internal.lab.workload.services import PLACEMENT_SECONDS
 from swarmdrill._internal.lab.workload.stuck_networks import read_task_errors
 
-_HOST = "registry.lab.test"
-PRIVATE_IMAGE = f"{_HOST}/web:1"
+_REGISTRY_NAME = "registry.lab.test"
+PRIVATE_IMAGE = f"{_REGISTRY_NAME}/web:1"
 
 
 def start_registry(cluster: Cluster, node: Machine) -> Registry:
     """Start a registry that this node trusts. Raises UsageProblem if the host has no Debian mirror."""
-    # A reset does not remove the registry, so mark the lab as not reusable.
-    cluster.lab.use_up()
+    cluster.lab.use_up()  # a reset does not remove the registry
     if not cluster.brings_workload:  # the nodes do not come with the built-in image
         node.run("load-workload")
-    names.issue_certificate(node, [_HOST])
-    names.configure_name_and_trust(node, node, {_HOST: node.address})
-    registry = Registry(node, _HOST)
+    names.issue_certificate(node, [_REGISTRY_NAME])
+    names.configure_name_and_trust(host=node, machine=node, addresses={_REGISTRY_NAME: node.address})
+    registry = Registry(node, _REGISTRY_NAME)
     registry.start(cluster.lab, node.address)
     registry.trust_on_node(node)
     return registry

@@ -18,6 +18,7 @@ from swarmdrill._internal.lab.swarm.replies import DaemonError, DaemonSilent
 from swarmdrill._internal.lab.workload import services
 
 REACHABLE_SECONDS = 90
+INGRESS_JOIN_SECONDS = 30
 CURL = "curl --silent --show-error --fail --output /dev/null --max-time 5"
 
 
@@ -55,7 +56,9 @@ class PublishedService:
 
     def _poll_all_probes(self, cluster: Cluster) -> Answer[Message]:
         by_machine = cluster.on_each(lambda machine: self._probe(machine, cluster), cluster.machines)
-        results = {f"{name} {probe}": error for name, errors in by_machine.items() for probe, error in errors.items()}
+        results: dict[str, str] = {}
+        for name, errors in by_machine.items():
+            results |= {f"{name} {probe}": error for probe, error in errors.items()}
         failing = [message("{probe}: {error}", probe=probe, error=error) for probe, error in results.items() if error]
         # Each of the N machines probes N ingress ports, N task addresses and one VIP.
         expected = len(cluster.machines) * (2 * len(cluster.machines) + 1)
@@ -76,7 +79,7 @@ class PublishedService:
             if tasks := machine.engine.listed(CONTAINERS, label_filter, why=why).rows():
                 exec_line = f"exec {tasks[0]['ID']} sh -c {shlex.quote(self._task_probe_script())}"
                 lines += machine.engine.typed(exec_line, why=message("probe the overlay network")).stdout.splitlines()
-        return {probe: error for probe, _, error in (line.partition("=") for line in lines if "=" in line)}
+        return dict(line.split("=", 1) for line in lines if "=" in line)  # the scripts print PROBE=ERROR
 
     def _task_probe_script(self) -> str:
         """Return a script that requests the VIP and every task's address, and prints `PROBE=ERROR` for each."""
@@ -94,9 +97,6 @@ def virtual_ips(cluster: Cluster) -> dict[tuple[str, str], str]:
         for vip in service["Endpoint"].get("VirtualIPs") or []:
             vips[service["Spec"]["Name"], vip["NetworkID"]] = vip["Addr"]
     return vips
-
-
-INGRESS_JOIN_SECONDS = 30
 
 
 def wait_for_vip_count(cluster: Cluster, count: int) -> dict[tuple[str, str], str]:

@@ -51,9 +51,10 @@ def _retry_write(
         try:
             write()
         except EngineRefused as problem:
-            if not (is_retry and any(error in problem.stderr.lower() for error in already_applied_errors)):
-                is_retry = True
-                return NotYet(describe_if_leaderless(machine, problem))
+            if is_retry and any(error in problem.stderr.lower() for error in already_applied_errors):
+                return Done(None)
+            is_retry = True
+            return NotYet(describe_if_leaderless(machine, problem))
         return Done(None)
 
     cluster.wait(what, attempt, seconds=ELECTION_SECONDS)
@@ -129,10 +130,12 @@ def _poll_same_configs(cluster: Cluster) -> Answer[frozenset[str]]:
     first, *others = by_manager.values()
     if isinstance(first, frozenset) and all(other == first for other in others):
         return Done(first)
-    listings = (
-        each if isinstance(each, Message) else message("{machine} has {configs:,}", machine=name, configs=sorted(each))
-        for name, each in by_manager.items()
-    )
+    listings = []
+    for name, result in by_manager.items():
+        if isinstance(result, Message):
+            listings.append(result)
+        else:
+            listings.append(message("{machine} has {configs:,}", machine=name, configs=sorted(result)))
     return NotYet(join_messages(listings))
 
 

@@ -94,8 +94,7 @@ class ProbeService:
     name: str
     network: str
     port: int | None = None
-    # A cache, by container id.
-    _tasks: dict[str, ServingTask] = field(default_factory=dict, repr=False, compare=False)
+    _tasks_by_container: dict[str, ServingTask] = field(default_factory=dict, repr=False, compare=False)
 
     @classmethod
     def create(cls, cluster: Cluster, name: str, network: str, *, published: bool = True) -> "ProbeService":
@@ -116,18 +115,16 @@ class ProbeService:
 
     def wait_whole(self, cluster: Cluster) -> None:
         """Wait until every machine runs a task, resolves every task by name and gets an answer from each."""
-        for wait in (self.wait_running, self.wait_found, self.wait_served):
-            wait(cluster)
+        self.wait_running(cluster)
+        self.wait_found(cluster)
+        self.wait_served(cluster)
 
     def wait_running(
         self, cluster: Cluster, seconds: float = PROBE_WAIT_SECONDS, give_up: Callable[[], bool] | None = None
     ) -> ProbeSuccess:
         """Wait for a running task on every engine, for `seconds` (scaled) or until `give_up()` is true."""
-        # `_probe_all` already checks that each machine runs a task, so the probe below always passes.
         what = message("{name} runs on every machine", name=self)
-        return self._wait(
-            cluster, what, lambda _machine, _task, tasks: {each.address for each in tasks}, seconds, give_up
-        )
+        return self._wait(cluster, what, _pass_without_probing, seconds, give_up)
 
     def wait_found(self, cluster: Cluster) -> ProbeSuccess:
         """Wait until DNS inside every machine's task resolves `tasks.NAME` to exactly the tasks' addresses."""
@@ -157,22 +154,23 @@ class ProbeService:
         `limit` is an optional timeout per probe in seconds. Raises LabBroken.
         """
         for probe in (self._resolve_tasks, _reachable_addresses):
-            if problems := _describe(self._probe_all(cluster, partial(probe, timeout_seconds=limit))):
+            if problems := _describe_problems(self._probe_all(cluster, partial(probe, timeout_seconds=limit))):
                 return problems
         return NO_MESSAGE
 
     def unresolved(self, cluster: Cluster) -> Message:
         """Probe once, and describe the machines, if any, that cannot resolve every task. Raises LabBroken."""
-        return _describe(self._probe_all(cluster, self._resolve_tasks))
+        return _describe_problems(self._probe_all(cluster, self._resolve_tasks))
 
     def tasks_on(self, machine: Machine) -> tuple[ServingTask, ...]:
-        """Return the service's running containers on the machine that have an address. Raises DaemonSilent."""
+        """Return those of the service's running containers on `machine` that have an address. Raises DaemonSilent."""
         containers = [each.container_id for each in services.list_task_containers(machine) if each.service == self.name]
-        return tuple(task for container in containers if (task := self._inspect_task(machine, container)))
+        tasks = (self._inspect_task(machine, container) for container in containers)
+        return tuple(task for task in tasks if task is not None)
 
     def _inspect_task(self, machine: Machine, container: str) -> ServingTask | None:
         """Inspect a container and cache the result. Return None if it has no address yet or is gone."""
-        if container not in self._tasks:
+        if container not in self._tasks_by_container:
             network = f'index .NetworkSettings.Networks "{self.network}"'
             template = "{{.State.Pid}} {{with " + network + "}}{{.IPAddress}}{{end}}"
             why = message("read the process ID and address of {name}'s task", name=self)
@@ -180,8 +178,8 @@ class ProbeService:
             pid, _, ip_address = reply.text.partition(" ")
             if not reply.done or not ip_address:
                 return None
-            self._tasks[container] = ServingTask(machine.name, int(pid), ip_address)
-        return self._tasks[container]
+            self._tasks_by_container[container] = ServingTask(machine.name, int(pid), ip_address)
+        return self._tasks_by_container[container]
 
     def _resolve_tasks(
         self, machine: Machine, task: ServingTask, _tasks: Sequence[ServingTask], timeout_seconds: float = 0
@@ -208,7 +206,8 @@ class ProbeService:
         try:
             return cluster.wait(what, condition, seconds=seconds)
         except ConditionNotMet as problem:
-            if (cause := condition.last_error) is not None:
+            cause = condition.last_error
+            if cause is not None:
                 raise LabBroken(message("some nodes could not be probed: {problem}", problem=problem)) from cause
             raise
 
@@ -236,7 +235,7 @@ class _ProbesPass:
     probe_all: Callable[[], Mapping[str, ProbeProblems]]
     give_up: Callable[[], bool] | None
     passing_since: dict[str, float] = field(default_factory=dict)
-    descriptions: list[Message] = field(default_factory=list)
+    first_summary: Message | None = None  # the problems that the first completed poll found
     last_error: LabBroken | None = None
 
     def __call__(self) -> Answer[ProbeSuccess]:
@@ -247,18 +246,21 @@ class _ProbesPass:
             if not _is_transient(problem):
                 raise
             self.last_error = problem
-            return self._unmet(summarize_error(problem))
+            return self._retry_or_give_up(summarize_error(problem))
         now = time.time()
         for name, problems in by_machine.items():
             if problems:
                 self.passing_since.pop(name, None)
             else:
                 self.passing_since.setdefault(name, now)
-        self.descriptions.append(_describe(by_machine))
-        latest = self.descriptions[-1]
-        return self._unmet(latest) if latest else Done(ProbeSuccess(self.passing_since, self.descriptions[0]))
+        summary = _describe_problems(by_machine)
+        if self.first_summary is None:
+            self.first_summary = summary
+        return (
+            self._retry_or_give_up(summary) if summary else Done(ProbeSuccess(self.passing_since, self.first_summary))
+        )
 
-    def _unmet(self, why: Message) -> NotYet | Never:
+    def _retry_or_give_up(self, why: Message) -> NotYet | Never:
         return Never(why) if self.give_up and self.give_up() else NotYet(why)
 
 
@@ -268,11 +270,19 @@ def supports_vips(cluster: Cluster) -> bool:
     return is_supported
 
 
-def _describe(by_machine: Mapping[str, ProbeProblems]) -> Message:
-    """Describe which machines miss which tasks, grouping equal results. Return NO_MESSAGE if there is no problem."""
-    distinct = dict.fromkeys(problems for problems in by_machine.values() if problems)
-    sentences = [each.describe([name for name in by_machine if by_machine[name] == each]) for each in distinct]
+def _describe_problems(by_machine: Mapping[str, ProbeProblems]) -> Message:
+    """Describe each distinct problem with the machines that have it. Return NO_MESSAGE if there is none."""
+    machines_by_problems: dict[ProbeProblems, list[str]] = {}
+    for name, problems in by_machine.items():
+        if problems:
+            machines_by_problems.setdefault(problems, []).append(name)
+    sentences = [problems.describe(machines) for problems, machines in machines_by_problems.items()]
     return join_messages(sentences, if_empty=NO_MESSAGE)
+
+
+def _pass_without_probing(_machine: Machine, _task: ServingTask, tasks: Sequence[ServingTask]) -> Collection[str]:
+    """Return all tasks' addresses, so that `_probe_all` only checks that each machine runs a task."""
+    return {task.address for task in tasks}
 
 
 def _reachable_addresses(
@@ -291,7 +301,7 @@ def _reachable_addresses(
 def _run_in_task(
     machine: Machine, task: ServingTask, command: str, why: Message, timeout_seconds: float, *, empty_status: int = 0
 ) -> Sequence[str]:
-    """Run a command in a task's container and return its output lines. `empty_status` is the status for no result.
+    """Run a command in a task's container and return its output lines. Exit status `empty_status` means no result.
 
     It uses nsenter, because `docker exec` needs five more processes. With two polls a second on every machine, those
     took the CPU that the swarm needs to recover.
@@ -310,17 +320,15 @@ def _run_in_task(
     if result.exit_status in (0, empty_status) or timed_out:
         return result.stdout.splitlines()
     if result.exit_status in NO_PROGRAM_STATUSES:
-        raise HarnessError(
-            message("cannot probe from the task on {machine}: {words}", machine=machine, words=result.stderr.strip())
-        )
-    raise CommandFailed(
-        message(
-            "the probe in the task on {machine} did not run (exit status {status}): {words}",
-            machine=machine,
-            status=result.exit_status,
-            words=result.stderr.strip(),
-        )
+        text = message("cannot probe from the task on {machine}: {words}", machine=machine, words=result.stderr.strip())
+        raise HarnessError(text)
+    problem = message(
+        "the probe in the task on {machine} did not run (exit status {status}): {words}",
+        machine=machine,
+        status=result.exit_status,
+        words=result.stderr.strip(),
     )
+    raise CommandFailed(problem)
 
 
 def _is_transient(problem: LabBroken) -> bool:

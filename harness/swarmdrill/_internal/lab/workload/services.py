@@ -1,6 +1,7 @@
-"""Create and update services, and check on the machines themselves where their tasks run. `via_manager` is the manager
-to query, and an orphan is a running container whose task should not run. Timeouts marked "scaled" are multiplied by the
-lab's time scale.
+"""Create and update services, and check on the machines themselves where their tasks run.
+
+`via_manager` is the manager to query. An orphan is a running container whose task should not run. Timeouts marked
+"scaled" are multiplied by the lab's time scale.
 """
 
 import shlex
@@ -8,6 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 
 from swarmdrill._internal.base.messages import Message, join_messages, message
 from swarmdrill._internal.base.waiting import Answer, Done, NotYet, done_if
@@ -53,6 +55,8 @@ def create(
     It uses the machine's docker client, because python-on-whales 0.81.0 cannot name a service.
     """
     restart_condition = ["on-failure"] if only_on_failure else []
+    if not restarted:
+        restart_condition = ["none"]
     arguments = [
         *options.mode_options(replicas, is_global=everywhere),
         *options.repeat_option("secret", secrets),
@@ -63,7 +67,7 @@ def create(
         *options.repeat_option("publish", [] if port is None else [f"{port}:80"]),
         *options.key_value_options("env", environment),
         *options.key_value_options("label", labels),
-        *options.repeat_option("restart-condition", restart_condition if restarted else ["none"]),
+        *options.repeat_option("restart-condition", restart_condition),
         *options.repeat_option("restart-delay", [] if restart_delay is None else [f"{restart_delay}s"]),
         *options.repeat_option("oom-score-adj", [] if oom_score is None else [oom_score]),
     ]
@@ -109,7 +113,6 @@ def _update(machine: Machine, name: str, *arguments: str) -> Reply:
 
 
 def roll_back(machine: Machine, name: str) -> Reply:
-    """Undo a service's last update with `docker service rollback`."""
     return machine.engine.typed(f"service rollback --detach {name}")
 
 
@@ -158,7 +161,6 @@ class RunningContainers:
 
     @property
     def orphans(self) -> tuple[TaskContainer, ...]:
-        """The running containers whose tasks should not run."""
         return tuple(container for container in self.containers if container.task_id not in self.desired_task_ids)
 
 
@@ -167,8 +169,8 @@ def read_running_containers(cluster: Cluster, via_manager: Machine) -> Answer[Ru
 
     Returns `NotYet` if one cannot answer. Engines that the scenario stopped are skipped: a request would start them.
     """
-    outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}
-    online = [machine for machine in cluster.machines if not machine.taken & outage_faults]  # `taken`: its faults
+    outage_faults = {InjectedFault.ENGINE, InjectedFault.POWER}  # `Machine.taken` holds a machine's injected faults
+    online = [machine for machine in cluster.machines if machine.taken.isdisjoint(outage_faults)]
     # Read the containers first, so that a task that starts between the two reads does not look orphaned.
     answers = cluster.on_each(_containers_or_error, online).values()
     if errors := [each for each in answers if isinstance(each, Message)]:
@@ -177,8 +179,8 @@ def read_running_containers(cluster: Cluster, via_manager: Machine) -> Answer[Ru
         desired_tasks = list_desired_task_ids(via_manager)
     except DaemonError as problem:
         return NotYet(problem.message)
-    running = tuple(each for answer in answers if not isinstance(answer, Message) for each in answer)
-    return Done(RunningContainers(running, desired_tasks))
+    containers_per_machine = [answer for answer in answers if not isinstance(answer, Message)]
+    return Done(RunningContainers(tuple(chain.from_iterable(containers_per_machine)), desired_tasks))
 
 
 def _containers_or_error(machine: Machine) -> tuple[TaskContainer, ...] | Message:
@@ -232,9 +234,8 @@ def run_global_service(cluster: Cluster, via_manager: Machine, name: str) -> Non
 def wait_everywhere(cluster: Cluster, via_manager: Machine, name: str) -> Message:
     """Wait until every machine runs the service; return the placement. Raises ConditionNotMet after 90 s (scaled)."""
     names = {machine.name for machine in cluster.machines}
-    return wait_for_placement(
-        cluster, via_manager, name, message("on every machine"), lambda placement: set(placement) == names
-    )
+    description = message("on every machine")
+    return wait_for_placement(cluster, via_manager, name, description, lambda placement: set(placement) == names)
 
 
 def _describe(placement: Placement) -> Message:

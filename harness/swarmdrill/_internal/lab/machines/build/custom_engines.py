@@ -11,7 +11,6 @@ import re
 import shutil
 import tarfile
 import tempfile
-from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
@@ -23,10 +22,10 @@ from swarmdrill._internal.lab.machines.build.architecture import host_architectu
 
 # The Debian suite for an engine whose file names mention none and whose version is not in the built-in catalogue.
 DEFAULT_SUITE = "trixie"
-_FILES = "files"
+_FILES_DIRECTORY = "files"
 # Debian policy, 5.6.1: NAME_VERSION_ARCHITECTURE.deb. apt writes the colon of an epoch as %3a.
 _ENGINE_PACKAGE = re.compile(r"(?:docker-ce|docker\.io|moby-engine)_(?:\d+(?:%3a|:))?(\d+\.\d+\.\d+).*\.deb")
-_SUITE = re.compile(r"~(bullseye|bookworm|trixie|forky)")
+_SUITE_IN_FILE_NAME = re.compile(r"~(bullseye|bookworm|trixie|forky)")
 _VERSION = re.compile(r"\d+\.\d+\.\d+")
 # Debian's names for `e_machine` of elf(5).
 _ELF_ARCHITECTURES = {62: "amd64", 183: "arm64", 40: "armhf", 21: "ppc64el", 22: "s390x", 243: "riscv64"}
@@ -46,10 +45,11 @@ def register_engine(source: str | Path, base: str = "", base_id: str = "") -> st
     releases.engines_directory().mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryDirectory(prefix="new-", dir=releases.engines_directory()) as scratch:
         staging = Path(scratch) / "engine"
-        files = staging / _FILES
+        files = staging / _FILES_DIRECTORY
         files.mkdir(parents=True)
         version, entry = _import_files(source, files) if isinstance(source, Path) else _copy_release(source, files)
-        entry = {**entry, **({"base": base} if base else {})}
+        if base:
+            entry["base"] = base
         # The name depends on the content and the base image's id, but not on where the files came from.
         name_inputs = [releases.directory_digest(files), base_id, {**entry, "origin": ""}]
         name = f"{version}+{hashlib.sha256(json.dumps(name_inputs).encode()).hexdigest()[:12]}"
@@ -67,35 +67,38 @@ def register_engine(source: str | Path, base: str = "", base_id: str = "") -> st
 def require_host_architecture(release: releases.EngineRelease) -> None:
     """Raise UsageProblem if the release has its own files and they do not suit this host's architecture."""
     if release.files:
-        _require_files(release.files, release.files)
+        _require_engine_files(path=release.files, files=release.files)
 
 
-def _copy_release(name: str, files: Path) -> tuple[str, Mapping[str, object]]:
+def _copy_release(name: str, files: Path) -> tuple[str, dict[str, object]]:
     """Copy a named release's files to `files`, and return its version and catalogue entry."""
     release = releases.find_release(name)
+    entry: dict[str, object] = {"suite": release.suite, "packages": release.packages}
+    entry["expired_release_ok"] = release.expired_release_ok
+    if release.repository:
+        entry["repository"] = release.repository
     if release.files:
-        _copy(release.files, files)
-    entry = {"suite": release.suite, "packages": release.packages, "expired_release_ok": release.expired_release_ok}
-    files_entry = _FILES if release.files else ""
-    optional_fields = {"repository": release.repository, _FILES: files_entry, "origin": release.source}
-    return release.version, {**entry, **{key: value for key, value in optional_fields.items() if value}}
+        _copy_flat(release.files, files)
+        entry["files"] = _FILES_DIRECTORY
+    entry["origin"] = release.source
+    return release.version, entry
 
 
-def _import_files(path: Path, files: Path) -> tuple[str, Mapping[str, object]]:
+def _import_files(path: Path, files: Path) -> tuple[str, dict[str, object]]:
     """Copy a directory or archive to `files`, and return its version and catalogue entry."""
-    _copy(path, files)
-    _require_files(path, files)
+    _copy_flat(path, files)
+    _require_engine_files(path, files)
     debs = sorted(files.glob("*.deb"))
     version = _package_version(path, debs) if debs else _binary_version(path, files)
     builtin = releases.builtin_releases().get(version)
-    suite_match = _SUITE.search(" ".join(each.name for each in debs))
+    suite_match = _SUITE_IN_FILE_NAME.search(" ".join(each.name for each in debs))
     fallback_suite = builtin.suite if builtin else DEFAULT_SUITE
     suite = suite_match[1] if suite_match else fallback_suite
     expired_ok = any(each.expired_release_ok for each in releases.builtin_releases().values() if each.suite == suite)
-    return version, {"suite": suite, "expired_release_ok": expired_ok, _FILES: _FILES, "origin": path.name}
+    return version, {"suite": suite, "expired_release_ok": expired_ok, "files": _FILES_DIRECTORY, "origin": path.name}
 
 
-def _copy(path: Path, target: Path) -> None:
+def _copy_flat(path: Path, target: Path) -> None:
     """Copy the regular files of a directory or tar archive, flattening the archive's directories."""
     if path.is_dir():
         for file in filter(Path.is_file, path.iterdir()):
@@ -126,23 +129,24 @@ def _binary_version(path: Path, files: Path) -> str:
     with suppress(OSError):
         result = programs.run([files / "dockerd", "--version"], timeout=programs.CALL_TIMEOUT_SECONDS)
         output = result.stdout if result.ok else ""
-    if not (version := _VERSION.search(output) or _VERSION.search(path.name)):
+    version_match = _VERSION.search(output) or _VERSION.search(path.name)
+    if not version_match:
         problem = message(
             "cannot run dockerd from {path} to detect its version: rename the directory or archive to docker-VERSION",
             path=path,
         )
         raise UsageProblem(problem)
-    return version[0]
+    return version_match.group()
 
 
-def _require_files(path: Path, files: Path) -> None:
+def _require_engine_files(path: Path, files: Path) -> None:
     """Raise UsageProblem unless `files` holds packages or binaries for this host. Errors name the user's `path`."""
     debs = sorted(files.glob("*.deb"))
     for each in debs:
         with each.open("rb") as package:
             if package.read(len(_DEB_MAGIC)) != _DEB_MAGIC or "ubuntu" in each.name:
                 raise UsageProblem(message("{file} is not a Debian package", file=path / each.name))
-        _require_architecture(path / each.name, each.stem.rpartition("_")[2])
+        _require_architecture(path / each.name, built_for=each.stem.split("_")[-1])
     if debs:
         return
     if missing := [name for name in _REQUIRED_BINARIES if not (files / name).is_file()]:
@@ -155,10 +159,10 @@ def _require_files(path: Path, files: Path) -> None:
     _require_architecture(path / "dockerd", _ELF_ARCHITECTURES.get(elf_machine, "?") if is_elf else "?")
 
 
-def _require_architecture(file: Path, found: str) -> None:
+def _require_architecture(file: Path, built_for: str) -> None:
     here = host_architecture()
-    if found not in (here, "all"):
+    if built_for not in (here, "all"):
         problem = message(
-            "{file} is built for {found}, but this host's architecture is {here}", file=file, found=found, here=here
+            "{file} is built for {found}, but this host's architecture is {here}", file=file, found=built_for, here=here
         )
         raise UsageProblem(problem)

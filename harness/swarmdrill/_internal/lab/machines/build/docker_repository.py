@@ -10,6 +10,7 @@ URL = "https://download.docker.com/linux/debian"
 SIGNING_KEY = Path(__file__).parents[1] / "nodes" / "docker.asc"
 # The build replaces this placeholder with the key's real path, which would otherwise change the node image's digest.
 SIGNED_BY = "[signed-by=docker.asc]"
+# 20.10.x, or MAJOR.MINOR.PATCH with a major version from 23 to 99. No number has a leading zero.
 _VERSION = re.compile(r"(?:20\.10|(?:2[3-9]|[3-9][0-9])\.(?:0|[1-9][0-9]?))\.(?:0|[1-9][0-9]?)")
 
 

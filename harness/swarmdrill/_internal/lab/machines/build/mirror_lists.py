@@ -6,7 +6,7 @@ from pathlib import Path
 from urllib.parse import unquote
 
 # Debian's cloud images name a local list of mirrors instead of a mirror (apt-transport-mirror(1)).
-_LOCAL_LIST = re.compile(r"mirror\+(?:file|copy):/*(/.*)")
+_LOCAL_LIST = re.compile(r"mirror\+(?:file|copy):/*(?P<path>/.*)")
 
 
 def resolve_mirror(uri: str) -> str | None:
@@ -14,16 +14,17 @@ def resolve_mirror(uri: str) -> str | None:
 
     mmdebstrap refuses a URI without `://`, which is how apt prints local ones such as `file:/srv/debian`.
     """
-    if not (match := _LOCAL_LIST.fullmatch(uri)):
+    list_match = _LOCAL_LIST.fullmatch(uri)
+    if not list_match:
         return uri if "://" in uri else None
     try:
-        text = Path(unquote(match[1]).rstrip("/")).read_text(encoding="utf-8-sig", errors="replace")
+        text = Path(unquote(list_match["path"]).rstrip("/")).read_text(encoding="utf-8-sig", errors="replace")
     except OSError:
         return None
     entries = [line.split() for line in text.splitlines() if re.match(r"\s*(?:https?|ftp)://\S", line)]
-    # A mirror that is limited to some suites, architectures or file types cannot serve a whole build.
-    complete = [entry for entry in entries if all(tag.startswith("priority:") for tag in entry[1:])]
-    return min(complete, key=_priority)[0] if complete else None
+    # An entry is [URL, *tags]. One that is limited to some suites, architectures or file types cannot serve a build.
+    unrestricted = [entry for entry in entries if all(tag.startswith("priority:") for tag in entry[1:])]
+    return min(unrestricted, key=_priority)[0] if unrestricted else None
 
 
 def _priority(entry: list[str]) -> float:

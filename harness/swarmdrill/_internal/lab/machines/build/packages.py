@@ -19,8 +19,8 @@ _RUNTIME_DEPENDENCIES = re.compile(r"^ +Depends: (containerd|runc|tini|tini-stat
 def download_engine_packages(release: EngineRelease) -> tuple[Path, ...]:
     """Return the .deb files of a release's engine, downloading and caching them on first use.
 
-    The result is empty for static binaries, and if nothing is cached and the release uses a base image or the host has
-    no apt. Raises UsageProblem if no source has the version, and LabBroken if the download fails.
+    Static binaries have no .deb files. Nothing is downloaded if the release uses a base image or the host has no apt.
+    Raises UsageProblem if no source has the version, and LabBroken if the download fails.
     """
     if release.files:
         return release.debs
@@ -32,17 +32,17 @@ def download_engine_packages(release: EngineRelease) -> tuple[Path, ...]:
             if not cache.exists():  # another process may have downloaded them meanwhile
                 with trace.phase("download the packages of Docker {version}", version=release.version):
                     cache.parent.mkdir(exist_ok=True)
-                    _download(release, scratch).rename(cache)
+                    _download_engine(release, scratch).rename(cache)
     return tuple(sorted(cache.glob("*.deb")))
 
 
-def _download(release: EngineRelease, scratch: Path) -> Path:
+def _download_engine(release: EngineRelease, scratch: Path) -> Path:
     """Download and verify the packages with a private apt. Return their directory in `scratch`."""
     directory = Path(tempfile.mkdtemp(dir=scratch))
     open_apt = sources.open_repository_apt if release.repository else sources.open_debian_apt
     apt = open_apt(release, scratch)
-    depends = "" if release.repository else apt.run("apt-cache", "depends", *release.packages)
-    dependencies = _RUNTIME_DEPENDENCIES.findall(depends)
+    depends_output = "" if release.repository else apt.run("apt-cache", "depends", *release.packages)
+    dependencies = _RUNTIME_DEPENDENCIES.findall(depends_output)
     apt.run("apt-get", "download", *release.packages, *dependencies, cwd=directory)
     return directory
 

@@ -1,7 +1,6 @@
 """Look up releases: the Docker versions that nodes can have.
 
-A release comes from the catalogue, the user's `engines.toml`, or Docker's apt repository. The catalogue is the built-in
-`engines.toml`.
+A release comes from a catalogue (the built-in `engines.toml` or the user's) or from Docker's apt repository.
 """
 
 import hashlib
@@ -23,7 +22,7 @@ CATALOGUE = Path(__file__).parents[1] / "nodes" / "engines.toml"
 # The user's catalogue, in the project directory.
 USER_CATALOGUE = "engines.toml"
 # A directory with an empty file for each version from Docker's repository that was used here.
-_USED_VERSIONS = "from-docker"
+_USED_VERSIONS_DIRECTORY = "from-docker"
 # Selects Docker's own build of a version that a catalogue also has, as in `28.5.2+docker`.
 DOCKER_BUILD_SUFFIX = "+docker"
 _FIELDS = frozenset({"suite", "packages", "expired_release_ok", "repository", "files", "base", "origin", "archive"})
@@ -95,25 +94,26 @@ def user_releases() -> dict[str, EngineRelease]:
 
 
 def engines_directory() -> Path:
-    """Return the folder for engines in the state directory."""
     return locations.state_directory() / "engines"
 
 
 def known_releases() -> dict[str, EngineRelease]:
     """Return the engines that are defined or were used here, by name. The user's own override the catalogue."""
-    catalogues = sorted(engines_directory().glob(f"*+*/{USER_CATALOGUE}"))
-    custom = {name: each for file in catalogues for name, each in _read_catalogue(file).items()}
+    custom = {}
+    for file in sorted(engines_directory().glob(f"*+*/{USER_CATALOGUE}")):  # a custom engine is named VERSION+DIGEST
+        custom.update(_read_catalogue(file))
     releases = {**builtin_releases(), **user_releases(), **custom}
-    used_names = sorted(file.name for file in engines_directory().glob(f"{_USED_VERSIONS}/*"))
-    used_versions = filter(_is_docker_repository_name, used_names)
-    return releases | {name: _release_from_docker_repository(name) for name in used_versions if name not in releases}
+    for name in sorted(file.name for file in engines_directory().glob(f"{_USED_VERSIONS_DIRECTORY}/*")):
+        if _is_docker_repository_name(name) and name not in releases:
+            releases[name] = _release_from_docker_repository(name)
+    return releases
 
 
 def remember_release(release: EngineRelease) -> None:
     """Record a release from Docker's repository, so that `known_releases` lists it."""
     if release.is_from_docker:
-        (engines_directory() / _USED_VERSIONS).mkdir(parents=True, exist_ok=True)
-        (engines_directory() / _USED_VERSIONS / release.name).touch()
+        (engines_directory() / _USED_VERSIONS_DIRECTORY).mkdir(parents=True, exist_ok=True)
+        (engines_directory() / _USED_VERSIONS_DIRECTORY / release.name).touch()
 
 
 def resolve_version(name: str) -> str:
@@ -121,20 +121,20 @@ def resolve_version(name: str) -> str:
 
     Any other name is returned unchanged.
     """
-    names = {**builtin_releases(), **user_releases()}
+    catalogue = {**builtin_releases(), **user_releases()}
     # Accept a `v` or an epoch before the version, and `+docker` or a package's revision after it.
     match = re.fullmatch(r"(?:v|\d+:)?(\d+(?:\.\d+){0,2})(?:\+docker|(?:\+dfsg|[-~]\d)\S*)?", name)
-    if name in names or not match:
+    if name in catalogue or not match:
         return name
     version = match[1]
     if docker_repository.is_full_version(version):
         wants_docker = name.endswith(DOCKER_BUILD_SUFFIX)
-        return f"{version}{DOCKER_BUILD_SUFFIX}" if wants_docker and version in names else version
+        return f"{version}{DOCKER_BUILD_SUFFIX}" if wants_docker and version in catalogue else version
     if name.endswith(DOCKER_BUILD_SUFFIX):
         return name
     # The catalogues come first, so that using another engine does not make a prefix ambiguous.
     prefix = f"{version}."
-    matches = [each for each in names if f"{each}.".startswith(prefix)]
+    matches = [each for each in catalogue if f"{each}.".startswith(prefix)]
     matches = matches or [each for each in known_releases() if each.startswith(prefix)]
     return matches[0] if len(matches) == 1 else name
 
@@ -142,7 +142,8 @@ def resolve_version(name: str) -> str:
 def find_release(name: str) -> EngineRelease:
     """Look a name up in the user's engines, the catalogue, then Docker's repository. Raises UsageProblem."""
     file = engines_directory() / name / USER_CATALOGUE
-    releases = _read_catalogue(file) if "+" in name and file.is_file() else {**builtin_releases(), **user_releases()}
+    is_custom_engine = "+" in name and file.is_file()
+    releases = _read_catalogue(file) if is_custom_engine else {**builtin_releases(), **user_releases()}
     if name in releases:
         return releases[name]
     if _is_docker_repository_name(name):
@@ -162,7 +163,8 @@ def _is_docker_repository_name(name: str) -> bool:
 
 def _release_from_docker_repository(name: str) -> EngineRelease:
     version = name.removesuffix(DOCKER_BUILD_SUFFIX)
-    suite, url = docker_repository.debian_suite(version), docker_mirror.repository_url(docker_repository.URL)
+    suite = docker_repository.debian_suite(version)
+    url = docker_mirror.repository_url(docker_repository.URL)
     return EngineRelease(
         version=version,
         suite=suite,
@@ -180,9 +182,8 @@ def _read_catalogue(file: Path) -> dict[str, EngineRelease]:
         return {version: _parse_release(file, version, entry) for version, entry in document["engine"].items()}
     except (KeyError, AttributeError, TypeError):
         example = '[engine."28.1.1"]'
-        raise UsageProblem(
-            message("{file}: each engine must be a TOML table, such as {table}", file=file, table=example)
-        ) from None
+        problem = message("{file}: each engine must be a TOML table, such as {table}", file=file, table=example)
+        raise UsageProblem(problem) from None
 
 
 def _parse_release(file: Path, version: str, entry: Mapping[str, Any]) -> EngineRelease:
@@ -204,7 +205,8 @@ def _parse_release(file: Path, version: str, entry: Mapping[str, Any]) -> Engine
     if not isinstance(archive, str) or not re.fullmatch(r"(https?://\S+)?", archive):
         raise invalid("archive must be the HTTP or HTTPS URL of a Debian archive")
     repository = entry.get("repository", "")
-    if repository and ("signed-by=" not in repository or re.search("trusted=|allow-", repository.partition("]")[0])):
+    apt_options, _, _ = repository.partition("]")
+    if repository and ("signed-by=" not in repository or re.search("trusted=|allow-", apt_options)):
         raise invalid("its repository has to be signed: deb [signed-by=KEY] URL SUITE COMPONENT")
     files = file.parent / entry["files"] if "files" in entry else None
     if files is not None and not (list(files.glob("*.deb")) or (files / "dockerd").is_file()):

@@ -1,4 +1,4 @@
-"""Run image and box builds one at a time per checkout, and clean up their processes and files however they end."""
+"""Run builds of node images and Vagrant boxes one at a time, and always clean up their processes and files."""
 
 import hashlib
 import os
@@ -39,7 +39,6 @@ _build_lock = _BuildLock()
 
 
 def build_directory() -> Path:
-    """Return the directory that holds the temporary files of builds."""
     return locations.state_directory() / "building"
 
 
@@ -54,7 +53,7 @@ def mmdebstrap_directory() -> Path:
 
 @contextmanager
 def build_lock(timeout: float = LOCK_SECONDS) -> Iterator[Path]:
-    """Hold the checkout's build lock, remove leftovers of interrupted builds, and yield an empty directory.
+    """Hold the state directory's build lock, remove leftovers of interrupted builds, and yield an empty directory.
 
     Raises LabBroken if the lock is still taken after `timeout` seconds.
     """
@@ -78,9 +77,8 @@ def build_lock(timeout: float = LOCK_SECONDS) -> Iterator[Path]:
 def remove_interrupted_builds() -> None:
     """Remove the leftovers of an interrupted build, unless a build is running."""
     if _leftovers():
-        # Taking the lock removes them.
         with suppress(LabBroken), build_lock(timeout=CLEANUP_SECONDS):
-            pass
+            pass  # taking the lock removes them
 
 
 def run(command: Sequence[str]) -> None:
@@ -97,9 +95,8 @@ def run(command: Sequence[str]) -> None:
     try:
         output = programs.wait_for_stderr(builder, timeout=BUILD_SECONDS)
         if output is None:
-            raise LabBroken(
-                message("timed out after {seconds} s: {command}", seconds=BUILD_SECONDS, command=shlex.join(command))
-            )
+            text = message("timed out after {seconds} s: {command}", seconds=BUILD_SECONDS, command=shlex.join(command))
+            raise LabBroken(text)
     finally:
         builder.kill()
         builder.wait()

@@ -3,6 +3,7 @@
 import re
 import shutil
 import tempfile
+from bisect import bisect_left
 from dataclasses import dataclass, replace
 from pathlib import Path
 from urllib.parse import quote
@@ -16,7 +17,7 @@ from swarmdrill._internal.host import docker_mirror, tools
 from swarmdrill._internal.lab.machines.build import docker_repository, mirror_lists, releases, sandbox
 from swarmdrill._internal.lab.machines.build.releases import EngineRelease
 
-_DEBIAN_ENGINE = "docker.io"
+_DEBIAN_PACKAGE = "docker.io"  # Debian's own build of Docker Engine
 _NO_SUITE_ERROR = "does not have a Release file"
 _MAX_SUGGESTIONS = 3
 APT_SECONDS = 600
@@ -55,16 +56,18 @@ class Apt:
             lines = problem.details.splitlines()
             signature_errors = [line for line in lines if any(phrase in line for phrase in _SIGNATURE_ERRORS)]
             if self.source == self.release.repository and signature_errors:
-                name, why = self.release.name, signature_errors[-1]
-                text = message("apt rejected the repository for Docker {name}: {why}", name=name, why=why)
+                why = signature_errors[-1]
+                text = message("apt rejected the repository for Docker {name}: {why}", name=self.release.name, why=why)
                 raise UsageProblem(text) from None
             raise
 
     def versions(self, package: str) -> list[str]:
         """Return the upstream versions of a package in the source, oldest first."""
         entry = re.compile(rf"\nPackage: {re.escape(package)}\n(?:.+\n)*?Version: (?:\d+:)?(\d+(?:\.\d+)*)".encode())
-        lists = (b"\n" + each.read_bytes() for each in self.directory.glob("lists/*_Packages"))
-        return sorted({version.decode() for each in lists for version in entry.findall(each)}, key=tools.parse_version)
+        versions: set[str] = set()
+        for file in self.directory.glob("lists/*_Packages"):
+            versions.update(version.decode() for version in entry.findall(b"\n" + file.read_bytes()))
+        return sorted(versions, key=tools.parse_version)
 
     def run(self, program: str, *arguments: str, cwd: Path | None = None) -> str:
         """Run apt-get or apt-cache and return its output. Raises LabBroken."""
@@ -98,14 +101,17 @@ def locate_sources(release: EngineRelease, scratch: Path) -> EngineRelease:
         release = open_repository_apt(release, scratch).release if has_apt() else _with_readable_key(release)
     if not release.base:
         return open_debian_apt(release, scratch).release if has_apt() else release
-    # A base image has its own sources. With a pin, its apt refuses any other version.
-    pins = {_DEBIAN_ENGINE: f"{_DEBIAN_ENGINE}={release.version}*"} if _uses_debian_engine(release) else {}
-    return replace(release, packages=tuple(pins.get(each, each) for each in release.packages))
+    if not _uses_debian_engine(release):
+        return release
+    # A base image has its own sources. With a pinned version, its apt refuses any other.
+    pin = f"{_DEBIAN_PACKAGE}={release.version}*"
+    return replace(release, packages=tuple(pin if name == _DEBIAN_PACKAGE else name for name in release.packages))
 
 
 def open_debian_apt(release: EngineRelease, scratch: Path) -> Apt:
     """Return an apt for the release's suite, on the mirror or else its dated archive. Raises like `locate_sources`."""
-    mirror = next(iter(configured_debian_mirror()), "") or default_mirror()
+    host_mirrors = configured_debian_mirror()
+    mirror = host_mirrors[0] if host_mirrors else default_mirror()
     if apt := _open_suite(replace(release, mirror=mirror), scratch):
         return apt
     problems = [
@@ -140,13 +146,14 @@ def _open_suite(release: EngineRelease, scratch: Path) -> Apt | None:
         if _NO_SUITE_ERROR in error.details:
             return None
         raise
-    # apt installs the newest version, so that must be the requested one.
-    lacks_engine = _uses_debian_engine(release) and apt.versions(_DEBIAN_ENGINE)[-1:] != [release.version]
-    return None if lacks_engine else apt
+    if not _uses_debian_engine(release):
+        return apt
+    versions = apt.versions(_DEBIAN_PACKAGE)
+    return apt if versions and versions[-1] == release.version else None  # apt installs the newest version
 
 
 def _uses_debian_engine(release: EngineRelease) -> bool:
-    return _DEBIAN_ENGINE in release.packages and not release.repository and not release.files
+    return _DEBIAN_PACKAGE in release.packages and not release.repository and not release.files
 
 
 def open_repository_apt(release: EngineRelease, scratch: Path) -> Apt:
@@ -169,8 +176,9 @@ def open_repository_apt(release: EngineRelease, scratch: Path) -> Apt:
             why=_first_apt_error(error),
         )
         raise UsageProblem(problem) from None
-    if release.version not in (versions := apt.versions("docker-ce")):
-        position = sum(tools.parse_version(each) < tools.parse_version(release.version) for each in versions)
+    versions = apt.versions("docker-ce")
+    if release.version not in versions:
+        position = bisect_left(versions, tools.parse_version(release.version), key=tools.parse_version)
         problem = message(
             "Docker's apt repository has no version {version} for Debian {suite} (nearest: {nearest:,}): "
             "choose another version, or pass its packages with --engine-from",
@@ -187,9 +195,8 @@ def _with_readable_key(release: EngineRelease) -> EngineRelease:
     if not release.is_from_docker:
         return release
     if re.search(r"[\s,]", str(sandbox.mmdebstrap_directory())):
-        raise UsageProblem(
-            message("apt cannot read keys from a path with spaces or commas: set TMPDIR to another directory")
-        )
+        problem = message("apt cannot read keys from a path with spaces or commas: set TMPDIR to another directory")
+        raise UsageProblem(problem)
     key = docker_mirror.read_signing_key(docker_repository.SIGNING_KEY)
     ensure_owned_directory(sandbox.mmdebstrap_directory(), 0o755)
     # apt takes the format from the extension.

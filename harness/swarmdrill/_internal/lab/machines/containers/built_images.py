@@ -29,7 +29,8 @@ def remove_built_images(host: Host) -> list[Message]:
     """
     options = ("--no-trunc", "--filter", f"label={LABEL}", "--format", "{{.Repository}}:{{.Tag}} {{.ID}}")
     own_images, notes = [], []
-    for name, image_id in map(str.split, host.docker("images", *options).splitlines()):
+    for line in host.docker("images", *options).splitlines():
+        name, image_id = line.split()
         image = image_id if name == _UNTAGGED else name
         if _is_swarmdrill_image(name, image_id, host):
             own_images.append(image)

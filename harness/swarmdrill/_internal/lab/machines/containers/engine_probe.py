@@ -13,7 +13,7 @@ from swarmdrill._internal.lab.machines.containers import privilege_probe
 from swarmdrill._internal.lab.machines.daemon_json import DATA_ROOT_KEYS, adapt_for_lab
 
 PROBE_SECONDS = 120
-_VOLUME = "/var/lib/docker"
+_DATA_ROOT = "/var/lib/docker"
 # Reporting a version needs neither networking nor image layers.
 _VERSION_SCRIPT = """dockerd --bridge=none --iptables=false --storage-driver=vfs --data-root=/tmp/data > /tmp/log 2>&1 &
 until docker version --format '{{json .Server}}' > /tmp/told 2> /dev/null; do
@@ -24,7 +24,7 @@ cat /tmp/told"""
 # Every engine parses its configuration before it checks for root. `--validate` exists only from Docker 23 on.
 _PARSE_SCRIPT = 'printf %s "$DAEMON_JSON" > /tmp/daemon.json; dockerd --config-file=/tmp/daemon.json 2>&1'
 _ROOT_CHECK_ERROR = "needs to be started with root"
-_NOBODY = "65534"
+_NOBODY_UID = "65534"
 # Storage drivers, log options and swarm mode are checked only by an engine that really starts.
 # The script prints `_FORMED` if it created a swarm, or `_REFUSED` and the last line of Docker's error.
 _FORMED, _REFUSED = "formed", "refused: "
@@ -60,20 +60,24 @@ def probe_components(image: str, host: Host) -> EngineComponents:
         cache_file.write_text(output, encoding="utf-8")
     server = json.loads(cache_file.read_bytes())
     versions: Mapping[str, str] = {each["Name"]: each["Version"] for each in server["Components"]}
-    newest = server.get("ApiVersion") or server["APIVersion"]  # as client 29.0.0 spells it
-    return EngineComponents(versions.get("containerd", "?"), versions.get("runc", "?"), server["MinAPIVersion"], newest)
+    return EngineComponents(
+        containerd=versions.get("containerd", "?"),
+        runc=versions.get("runc", "?"),
+        newest_api=server.get("ApiVersion") or server["APIVersion"],  # client 29.0.0 uses the second spelling
+        oldest_api=server["MinAPIVersion"],
+    )
 
 
 def try_daemon_json(image: str, host: Host, daemon_json: str, version: str = "") -> str:
     """Start the image's engine with a configuration and initialise a swarm. Return its error, or an empty string.
 
-    Host-specific keys, which depend on the engine's `version`, are only parsed. Raises LabBroken if the engine fails
-    without the configuration too, or gives no answer.
+    Keys that a lab drops as host-specific for Docker `version` are parsed but not applied. Raises LabBroken if the
+    engine fails without the configuration too, or gives no answer.
     """
     if error := _find_config_parse_error(image, host, daemon_json):
         return error
     config = adapt_for_lab(daemon_json, version).applied_settings
-    probe_config = {key: _VOLUME if key in DATA_ROOT_KEYS else value for key, value in config.items()}
+    probe_config = {key: _DATA_ROOT if key in DATA_ROOT_KEYS else value for key, value in config.items()}
     error = _find_swarm_init_error(image, host, json.dumps(probe_config))
     if error and (default_error := _find_swarm_init_error(image, host, "{}")):
         raise LabBroken(message("{image} cannot run a swarm on this host: {error}", image=image, error=default_error))
@@ -81,20 +85,20 @@ def try_daemon_json(image: str, host: Host, daemon_json: str, version: str = "")
 
 
 def _find_swarm_init_error(image: str, host: Host, daemon_json: str) -> str:
-    options = (*privilege_probe.node_run_arguments(image, host), "--cgroupns=private", f"--volume={_VOLUME}")
+    options = (*privilege_probe.node_run_arguments(image, host), "--cgroupns=private", f"--volume={_DATA_ROOT}")
     # The container ends by itself even if the client is killed. timeout from coreutils 9.10 fails as process 1.
     with_timeout = ("sh", "-c", f'timeout {PROBE_SECONDS} "$@"; exit $?', "sh")
     arguments = _run_arguments(*options, image, *with_timeout, "sh", "-c", _SWARM_INIT_SCRIPT, "sh", daemon_json)
     answer = host.docker(*arguments, timeout=PROBE_SECONDS)
     if answer != _FORMED and not answer.startswith(_REFUSED):
         raise LabBroken(message("the configuration check in {image} produced no output", image=image))
-    return answer.partition(_REFUSED)[2]
+    return "" if answer == _FORMED else answer.removeprefix(_REFUSED)
 
 
 def _find_config_parse_error(image: str, host: Host, daemon_json: str) -> str:
     """Return dockerd's error for the file, if any. It runs as nobody, so a valid file gets as far as the root check."""
     # Pass the file in the environment: it may contain passwords, which must not show in a process list.
-    options = (f"--user={_NOBODY}", "--env=DAEMON_JSON")
+    options = (f"--user={_NOBODY_UID}", "--env=DAEMON_JSON")
     command = host.docker_command(*_run_arguments(*options, image, "sh", "-c", _PARSE_SCRIPT))
     result = host.run(command, timeout=PROBE_SECONDS, more={"DAEMON_JSON": daemon_json})
     if _ROOT_CHECK_ERROR in result.stdout:

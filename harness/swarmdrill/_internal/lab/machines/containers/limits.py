@@ -12,8 +12,7 @@ from swarmdrill._internal.base.serialization import FORBID_UNKNOWN_FIELDS, descr
 from swarmdrill._internal.lab.machines.lab import Lab
 
 FILE = "limits.json"
-# The limit per machine. Threads count as processes.
-MAX_PROCESSES = 1024
+MAX_PROCESSES = 1024  # per machine; threads count as processes
 # Enough for the workload image and a dozen copies of a manager's state directory.
 DISK_BYTES = 2_000_000_000
 

@@ -1,4 +1,4 @@
-"""Probe the privileges that containers get on this host by running some, since capability lists can mislead."""
+"""Find the privileges that containers get on this host by running test containers: capability lists can mislead."""
 
 import hashlib
 import json
@@ -13,7 +13,7 @@ from swarmdrill._internal.base.programs import CALL_TIMEOUT_SECONDS
 from swarmdrill._internal.host import kernel
 from swarmdrill._internal.host.host import Host
 
-# Probe containers belong to no lab.
+# The label of probe containers, which belong to no lab.
 LABELS = ("--label", "swarmdrill.lab=probe")
 BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 # The equivalent of --privileged without CAP_SYS_RESOURCE (a sandboxed host lacks it) or CAP_SYS_TIME, and with only the
@@ -44,9 +44,9 @@ class ContainerPrivileges:
 
 def probe_privileges(image: str, host: Host) -> ContainerPrivileges:
     """Probe with containers of the node image, caching the result per host boot and engine. Raises ClientFailed."""
-    engine = host.docker("info", "--format", "{{.ID}}")
+    engine_id = host.docker("info", "--format", "{{.ID}}")
     cache = _read_cache(host)
-    if cache.get("engine") == engine:
+    if cache.get("engine") == engine_id:
         return ContainerPrivileges(cache["privileged"], cache["own_disk"])
     run_arguments = node_run_arguments(image, host)
     create_disk = ("node-disk", VOLUME, str(PROBE_DISK_BYTES))
@@ -55,7 +55,7 @@ def probe_privileges(image: str, host: Host) -> ContainerPrivileges:
         own_disk=_container_succeeds(host, *run_arguments, f"--volume={VOLUME}", image, *create_disk),
     )
     _cache_file(host).parent.mkdir(parents=True, exist_ok=True)
-    write_atomically(_cache_file(host), json.dumps({"boot": _boot_id(), "engine": engine, **asdict(privileges)}))
+    write_atomically(_cache_file(host), json.dumps({"boot": _boot_id(), "engine": engine_id, **asdict(privileges)}))
     return privileges
 
 
@@ -65,16 +65,16 @@ def load_modules(image: str, host: Host) -> None:
     Raises UsageProblem without br_netfilter, and ClientFailed.
     """
 
-    def load(module: str) -> bool:
+    def try_load(module: str) -> bool:
         # Looking up a network interface of that name loads the module (`host.setup.requirements.load_kernel_module`).
         script = f"""python3 -ISc 'import socket; socket.if_nametoindex("{module}")'; ls {kernel.proc_file(module)}"""
         run = ("run", "--rm", "--network=none", "--cap-add=SYS_MODULE", *LABELS)
         return bool(host.docker(*run, image, "sh", "-c", f"{script} || true"))
 
-    if not kernel.is_loaded(kernel.BR_NETFILTER) and not load(kernel.BR_NETFILTER):
+    if not kernel.is_loaded(kernel.BR_NETFILTER) and not try_load(kernel.BR_NETFILTER):
         raise UsageProblem(kernel.load_failure_message(kernel.BR_NETFILTER))
     if not kernel.is_loaded(kernel.IP_VS) and kernel.is_installed(kernel.IP_VS):
-        load(kernel.IP_VS)
+        try_load(kernel.IP_VS)
 
 
 def node_run_arguments(image: str, host: Host) -> tuple[str, ...]:
@@ -90,11 +90,10 @@ def cached_privileges(host: Host) -> ContainerPrivileges | None:
 
 
 def _read_cache(host: Host) -> dict[str, Any]:
-    """Return the cache's content, or nothing if it is from an earlier boot."""
     if not _cache_file(host).exists():
         return {}
     cache: dict[str, Any] = json.loads(_cache_file(host).read_text(encoding="utf-8"))
-    return cache if cache["boot"] == _boot_id() else {}
+    return cache if cache["boot"] == _boot_id() else {}  # ignore a result from an earlier boot
 
 
 def _cache_file(host: Host) -> Path:

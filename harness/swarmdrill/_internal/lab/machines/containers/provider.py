@@ -30,8 +30,8 @@ IPVS = kernel.proc_file(kernel.IP_VS)
 LOOP_CONTROL = Path("/dev/loop-control")
 # Per machine: two copies of a raft directory (2 x 128 MB preallocated), the unpacked workload image, logs.
 BYTES_PER_MACHINE = 600_000_000
-# A machine's disk limit: the size of a virtual machine's disk, but at most a share of this host's free space. A lab of
-# seven machines with full disks then still leaves some space.
+# A machine's disk is as large as a virtual machine's, but at most the host's free space / `FREE_SPACE_DIVISOR`. A lab
+# of seven machines with full disks then still leaves some space.
 DISK_BYTES = 8_000_000_000
 FREE_SPACE_DIVISOR = 8
 
@@ -99,12 +99,12 @@ class Containers:
 
     def report(self) -> ProviderReport:
         missing = [program for program in (self.host.client, "vagrant") if shutil.which(program) is None]
-        answer = query_engine(self.host)
-        reason = f"missing: {', '.join(missing)}" if missing else answer.error
+        engine = query_engine(self.host)
+        problem = f"missing: {', '.join(missing)}" if missing else engine.error
         # `is_usual`: the engine is at Docker's default socket.
         location = "" if self.host.is_usual else f" at {redact_address(self.host.engine)}"
-        summary = (reason or f"Docker Engine {answer.version}") + location
-        return ProviderReport(self.name, usable=not reason, reason=summary, capabilities=capabilities.abilities(self))
+        summary = (problem or f"Docker Engine {engine.version}") + location
+        return ProviderReport(self.name, usable=not problem, reason=summary, capabilities=capabilities.abilities(self))
 
     def versions(self) -> dict[str, str]:
         """Return an empty mapping, because every result already records the engine's version."""
@@ -127,17 +127,16 @@ class Containers:
             raise UsageProblem(self._unreachable_message(error))
 
     def _unreachable_message(self, error: str) -> Message:
-        name, engine = self.host.name, self.host.engine
         if not self.host.is_usual:
             return message(
                 "{host}'s Docker Engine at {engine} does not answer ({error}): start it",
-                host=name,
-                engine=engine,
+                host=self.host.name,
+                engine=self.host.engine,
                 error=error,
             )
         return message(
             "{host}'s Docker Engine does not answer ({error}): run `{setup}`",
-            host=name,
+            host=self.host.name,
             error=error,
             setup=suggest_command("setup"),
         )
@@ -244,14 +243,15 @@ class Containers:
             ("volume", "Name", ("volume", "ls")),
         ):
             values = (f".{name_column}", f'(.Label "{LABEL}")', f'(.Label "{DIRECTORY_LABEL}")')
-            # A Go template that prints the three values as a JSON array.
-            row = f"[{','.join(f'{{{{json {value}}}}}' for value in values)}]"
+            json_values = ",".join("{{json " + value + "}}" for value in values)
+            row = f"[{json_values}]"  # a Go template that prints a JSON array
             output = self.host.docker(*list_command, "--format", row, "--filter", f"label={DIRECTORY_LABEL}")
             for line in output.splitlines():
                 resource_name, lab, directory = json.loads(line)
-                inherited = kind == "container" and not resource_name.startswith(_name_prefix(lab))
-                why_not = message("it is not a lab node; it only inherited the labels from a node's image")
-                labels.append(Label(lab, directory, f"{kind} {resource_name}", why_not if inherited else NO_MESSAGE))
+                doubt = NO_MESSAGE
+                if kind == "container" and not resource_name.startswith(_name_prefix(lab)):
+                    doubt = message("it is not a lab node; it only inherited the labels from a node's image")
+                labels.append(Label(lab, directory, what=f"{kind} {resource_name}", doubt=doubt))
         return labels
 
     def last_words(self, lab: str) -> dict[str, str]:

@@ -21,13 +21,15 @@ def network_xml(name: str, lab: str, directory: Path, subnet: str) -> str:
     prefix = subnet.rsplit(".", 1)[0]
     root = ET.Element("network")
     ET.SubElement(root, "name").text = name
-    ET.SubElement(ET.SubElement(root, "metadata"), f"{{{NAMESPACE}}}lab", directory=str(directory))
+    metadata = ET.SubElement(root, "metadata")
+    ET.SubElement(metadata, f"{{{NAMESPACE}}}lab", directory=str(directory))
     ET.SubElement(root, "bridge", stp="off", delay="0")
     ET.SubElement(root, "dns", enable="no")
-    dhcp = ET.SubElement(ET.SubElement(root, "ip", address=f"{prefix}.1", prefix="24"), "dhcp")
+    ip = ET.SubElement(root, "ip", address=f"{prefix}.1", prefix="24")
+    dhcp = ET.SubElement(ip, "dhcp")
     ET.SubElement(dhcp, "range", start=f"{prefix}.200", end=f"{prefix}.220")
-    for number in MACHINE_OCTETS:
-        ET.SubElement(dhcp, "host", mac=f"{mac_prefix(lab)}:{number:02x}", ip=f"{prefix}.{number}")
+    for octet in MACHINE_OCTETS:
+        ET.SubElement(dhcp, "host", mac=f"{mac_prefix(lab)}:{octet:02x}", ip=f"{prefix}.{octet}")
     return ET.tostring(root, encoding="unicode")
 
 

@@ -43,11 +43,11 @@ BOX_DISK_VOLUME = f"{box.BOX_NAME.replace('/', '-VAGRANTSLASH-')}_vagrant_box_im
 # The prefix of a partial upload, with the uploader's PID.
 PARTIAL_UPLOAD = re.compile(r"half-(?P<process>\d+)-")
 _VERSION = r"\d+\.\d+\.\d+\.\d+"
-_BOX_FILE = rf"{re.escape(BOX_DISK_VOLUME).replace(re.escape('{version}'), _VERSION)}|(vmlinuz|initrd)-{_VERSION}"
-# Matches complete or partial box files, and machine disks, whose lab id ends in eight hex digits.
-OWN_VOLUME = re.compile(
-    rf"({PARTIAL_UPLOAD.pattern})?({_BOX_FILE})|{PREFIX}.+-[0-9a-f]{{8}}-{MACHINE_NAME_PATTERN}[.-].+"
-)
+_BOX_DISK = re.escape(BOX_DISK_VOLUME).replace(re.escape("{version}"), _VERSION)
+_BOX_FILE = rf"{_BOX_DISK}|(vmlinuz|initrd)-{_VERSION}"
+_MACHINE_DISK = rf"{PREFIX}.+-[0-9a-f]{{8}}-{MACHINE_NAME_PATTERN}[.-].+"  # a lab's id ends in eight hex digits
+# Matches the volumes that swarmdrill creates: complete or partial box files, and machine disks.
+OWN_VOLUME = re.compile(rf"({PARTIAL_UPLOAD.pattern})?({_BOX_FILE})|{_MACHINE_DISK}")
 
 
 @dataclass(frozen=True)
@@ -64,8 +64,9 @@ class LibvirtHypervisor:
             for_each_machine(lab, machines, lambda domain: self.virsh("suspend", domain))
             for_each_machine(lab, machines, lambda domain: self._run_slow_command("snapshot-create-as", domain, name))
         finally:
-            paused = self.virsh("list", "--state-paused", "--name").split()
-            for_each_machine(lab, machines, lambda domain: self.virsh("resume", domain) if domain in paused else "")
+            paused_domains = self.virsh("list", "--state-paused", "--name").split()
+            paused = [machine for machine in machines if full_name(lab, machine) in paused_domains]
+            for_each_machine(lab, paused, lambda domain: self.virsh("resume", domain))
 
     def restore(self, lab: str, name: str, machines: Sequence[str]) -> None:
         for_each_machine(
@@ -278,12 +279,11 @@ class Libvirt:
         """Return the lab label of each network. A lab's network is created first and removed last."""
         labels = []
         for name in self._virsh("net-list", "--all", "--name").splitlines():
-            if name.startswith(PREFIX) and (directory := self._lab_directory(name)) is not None:
+            if name.startswith(PREFIX) and (directory := self._read_lab_directory(name)) is not None:
                 labels.append(Label(name.removeprefix(PREFIX), directory, f"network {name}"))
         return labels
 
-    def _lab_directory(self, network: str) -> str | None:
-        """Return the lab directory in the network's metadata, or None."""
+    def _read_lab_directory(self, network: str) -> str | None:
         element = ET.fromstring(self._virsh("net-dumpxml", network)).find(f"metadata/{{{definitions.NAMESPACE}}}lab")
         return None if element is None else element.attrib.get("directory", "")
 
@@ -301,20 +301,21 @@ class Libvirt:
         """
         network = f"{PREFIX}{lab}"
         networks = self._virsh("net-list", "--all", "--name").splitlines()
-        if network in networks and directory is not None and self._lab_directory(network) != directory:
+        if network in networks and directory is not None and self._read_lab_directory(network) != directory:
             return
-        lab_resource = re.compile(rf"{re.escape(network)}-{MACHINE_NAME_PATTERN}(?P<disk>[.-].+)?")
+        machine_or_disk = re.compile(rf"{re.escape(network)}-{MACHINE_NAME_PATTERN}(?P<disk_suffix>[.-].+)?")
         running = set(self._virsh("list", "--name").splitlines())
         for domain in self._virsh("list", "--all", "--name").splitlines():
-            if (match := lab_resource.fullmatch(domain)) and not match["disk"]:
+            match = machine_or_disk.fullmatch(domain)
+            if match and not match["disk_suffix"]:
                 if domain in running:
                     self._virsh("destroy", domain)
                 self._virsh("undefine", domain, "--managed-save", "--snapshots-metadata")
         if POOL in self._virsh("pool-list", "--name").split():
             self._virsh("pool-refresh", POOL)
-            for name in filter(lab_resource.fullmatch, self._pool_volumes()):
+            for name in filter(machine_or_disk.fullmatch, self._pool_volumes()):
                 self._virsh("vol-delete", name, "--pool", POOL)
-        if network in self._virsh("net-list", "--name").splitlines():
+        if network in self._virsh("net-list", "--name").splitlines():  # without --all, only active networks
             self._virsh("net-destroy", network)
         if network in networks:
             self._virsh("net-undefine", network)
@@ -349,6 +350,5 @@ def _describe_kept_volume(name: str) -> Message:
 
 
 def is_being_uploaded(volume: str) -> bool:
-    """Return whether the volume is a partial upload whose process is still running."""
     match = PARTIAL_UPLOAD.match(volume)
-    return match is not None and Path("/proc", match["process"]).exists()
+    return match is not None and Path("/proc", match["process"]).exists()  # the uploader is still running

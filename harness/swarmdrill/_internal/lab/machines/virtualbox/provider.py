@@ -30,8 +30,7 @@ from swarmdrill._internal.lab.machines.virtualbox.vboxmanage import SLOW_COMMAND
 LAB_MACHINE_NAME = re.compile(rf"{PREFIX}(?P<lab>.+-[0-9a-f]{{8}})-(?P<node>{MACHINE_NAME_PATTERN})")
 # Vagrant's temporary name for a machine during its import, with the time in ms (version_5_0.rb, import).
 IMPORT_NAME = re.compile(r"swarmdrill-node_(?P<milliseconds>\d{13})_\d+")
-# An import that is older than this counts as interrupted.
-IMPORT_SECONDS = 900
+IMPORT_SECONDS = 900  # an older import counts as interrupted
 # The key in a machine's extra data that holds its lab's directory.
 DIRECTORY_KEY = "swarmdrill/directory"
 VAGRANT_HOME = "vagrant-home-virtualbox"
@@ -39,7 +38,6 @@ VAGRANT_HOME = "vagrant-home-virtualbox"
 NAT_NETWORK = "192.168.222.0/24"
 # Covers the imported disk, its changes, and the memory of two snapshots.
 BYTES_PER_MACHINE = 4_000_000_000
-# VirtualBox's states for a machine that is not running.
 STOPPED_STATES = ("poweroff", "aborted", "saved", "aborted-saved")
 
 
@@ -82,7 +80,7 @@ class VirtualBoxHypervisor:
             try:
                 self.client("controlvm", machine, "poweroff")
             except ClientFailed:
-                if self.client.state(machine) not in STOPPED_STATES:
+                if self.client.state(machine) not in STOPPED_STATES:  # it may have stopped by itself meanwhile
                     raise
 
     def _resume(self, machine: str) -> None:
@@ -181,13 +179,11 @@ class VirtualBox:
         is_auto = subnet == "auto"
         network = next(subnets.free_subnets(self.host), None) if is_auto else subnets.validate_subnet(subnet, self.host)
         if network is None:
-            raise LabBroken(
-                message("every /24 of {pool} is taken on this host: specify --subnet", pool=str(subnets.POOL))
-            )
+            problem = message("every /24 of {pool} is taken on this host: specify --subnet", pool=str(subnets.POOL))
+            raise LabBroken(problem)
         if str(network) == NAT_NETWORK:
-            raise UsageProblem(
-                message("--subnet {subnet}: the machines' NAT uses it; choose another or auto", subnet=subnet)
-            )
+            problem = message("--subnet {subnet}: the machines' NAT uses it; choose another or auto", subnet=subnet)
+            raise UsageProblem(problem)
         return f"{PREFIX}{lab}", str(network)
 
     def machine_options(self, lab: str, directory: Path, made_from: str) -> dict[str, object]:  # noqa: ARG002
@@ -233,7 +229,7 @@ class VirtualBox:
         self._client.run_when_unlocked("unregistervm", machine, "--delete", timeout=SLOW_COMMAND_SECONDS)
 
     def remove_built(self) -> list[Message]:
-        """Remove machines left by long-interrupted imports. The boxes themselves are in the state directory."""
+        """Remove the machines that interrupted imports left. The boxes themselves are in the state directory."""
         for machine in self._client.machines():
             match = IMPORT_NAME.fullmatch(machine)
             if match and time.time() - int(match["milliseconds"]) / 1000 > IMPORT_SECONDS:

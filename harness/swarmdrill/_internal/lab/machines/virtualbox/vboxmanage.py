@@ -48,22 +48,20 @@ class VBoxManage:
 
     def state(self, machine: str) -> str:
         """Return VirtualBox's name for the machine's state, such as running, paused, saved, poweroff or aborted."""
-        return _value(r'^VMState="(.*)"$', self("showvminfo", machine, "--machinereadable"))
+        return _first_capture(r'^VMState="(.*)"$', self("showvminfo", machine, "--machinereadable"))
 
     def snapshots(self, machine: str) -> list[str]:
-        """Return the names of the machine's snapshots."""
         info = self("showvminfo", machine, "--machinereadable")
         return re.findall(r'^SnapshotName[-0-9]*="(.*)"$', info, re.MULTILINE)
 
     def extra_data(self, machine: str, key: str) -> str:
         """Return the value of `key` in the machine's extra data, VirtualBox's store for custom metadata."""
-        return _value(r"^Value: (.*)$", self("getextradata", machine, key))
+        return _first_capture(r"^Value: (.*)$", self("getextradata", machine, key))
 
     def machine_folder(self) -> str:
-        """Return the directory in which VirtualBox creates machines by default."""
-        return _value(r"^Default machine folder: +(.*)$", self("list", "systemproperties"))
+        return _first_capture(r"^Default machine folder: +(.*)$", self("list", "systemproperties"))
 
 
-def _value(pattern: str, text: str) -> str:
+def _first_capture(pattern: str, text: str) -> str:
     match = re.search(pattern, text, re.MULTILINE)
     return match.group(1).strip() if match else ""

@@ -93,10 +93,12 @@ def get_by_context(client: str, context: str, resource: str, *, timeout: float) 
 def _read_chunks(response: HTTPResponse, sock: socket.socket, deadline: float) -> Iterator[bytes]:
     """Yield the response body in chunks. Raises TimeoutError at `deadline`, even if data is still arriving."""
     while True:
-        if (remaining := deadline - time.monotonic()) <= 0:
+        remaining = deadline - time.monotonic()
+        if remaining <= 0:
             raise TimeoutError("timed out")
         sock.settimeout(remaining)
-        if not (chunk := response.read1(CHUNK_BYTES)):
+        chunk = response.read1(CHUNK_BYTES)
+        if not chunk:
             return
         yield chunk
 
@@ -116,4 +118,4 @@ def _request(connection: HTTPConnection, resource: str, body: str | None = None)
         raise ResponseTimeout(str(problem)) from None
     except (OSError, HTTPException, ValueError) as problem:
         raise NoAnswer(str(problem) or type(problem).__name__) from None
-    return ApiResponse(document) if response.status < 400 else ApiResponse(None, str(document["message"]))
+    return ApiResponse(document) if response.status < 400 else ApiResponse(None, error=str(document["message"]))

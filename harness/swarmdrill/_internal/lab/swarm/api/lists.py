@@ -34,7 +34,7 @@ class ListEndpoint:
     def full_documents(self) -> "ListEndpoint":
         """A copy of this endpoint that lists whole documents, as `docker inspect` prints them, instead of columns.
 
-        For services it differs from the client, which has the engine fill in defaults.
+        Services differ from `docker service inspect`, which asks the engine to fill in default values.
         """
         inspect = self.command.replace(" ls", " inspect")
         return replace(self, command=f"{inspect} $(docker {self.command} --quiet)", columns={})
@@ -56,7 +56,7 @@ class ListEndpoint:
         return "".join(f"{json.dumps(self._row(each))}\n" for each in self.of(response))
 
     def _row(self, document: Document) -> Document:
-        return {name: read(document) for name, read in self.columns.items()} or document
+        return {name: read(document) for name, read in self.columns.items()} if self.columns else document
 
 
 def _field_reader(*names: str) -> Callable[[Document], str]:
