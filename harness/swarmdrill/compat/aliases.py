@@ -19,10 +19,11 @@ Renames = Mapping[str, Mapping[str, str]]
 
 @cache
 def with_released_keywords(function: Callable[..., Any], renamed: tuple[tuple[str, str], ...]) -> Callable[..., Any]:
-    """Wrap a function so that it accepts its old parameter names and shows them in its signature."""
-    new_by_old, old_by_new = dict(renamed), {new: old for old, new in renamed}
+    """Wrap a function so that it accepts and shows its old parameter names. `renamed` has (old, new) pairs."""
+    new_by_old = dict(renamed)
+    old_by_new = {new: old for old, new in renamed}
     if not isfunction(unwrap(function)) or hasattr(function, "_released_keywords"):
-        return function  # a test has patched it, or has put the wrapper back
+        return function  # a test's mock, or a function that is wrapped already
 
     @wraps(function)
     def wrapper(*args: object, **kwargs: object) -> Any:
@@ -33,7 +34,8 @@ def with_released_keywords(function: Callable[..., Any], renamed: tuple[tuple[st
     new_signature = signature(function)
     parameters = [each.replace(name=old_by_new.get(each.name, each.name)) for each in new_signature.parameters.values()]
     vars(wrapper).update(__signature__=new_signature.replace(parameters=parameters), _released_keywords=renamed)
-    vars(wrapper).update({name: getattr(function, name) for name in ("cache_clear",) if hasattr(function, name)})
+    if hasattr(function, "cache_clear"):
+        vars(wrapper)["cache_clear"] = function.cache_clear
     return wrapper
 
 
@@ -51,16 +53,21 @@ def install_aliases(prefix: str, members: Renames, keywords: Renames) -> None:
         finder.alias_classes(sys.modules[name])
 
 
+def _is_method(target: str) -> bool:
+    return "." in target.partition(":")[2]  # `module:Class.method`, as opposed to `module:function`
+
+
 class _AliasingFinder:
     """An import hook that adds the old names to a module's classes when it is imported."""
 
     def __init__(self, prefix: str, members: Renames, keywords: Renames) -> None:
         self._members = {prefix + target: renamed for target, renamed in members.items()}
-        self._method_keywords = {prefix + key: each for key, each in keywords.items() if "." in key.partition(":")[2]}
+        self._method_keywords = {prefix + target: renamed for target, renamed in keywords.items() if _is_method(target)}
         self.modules = {target.partition(":")[0] for target in (*self._members, *self._method_keywords)}
 
     def find_spec(self, name: str, path: Sequence[str] | None, _: object = None) -> ModuleSpec | None:
-        if name not in self.modules or not (spec := PathFinder.find_spec(name, path)) or not spec.origin:
+        spec = PathFinder.find_spec(name, path) if name in self.modules else None
+        if not spec or not spec.origin:
             return None
         alias_classes = self.alias_classes
 
@@ -74,13 +81,14 @@ class _AliasingFinder:
 
     def alias_classes(self, module: ModuleType) -> None:
         """Add the old member and parameter names to the classes that `module` defines."""
+        module_prefix = f"{module.__name__}:"
         for target, renamed in self._method_keywords.items():
-            if target.startswith(f"{module.__name__}:"):
-                owner, _, method = target.partition(":")[2].partition(".")
-                _wrap_method(getattr(module, owner), method, renamed)
+            if target.startswith(module_prefix):
+                class_name, _, method_name = target.removeprefix(module_prefix).partition(".")
+                _wrap_method(getattr(module, class_name), method_name, renamed)
         for target, renamed in self._members.items():
-            if target.startswith(f"{module.__name__}:"):
-                _alias_members(getattr(module, target.partition(":")[2]), renamed)
+            if target.startswith(module_prefix):
+                _alias_members(getattr(module, target.removeprefix(module_prefix)), renamed)
 
 
 def _wrap_method(owner: type, name: str, renamed: Mapping[str, str]) -> None:
@@ -102,7 +110,7 @@ def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
         if isfunction(method := vars(owner).get(current)):
             released_names = [old for old, new in renamed.items() if new == current]
             setattr(owner, current, _PatchableMethod(owner, released_names, method))
-    if issubclass(owner, tuple):
+    if issubclass(owner, tuple):  # a NamedTuple
         _wrap_method(owner, "__new__", renamed)
         _wrap_method(owner, "_replace", renamed)
     elif is_dataclass(owner):
@@ -113,8 +121,8 @@ def _alias_members(owner: type, renamed: Mapping[str, str]) -> None:
         super(owner, subclass).__init_subclass__(**options)  # type: ignore[arg-type]
         if not subclass.__module__.startswith("swarmdrill."):
             for released in renamed.keys() & vars(subclass).keys():
-                override = vars(subclass)[released]
-                setattr(subclass, renamed[released], _adapt_override(override, getattr(owner, renamed[released], None)))
+                current = renamed[released]
+                setattr(subclass, current, _adapt_override(vars(subclass)[released], getattr(owner, current, None)))
 
     owner.__init_subclass__ = classmethod(forward_overrides)  # type: ignore[assignment]
 
@@ -135,7 +143,7 @@ class _Alias:
 
     def __get__(self, instance: object, owner: type) -> Any:
         if not isinstance(getattr_static(owner, self._released), _Alias):
-            # An override calls its base class. A normal lookup would find the override again.
+            # An override or patch is calling the original. The current name leads back to it, so skip that lookup.
             inherited = getattr_static(self._owner, self._current, None)
             if hasattr(inherited, "__get__"):
                 return inherited.__get__(instance, owner)
@@ -158,7 +166,8 @@ class _PatchableMethod:
     def __get__(self, instance: object, owner: type | None = None) -> Any:
         method = self.__wrapped__
         for name in self._released_names:
-            if not isinstance(patch := vars(self._owner).get(name, method), _Alias):
-                method = _adapt_override(patch, self.__wrapped__)
+            under_old_name = vars(self._owner).get(name, method)
+            if not isinstance(under_old_name, _Alias):  # a patch has replaced the alias
+                method = _adapt_override(under_old_name, self.__wrapped__)
         # A mock is not a descriptor, so it does not receive the instance.
         return method.__get__(instance, owner) if hasattr(method, "__get__") else method

@@ -98,6 +98,7 @@ class Course:
         order: the request to run the drill.
         client: the machine outside the swarm.
         cast: the machines and their roles.
+        steps: the runner of the user's backup and restore steps.
         pulse: the monitor that runs the probes.
         service: swarmdrill's own service, which tests service discovery.
         canaries: a secret and a config with known content; None if the procedure recreates objects.
@@ -144,16 +145,15 @@ class Course:
     @cached_property
     def data(self) -> DataTracker:
         """The tracker of the application data that the drill declares."""
-        return DataTracker(
-            DeclaredData(self.order.drill, self.order.stacks), self.cast.cluster.lab.directory / "manifests"
-        )
+        declared = DeclaredData(self.order.drill, self.order.stacks)
+        return DataTracker(declared, self.cast.cluster.lab.directory / "manifests")
 
     @property
     def context(self) -> DrillContext:
         """A `DrillContext` view of this course; changes to its findings and roles are written back."""
         journal = Journal(self.found, self.doubts, self.checkpoints, self.assumptions, self.backups)
-        tools = (self.steps, self.procedure, self.pulse, self.data)
-        return DrillContext(self.order, _CourseRoles(self), *tools, self.aside, journal, self.service, self.tasks)
+        helpers = (self.steps, self.procedure, self.pulse, self.data)
+        return DrillContext(self.order, _CourseRoles(self), *helpers, self.aside, journal, self.service, self.tasks)
 
     @property
     def deployment(self) -> Deployment:
@@ -183,9 +183,7 @@ def deploy_stacks(course: Course) -> None:
 
 
 def back_up(course: Course, number: int, *, restored: bool) -> bool:
-    """Run backup `number`, and download it if it will be `restored` later. Return whether the swarm then
-    has a leader.
-    """
+    """Run backup `number`, and download it if it will be `restored`. Return whether the swarm then has a leader."""
     return run_backup(course.deployment, number, download=restored, earlier=course.found).has_leader
 
 
@@ -195,7 +193,7 @@ def check_backups(course: Course) -> None:
     """
     course.watched = backup_checks.read_engine_activity(course.cast.cluster)
     with checking_backups(course.context, course.watched):
-        pass
+        pass  # the context manager runs the checks
 
 
 def record_restore_point(course: Course) -> RestorePoint:
@@ -209,9 +207,9 @@ def restore(course: Course, before: RestorePoint, *, state_goes_on: bool) -> Res
     """
     deployment = course.deployment
     journal = deployment.context.journal
-    reported = failure_keys_blamed_on_backups(journal) if course.struck else ()
+    reported_keys = failure_keys_blamed_on_backups(journal) if course.struck else ()
     try:
-        return run_restore(deployment, before, managers_run_newer_state=state_goes_on, reported_keys=reported)
+        return run_restore(deployment, before, managers_run_newer_state=state_goes_on, reported_keys=reported_keys)
     finally:
         for times in journal.recovery_times:
             course.way_back = _RecoveryPhases(
@@ -240,9 +238,8 @@ def recover(
     """Wait until the `checks` pass or time runs out, and record the result as a checkpoint. Failures whose keys are in
     `reported` are not waited for. This runs no restore.
     """
-    context = course.context
     return check_recovery(
-        context,
+        course.context,
         stage,
         observer,
         baseline,

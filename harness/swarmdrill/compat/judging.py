@@ -64,7 +64,10 @@ class Judge:
         *,
         same_ids: bool,
     ) -> None:
-        self._before, self._cast, self._way_back, self._started = before, cast, way_back, started
+        self._restore_point = before
+        self._roles = cast
+        self._way_back = way_back
+        self._raft_starts = started
         self._same_ids = same_ids
         self.reasons: list[Reason] = []
         self.marks: frozenset[str] = frozenset()
@@ -74,19 +77,8 @@ class Judge:
 
         Raises LabBroken if the swarm cannot be read.
         """
-        before, cluster, way_back = self._before, self._cast.cluster, self._way_back
-        # A restore point has no observation, so build one of a healthy swarm from its nodes and secrets.
-        healthy = Observation(
-            {name: MachineReport(manager=False, running=True) for name in before.node_ids},
-            members=tuple(
-                Member(each.id, each.name, "ready", each.fields["Spec"]["Availability"], "")
-                for each in before.state.beginning("node/")
-            ),
-            services={},
-            paths=(),
-            contents={f"secret/{name}": (each,) for name, each in before.secret_digests.items()},
-        )
-        baseline = build_restore_baseline(before, healthy, self._cast, same_ids=self._same_ids)
+        before, cluster, way_back = self._restore_point, self._roles.cluster, self._way_back
+        baseline = build_restore_baseline(before, _healthy_observation(before), self._roles, same_ids=self._same_ids)
         observer = Observer(
             cluster,
             way_back.began,
@@ -97,14 +89,15 @@ class Judge:
         observer.read_probes = lambda: probe_counts.probe_results(
             way_back.pulse.fresh_samples(), before.required_responses
         )
-        if self._started:
-            observer.read_unrestored = partial(self._started.unrestored_managers, before.newest_log_position)
+        if self._raft_starts:
+            observer.read_unrestored = partial(self._raft_starts.unrestored_managers, before.newest_log_position)
         times = RecoveryTimes(way_back.began, way_back.spans)
         checkpoint = wait_for_recovery(
             message("restore"), observer, baseline, on_observation=partial(times.record, baseline)
         )
         way_back.problems |= times.problems
-        self.reasons, self.marks = [*checkpoint.assess().failures], frozenset(checkpoint.observation.marks or ())
+        self.reasons = list(checkpoint.assess().failures)
+        self.marks = frozenset(checkpoint.observation.marks or ())
         if self.reasons:
             return
         if problems := checkpoint.assess().problems:
@@ -113,6 +106,17 @@ class Judge:
             self.reasons.append(Reason(Cause.NOT_SERVING, way_back.problems["services run"]))
         mismatches = before.canaries.find_mismatches(active(cluster), service) if before.canaries else ()
         self.reasons += [Reason(Cause.OBJECTS_CHANGED, text, name) for name, text in mismatches]
+
+
+def _healthy_observation(point: RestorePoint) -> Observation:
+    """Build the observation of a healthy swarm with the restore point's nodes and secrets."""
+    members = tuple(
+        Member(node.id, node.name, "ready", node.fields["Spec"]["Availability"], reachability="")
+        for node in point.state.beginning("node/")
+    )
+    machines = {name: MachineReport(manager=False, running=True) for name in point.node_ids}
+    contents = {f"secret/{name}": (digest,) for name, digest in point.secret_digests.items()}
+    return Observation(machines, members=members, services={}, paths=(), contents=contents)
 
 
 def restore_and_judge(course: Course, before: RestorePoint, *, state_goes_on: bool) -> Judge:
@@ -137,9 +141,8 @@ def secret_digests(cluster: Cluster, state: ClusterState) -> Mapping[str, str]:
         if dockerd_pids(machine)
         for each in TaskReader().read_running_containers(machine, 0)
     ]
-    digests = hash_mounted_files(
-        cluster, containers, working_manager(cluster).engine.listed(TASKS.full_documents).documents()
-    )
+    tasks = working_manager(cluster).engine.listed(TASKS.full_documents).documents()
+    digests = hash_mounted_files(cluster, containers, tasks)  # the distinct digests of each "secret/NAME"
     return {each.name: digests[str(each)][0] for each in state.beginning("secret/") if str(each) in digests}
 
 
@@ -150,25 +153,26 @@ def lost_nodes(
 
     `nodes` is the current node list. `former` has the old name of each replaced machine, by its new name.
     """
-    members_before = (
-        Member(n.id, n.name, "ready", n.fields["Spec"].get("Availability"), "") for n in before.beginning("node/")
+    members_before = tuple(
+        Member(node.id, node.name, "ready", node.fields["Spec"].get("Availability"), reachability="")
+        for node in before.beginning("node/")
     )
     now = Observation(
         {each.name: MachineReport(manager=False, running=None) for each in members},
-        members=tuple(Member(n.id, n.hostname, n.state, n.availability, n.reachability) for n in nodes),
+        members=tuple(
+            Member(each.id, each.hostname, each.state, each.availability, each.reachability) for each in nodes
+        ),
     )
-    yield from assess(
-        Baseline(Observation({}, members=tuple(members_before)), former=former), now, [check_nodes]
-    ).failures
+    baseline = Baseline(Observation({}, members=members_before), former=former)
+    yield from assess(baseline, now, [check_nodes]).failures
 
 
 def doubts(
     course: Course, measured: Costs, docker: Sequence[DockerFailure], reached: Collection[str]
 ) -> Iterator[Message]:
     """Return the reasons why the verdict is unknown. `reached` names the machines that still answer."""
-    machines = {
-        each.name: each for each in read_drill_health(course.cast.cluster, earlier_watcher_logs=course.watched).machines
-    }
+    health = read_drill_health(course.cast.cluster, earlier_watcher_logs=course.watched)
+    machines = {each.name: each for each in health.machines}
     for name in (each.name for each in course.cast.all_machines if each.name not in reached):
         machines[name] = MachineHealth(name, unreachable=message("{machines:,} cannot be reached", machines=[name]))
     return unknown_causes(course, measured, LabHealth(tuple(machines.values()), tuple(docker)))

@@ -38,7 +38,7 @@ def silent(cluster: Cluster) -> Sequence[str]:
             return is_late(problem)
         return False
 
-    return [name for name, found in cluster.on_each(is_silent, cluster.machines).items() if found]
+    return [name for name, timed_out in cluster.on_each(is_silent, cluster.machines).items() if timed_out]
 
 
 def is_late(problem: Exception) -> bool:

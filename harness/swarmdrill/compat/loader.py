@@ -45,14 +45,15 @@ def moves() -> Moves:
 
 
 @cache
-def _current_names() -> dict[str, list[str]]:
+def _current_names_by_old_name() -> dict[str, list[str]]:
     """Map each old name or module to its current names, regardless of its original location."""
-    modules = [(old.rpartition(".")[2], new.rpartition(".")[2]) for old, new in moves()["modules"].items()]
-    names = [(old, new.partition(":")[2]) for each in moves()["names"].values() for old, new in each.items()]
-    current: dict[str, list[str]] = {}
-    for old, new in (*names, *modules):
-        current.setdefault(old, []).append(new)
-    return current
+    current_names: dict[str, list[str]] = {}
+    for moved_names in moves()["names"].values():
+        for old, target in moved_names.items():
+            current_names.setdefault(old, []).append(target.partition(":")[2])
+    for old_path, new_path in moves()["modules"].items():
+        current_names.setdefault(old_path.rpartition(".")[2], []).append(new_path.rpartition(".")[2])
+    return current_names
 
 
 def find_spec(name: str) -> ModuleSpec | None:
@@ -69,11 +70,11 @@ class ReleasedModule(ModuleType):
     """Stands in for an old module. Reading, patching or deleting a name acts on that name's current place."""
 
     def __getattribute__(self, name: str) -> Any:
-        own = super().__getattribute__("__dict__")
+        own_attributes = super().__getattribute__("__dict__")
         if name == "__all__":
             return [each for each in _list_names(self) if not each.startswith("_")]
         # Look in this order: the module's own attributes, its old submodules, then the current code.
-        if name.startswith("__") or (name == "pytest_plugins" and name in own):
+        if name.startswith("__") or (name == "pytest_plugins" and name in own_attributes):
             return super().__getattribute__(name)
         if f"{self.__name__}.{name}".removeprefix(_PREFIX) in moves()["modules"]:
             return import_module(f"{self.__name__}.{name}")
@@ -83,8 +84,8 @@ class ReleasedModule(ModuleType):
         keywords = moves()["keywords"].get(f"{module.__name__.removeprefix(_PREFIX)}:{attribute}")
         value = getattr(module, attribute)
         # pytest's monkeypatch undoes a patch by deleting the name, unless it finds that name in `__dict__`.
-        own[name] = with_released_keywords(value, tuple(keywords.items())) if keywords else value
-        return own[name]
+        own_attributes[name] = with_released_keywords(value, tuple(keywords.items())) if keywords else value
+        return own_attributes[name]
 
     def __setattr__(self, name: str, value: object) -> None:
         # The import system sets each submodule on its parent. That is not a patch, so it is not forwarded.
@@ -108,40 +109,40 @@ def _locate(released: ModuleType, name: str) -> tuple[ModuleType, str]:
     module, _, attribute = current.partition(":")
     target = import_module(_PREFIX + module)
     if not hasattr(target, attribute):
-        # The module only imported the name, which tests rely on when they patch it there.
-        attribute = next((each for each in _current_names().get(name, ()) if each in vars(target)), attribute)
+        # Tests also patch names that the old module only imported. Look for such an import under its current name.
+        candidates = _current_names_by_old_name().get(name, ())
+        attribute = next((each for each in candidates if each in vars(target)), attribute)
     return target, attribute
 
 
 def _list_names(released: ModuleType) -> list[str]:
     path = released.__name__.removeprefix(_PREFIX)
-    current = dir(import_module(_PREFIX + moves()["modules"][path]))
-    return sorted({*(each for each in current if not each.startswith("__")), *moves()["names"].get(path, {})})
+    current_module = import_module(_PREFIX + moves()["modules"][path])
+    current_names = [each for each in dir(current_module) if not each.startswith("__")]
+    return sorted({*current_names, *moves()["names"].get(path, {})})
 
 
 class _ReleasedLoader(InspectLoader):
-    """The import loader for old module paths."""
-
     def __init__(self, path: str) -> None:
-        self._path, self._current = path, _PREFIX + moves()["modules"][path]
+        self._old_path, self._current_name = path, _PREFIX + moves()["modules"][path]
 
     def create_module(self, spec: ModuleSpec) -> ModuleType:
         return ReleasedModule(spec.name)
 
     def exec_module(self, module: ModuleType) -> None:
-        current = import_module(self._current)
+        current = import_module(self._current_name)
         vars(module).update(__doc__=current.__doc__, __file__=current.__file__)
         # If pytest loads an old module as a plugin, `pytest_plugins` makes it load the current code.
-        if self._path == "pytestplugin.entry":  # pytest has registered the current one under the entry point's name
+        if self._old_path == "pytestplugin.entry":  # pytest has registered the current module as an entry point
             vars(module)["pytest_plugins"] = current.pytest_plugins
-        elif self._path.startswith("pytestplugin.") or any(each.startswith("pytest_") for each in vars(current)):
-            vars(module)["pytest_plugins"] = (self._current,)
+        elif self._old_path.startswith("pytestplugin.") or any(each.startswith("pytest_") for each in vars(current)):
+            vars(module)["pytest_plugins"] = (self._current_name,)
 
     def get_source(self, _: str) -> str:
         """Return the program that `python -m` runs for this module."""
-        return f"import runpy; runpy.run_module({self._current!r}, run_name='__main__', alter_sys=True)"
+        return f"import runpy; runpy.run_module({self._current_name!r}, run_name='__main__', alter_sys=True)"
 
     def get_resource_reader(self, _: str) -> Any:
         """Give `importlib.resources` the files of the current package."""
-        loader = SourceFileLoader(self._current, str(import_module(self._current).__file__))
-        return loader.get_resource_reader(self._current)
+        loader = SourceFileLoader(self._current_name, str(import_module(self._current_name).__file__))
+        return loader.get_resource_reader(self._current_name)

@@ -21,6 +21,5 @@ class Outcomes:
         for name, value in report.user_properties:
             if name == OUTCOME_PROPERTY:
                 message_keys = json.loads(str(dict(report.user_properties).get(MESSAGE_KEYS_PROPERTY, "[]")))
-                self.outcomes.append(
-                    STORED_OUTCOME.validate_python(restore_messages(json.loads(str(value)), message_keys))
-                )
+                document = restore_messages(json.loads(str(value)), message_keys)
+                self.outcomes.append(STORED_OUTCOME.validate_python(document))

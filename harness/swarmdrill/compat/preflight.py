@@ -18,7 +18,8 @@ def of_backups(backups: Sequence[Inspection]) -> SwarmFacts:
 
     Raises UsageProblem if the backup is locked.
     """
-    if not (states := [each.state for each in backups if each.state]):
+    states = [each.state for each in backups if each.state]
+    if not states:
         return facts_for_unreadable_backups(backups)
     state = max(states, key=lambda each: each.index)
     nodes = [node_document(each, {}) for each in state.of_kind(ObjectKind.NODE)]

@@ -27,7 +27,7 @@ def simulate(
     `elections` leaders were elected between backup and restore, after `wasted` failed elections. Each backup is
     `uneven` entries longer than the previous one.
     """
-    case = RestoreCase(managers, restored, elections, wasted, uneven)
+    case = RestoreCase(managers, restored, elections, failed_elections=wasted, backup_length_step=uneven)
     return simulate_restart(case.newest_entries(), case.log_positions(), rng, conditions)
 
 

@@ -23,9 +23,8 @@ def as_markdown(certificate: Certificate, terminal_text: str, language: str = "e
     if certificate.unproven:
         heading = message("{verdict} (data not proven)", verdict=heading)
     # An indented code block, which no output of the user's scripts can close.
-    return "\n".join(
-        ["", f"## {translated(heading, language)}", "", *(f"    {line}" for line in terminal_text.splitlines()), ""]
-    )
+    code_block = [f"    {line}" for line in terminal_text.splitlines()]
+    return "\n".join(["", f"## {translated(heading, language)}", "", *code_block, ""])
 
 
 def parse_duration(option: str, text: str, units: str, examples: str) -> timedelta:  # noqa: ARG001

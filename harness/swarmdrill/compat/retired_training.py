@@ -24,11 +24,11 @@ class SimulatedSubject:
 
     def __init__(self, names: Sequence[str], rng: random.Random) -> None:
         self._names, self._rng = tuple(names), rng
-        # By manager name, `_copies` holds the backups and `_directories` the state that the next `start` uses.
-        self._copies: dict[str, Replica] = {}
+        # Both dicts are keyed by manager name. The next `start` uses `_state_on_disk`.
+        self._backups: dict[str, Replica] = {}
         self._marks: set[str] = set()
-        log = [Entry(1)]  # every manager starts in term 1, with one committed entry
-        self._directories = {name: Replica(name, self._names, ReplicatedLog(log, 1), 1, rng) for name in names}
+        entries = [Entry(1)]  # every manager starts in term 1, with one committed entry
+        self._state_on_disk = {name: Replica(name, self._names, ReplicatedLog(entries, 1), 1, rng) for name in names}
         self.start()
 
     @property
@@ -37,17 +37,16 @@ class SimulatedSubject:
 
     def look(self) -> LeaderState:
         """Return the leader and the marks (named test writes) that are committed in its log."""
-        self._elect()
+        self._run_until_elected()
         self._cluster.settle()
-        self._elect()
+        self._run_until_elected()  # in case the leader was lost meanwhile
         leader = self._cluster.leader()
         log = self._cluster.replicas[leader].log
         if log.commit_index < log.last_index:
-            raise ConditionNotMet(
-                message(
-                    "the leader, {leader}, cannot commit entry {last_index}", leader=leader, last_index=log.last_index
-                )
+            problem = message(
+                "the leader, {leader}, cannot commit entry {last_index}", leader=leader, last_index=log.last_index
             )
+            raise ConditionNotMet(problem)
         return LeaderState(leader, frozenset(entry.content for entry in log.entries_from()) & self._marks)
 
     def make(self, step: Action) -> None:
@@ -58,31 +57,31 @@ class SimulatedSubject:
     def back_up(self, names: Sequence[str], running: bool) -> None:
         """Copy the named managers' state. If the swarm is `running`, stop them for the copy and restart them."""
         if not running:
-            self._copies |= {name: self._restarted(self._directories[name]) for name in names}
+            self._backups |= {name: self._copy_from_disk(self._state_on_disk[name]) for name in names}
             return
         for name in names:
             self._cluster.stop(name)
-            self._copies[name] = self._restarted(self._cluster.replicas[name])
+            self._backups[name] = self._copy_from_disk(self._cluster.replicas[name])
         self._cluster.run_for(1)
         for name in names:
-            self._cluster.start(self._restarted(self._cluster.replicas[name]))
+            self._cluster.start(self._copy_from_disk(self._cluster.replicas[name]))
 
     def stop(self) -> None:
         """Stop all managers, keeping only the state that survives a restart."""
-        self._directories = {name: self._restarted(replica) for name, replica in self._cluster.replicas.items()}
+        self._state_on_disk = {name: self._copy_from_disk(each) for name, each in self._cluster.replicas.items()}
 
     def restore(self, names: Sequence[str]) -> None:
         """Replace the named managers' state with their backups."""
-        self._directories |= {name: self._restarted(self._copies[name]) for name in names}
+        self._state_on_disk |= {name: self._copy_from_disk(self._backups[name]) for name in names}
 
     def start(self) -> Mapping[str, LogPosition]:
         """Start all managers from their state directories, and return their log positions."""
         positions = {
             name: LogPosition(replica.term, replica.log.last_term, replica.log.last_index, replica.log.commit_index, "")
-            for name, replica in self._directories.items()
+            for name, replica in self._state_on_disk.items()
         }
-        self._cluster = SimulatedCluster(self._directories, self._rng, CONDITIONS)
-        self._elect()
+        self._cluster = SimulatedCluster(self._state_on_disk, self._rng, CONDITIONS)
+        self._run_until_elected()
         return positions
 
     def panicked(self) -> str:
@@ -90,20 +89,20 @@ class SimulatedSubject:
         return "\n".join(f"{name}: {text}" for name, text in self._cluster.panic_messages.items())
 
     def restart_leader(self) -> None:
-        former = self._cluster.leader()
-        self._cluster.stop(former)
-        self._elect(former)
-        self._cluster.start(self._restarted(self._cluster.replicas[former]))
+        former_leader = self._cluster.leader()
+        self._cluster.stop(former_leader)
+        self._run_until_elected(former_leader)
+        self._cluster.start(self._copy_from_disk(self._cluster.replicas[former_leader]))
 
-    def _elect(self, without: str = "") -> None:
-        """Run until a manager other than `without` leads. Raises ConditionNotMet after a panic or a timeout."""
+    def _run_until_elected(self, excluded: str = "") -> None:
+        """Run until a manager other than `excluded` leads. Raises ConditionNotMet after a panic or a timeout."""
         deadline = self._cluster.now + _ELECTION_SECONDS
-        rejected = {"", without}
+        rejected = {"", excluded}  # "" means no leader
         self._cluster.run(lambda: self._cluster.leader() not in rejected or self._cluster.now > deadline)
         if self._cluster.panic_messages or self._cluster.leader() in rejected:
             raise ConditionNotMet(message("all managers follow one leader. {panicked}", panicked=self.panicked()))
 
-    def _restarted(self, replica: Replica) -> Replica:
+    def _copy_from_disk(self, replica: Replica) -> Replica:
         """Return a fresh replica with only the state that survives a restart."""
         log = ReplicatedLog(replica.log.entries_from(), replica.log.commit_index)
         return Replica(replica.name, self._names, log, replica.term, self._rng)

@@ -33,12 +33,8 @@ def all_run(cluster: Cluster) -> Answer[RunningContainers]:
     missing = running.desired_task_ids - {each.task_id for each in running.containers}
     if not missing and not idle:
         return Done(running)
-    return NotYet(
-        join_messages(
-            [_explain_idle_service(cluster, name) for name in idle],
-            if_empty=message("{n} tasks are starting", n=len(missing)),
-        )
-    )
+    explanations = [_explain_idle_service(cluster, name) for name in idle]
+    return NotYet(join_messages(explanations, if_empty=message("{n} tasks are starting", n=len(missing))))
 
 
 def none_idle(cluster: Cluster) -> Answer[None]:
@@ -53,13 +49,13 @@ def none_idle(cluster: Cluster) -> Answer[None]:
 
 def _read_running_and_idle(cluster: Cluster) -> Answer[tuple[RunningContainers, list[str]]]:
     """Return the running tasks, and the long-running services that have none."""
-    found = read_running_containers(cluster, cluster.managers[0])
-    if not isinstance(found, Done):
-        return found
+    answer = read_running_containers(cluster, cluster.managers[0])
+    if not isinstance(answer, Done):
+        return answer
+    running = answer.value
     try:
-        return Done(
-            (found.value, [name for name in _long_running_services(cluster) if not found.value.placement(name)])
-        )
+        idle = [name for name in _long_running_services(cluster) if not running.placement(name)]
+        return Done((running, idle))
     except EngineRefused as problem:  # the leader has changed since
         return NotYet(problem.message)
 
@@ -86,11 +82,9 @@ def _explain_idle_service(cluster: Cluster, service: str) -> Message:
     except EngineError as problem:
         return problem.message
     why = next(iter(errors.values()), "")
-    return (
-        message("{service} is not running: {why}", service=service, why=why)
-        if why
-        else message("{s} is starting", s=service)
-    )
+    if not why:
+        return message("{s} is starting", s=service)
+    return message("{service} is not running: {why}", service=service, why=why)
 
 
 def require_images(drill: LoadedDrill, stacks: Mapping[str, ComposeFile], known: Sequence[str]) -> None:
@@ -105,7 +99,8 @@ def require_images(drill: LoadedDrill, stacks: Mapping[str, ComposeFile], known:
             if not service.get("image"):
                 raise compose.file.error_at(where, message("service {name} has no image", name=name))
             image = compose.filled(service["image"])
-            if known and not drill.drill.images and not drill.drill.prepare and image not in known:
+            may_supply_images = drill.drill.images or drill.drill.prepare
+            if known and not may_supply_images and image not in known:
                 raise compose.file.error_at(
                     where,
                     message(

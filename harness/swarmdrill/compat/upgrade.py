@@ -62,21 +62,23 @@ class Regression(Reason):
 
     @classmethod
     def of(cls, reason: Reason) -> "Regression":
-        """Convert a `Reason` to a `Regression`."""
         return cls(reason.text, is_timeout(reason))
 
 
-def _grouped(group: type, **released: str) -> Any:
+def _field_group(group: type, **old_names: str) -> Any:
     """Return a property that presents several flat fields of earlier releases as one object of the class `group`.
 
-    `released` maps each field of `group` to its old name.
+    `old_names` maps each field of `group` to its old name.
     """
 
-    def write(run: object, value: object) -> None:
-        for current, name in released.items():
-            setattr(run, name, getattr(value, current))
+    def read(run: object) -> object:
+        return group(**{name: getattr(run, old_name) for name, old_name in old_names.items()})
 
-    return property(lambda run: group(**{current: getattr(run, name) for current, name in released.items()}), write)
+    def write(run: object, value: object) -> None:
+        for name, old_name in old_names.items():
+            setattr(run, old_name, getattr(value, name))
+
+    return property(read, write)
 
 
 @dataclass
@@ -133,12 +135,12 @@ class _ReleasedFields:
 class UpgradeRun(_ReleasedFields, UpgradeResults):
     """The results of an upgrade rehearsal: an `UpgradeResults` with the flat fields of earlier releases."""
 
-    plan = _grouped(UpgradePlan, request="request", roster="roster", copy="copy")
-    speed = _grouped(LabSpeed, pace="pace", election_seconds="limit")
-    load = _grouped(LoadResult, requests="requests", unmonitored="silent")
-    comparison = _grouped(ComparisonResult, is_complete="compared", unbalanced="crowded", checkpoint="upgraded")
-    ending = _grouped(Ending, is_complete="is_over", refused="refused", lab_failure="broke", cut_short="cut_short")
-    notes = _grouped(
+    plan = _field_group(UpgradePlan, request="request", roster="roster", copy="copy")
+    speed = _field_group(LabSpeed, pace="pace", election_seconds="limit")
+    load = _field_group(LoadResult, requests="requests", unmonitored="silent")
+    comparison = _field_group(ComparisonResult, is_complete="compared", unbalanced="crowded", checkpoint="upgraded")
+    ending = _field_group(Ending, is_complete="is_over", refused="refused", lab_failure="broke", cut_short="cut_short")
+    notes = _field_group(
         UpgradeNotes, not_covered="untried", docker="docker", missing_images="missing_images", checkpoints="checkpoints"
     )
     rollbacks = cast("Any", property(lambda run: run.way_back))
@@ -150,7 +152,7 @@ class UpgradeRun(_ReleasedFields, UpgradeResults):
         """Rehearse the upgrade for the drill request `order`, and store the results in this object."""
         rehearse_upgrade(order, cluster, client, self)
 
-    carry_out = execute
+    carry_out = execute  # an older name
 
 
 class EngineInstaller(DockerInstaller):
@@ -161,7 +163,7 @@ class EngineInstaller(DockerInstaller):
 
     course: Course
     context = cast("Any", property(lambda installer: installer.course.context))
-    wait_back = DockerInstaller.wait_ready
+    wait_back = DockerInstaller.wait_ready  # an older name
 
     def __init__(
         self,
@@ -191,10 +193,10 @@ class LabGuard(OverloadGuard):
 
     course: Course
     deployment = cast("Any", property(lambda guard: guard.course.deployment))
-    words = OverloadGuard.confirm_failures
+    words = OverloadGuard.confirm_failures  # an older name
 
     def __init__(self, course: Course, pace: float, late: float) -> None:
-        vars(self).update(course=course, pace=pace, late=late)
+        vars(self).update(course=course, pace=pace, late=late)  # the base class is a frozen dataclass
 
 
 class _StartAfterProcedure(AutoStartingProcedure):
@@ -216,7 +218,8 @@ def restore_swarm(copy: SwarmCopy, installer: EngineInstaller) -> list[Message]:
 def take_backup(course: Course) -> RestorePoint:
     """Clear the findings, back up the swarm for a rollback, and return the restore point."""
     course.found = []
-    return back_up_for_rollback(course.deployment)[0]
+    restore_point, _ = back_up_for_rollback(course.deployment)
+    return restore_point
 
 
 def procedure_failures(course: Course) -> list[Regression]:

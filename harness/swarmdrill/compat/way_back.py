@@ -20,7 +20,7 @@ from swarmdrill._internal.pipeline.monitoring.monitor import OWN_NAME_PREFIX, Mo
 from swarmdrill._internal.pipeline.monitoring.probe_counts import poll_probes
 from swarmdrill.compat.serving import none_idle
 
-# A starting engine briefly reports no swarm.
+# How long all engines may report no swarm before the wait gives up. A starting engine briefly does so.
 SETTLED_SECONDS = 10
 # The timeout for the probes to pass, and for the services to run.
 SERVED_SECONDS = 180
@@ -32,13 +32,13 @@ _NEW_PROBE_NAME = f"{OWN_NAME_PREFIX}probe-again"
 
 @dataclass
 class WayBack:
-    """Waits for each phase of recovery after a restore, and records the phase's duration in `spans`. `pulse` is the
-    monitor that runs the probes.
+    """Waits for each phase of recovery after a restore, and records the phase's duration in `spans`.
 
     The phases are `led` (a leader), `complete` (all nodes ready), `served` (probes pass), `run` (services run) and
     `found` (service discovery).
 
     Args:
+        pulse: the monitor that runs the probes.
         began: the restore's start time, in seconds since the epoch.
         problems: the cause of each failed phase, by phase name.
     """
@@ -51,7 +51,7 @@ class WayBack:
 
     def reach(self, name: Message, wait: Callable[[], object]) -> bool:
         """Call `wait` for the phase `name`, and return whether it succeeded. If not, `problems` has the cause."""
-        # Time spent on a failed phase does not count for this one.
+        # A phase starts when the previous one ended. After a failed phase it starts now, to exclude the lost time.
         since = time.time() if self.problems else max((span.ended for span in self.spans), default=self.began)
         try:
             wait()
@@ -85,9 +85,10 @@ class WayBack:
         node_problems = problems(nodes)
         if not node_problems:
             return Done(None)
-        return NotYet(join_messages(node_problems)) if self._may_heal(nodes) else Never(join_messages(node_problems))
+        why = join_messages(node_problems)
+        return NotYet(why) if self._is_any_engine_joining(nodes) else Never(why)
 
-    def _may_heal(self, nodes: Sequence[NodeView]) -> bool:
+    def _is_any_engine_joining(self, nodes: Sequence[NodeView]) -> bool:
         """Whether a running engine is still joining the swarm, or is not listed as ready yet."""
 
         def is_joining(machine: Machine) -> bool:
@@ -100,19 +101,16 @@ class WayBack:
         return any(self.cluster.on_each(is_joining, self.cluster.machines).values())
 
     def served(self, expected: Mapping[str, int], *, lost: bool) -> bool:
-        """Wait until each probe passes as many times as `expected` gives for it. Set `lost` if one of the user's
-        services is gone, which shortens the wait.
-        """
+        """Wait until each probe has its `expected` number of responses. If a service is `lost`, wait less."""
         seconds = LOST_SECONDS if lost else SERVED_SECONDS
         what = message("users are served")
-        return self.reach(
-            message("users served"),
-            lambda: self.cluster.wait(what, partial(self._probes_pass, expected), seconds=seconds),
-        )
+        poll = partial(self._probes_pass, expected)
+        return self.reach(message("users served"), lambda: self.cluster.wait(what, poll, seconds=seconds))
 
     def run(self) -> bool:
         """Wait until every service runs, including those without a probe."""
-        cluster, what = led_first(self.cluster), message("every service runs")
+        cluster = led_first(self.cluster)
+        what = message("every service runs")
         wait = partial(self.cluster.wait, what, partial(none_idle, cluster), seconds=SERVED_SECONDS)
         return self.reach(message("services run"), wait)
 
@@ -160,15 +158,12 @@ class _LeaderPoll:
 
 def active(cluster: Cluster) -> Cluster:
     """Return the machines that can get tasks: those that are neither drained nor down."""
-    seen = next((view for view in read_manager_views(cluster) if view.leader), None)
-    nodes = seen.nodes if seen else ()
+    nodes = next((view.nodes for view in read_manager_views(cluster) if view.leader), ())
     names = {node.hostname for node in nodes if node.state == "ready" and node.availability == "active"}
     return cluster.of_machines([machine for machine in cluster.machines if machine.name in names])
 
 
 def led_first(cluster: Cluster) -> Cluster:
-    """Return the cluster with its leader as the first machine, so that commands go to the leader. The other machines
-    may have left the swarm.
-    """
+    """Return the cluster with its leader first, so that commands go there: the others may have left the swarm."""
     leader = wait_for_leader(cluster)
     return cluster.of_machines(sorted(cluster.machines, key=lambda machine: machine != leader))

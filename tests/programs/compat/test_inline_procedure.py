@@ -13,25 +13,34 @@ from swarmdrill._internal.base.documents.yaml_file import read_yaml
 from swarmdrill.compat import retired_scaffold
 
 # The files that a usable backup must have: the node's key and a Raft log.
-STATE = ["certificates/swarm-node.key", "raft/wal-v3-encrypted/0-0.wal"]
+REQUIRED_FILES = ["certificates/swarm-node.key", "raft/wal-v3-encrypted/0-0.wal"]
 
 
-@pytest.mark.parametrize(("saved", "live_state"), [(STATE, "swarm.old"), (STATE[:1], "swarm"), ([], "swarm")])
-def test_only_a_backup_with_a_key_and_a_log_replaces_the_state(tmp_path, saved, live_state):
-    """`saved` are the backup's files, and `live_state` is the directory in which the previous state must end up."""
-    for name in ("docker/swarm/live", "swarm-state/other", *(f"swarm-state/{each}" for each in saved)):
+@pytest.mark.parametrize(
+    ("backup_files", "previous_state_directory"),
+    [
+        pytest.param(REQUIRED_FILES, "swarm.old", id="complete"),
+        pytest.param(REQUIRED_FILES[:1], "swarm", id="without-a-log"),
+        pytest.param([], "swarm", id="empty"),
+    ],
+)
+def test_only_a_backup_with_a_key_and_a_log_replaces_the_state(tmp_path, backup_files, previous_state_directory):
+    """The file `live` marks the previous state, which is moved aside only if the backup is usable."""
+    for name in ("docker/swarm/live", "swarm-state/other", *(f"swarm-state/{each}" for each in backup_files)):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).touch()
     steps = read_yaml(Path(retired_scaffold.__file__).with_name("inline_procedure.yaml")).data["restore"]
-    lines = [
-        each["run"].replace("/var/lib/", "./").replace("/srv/", "./") for each in steps if "swarm.new" in each["run"]
-    ]
-    passed = [subprocess.run(["bash", "-c", line], cwd=tmp_path, check=False).returncode == 0 for line in lines]
-    assert passed == [saved == STATE] * 2
-    assert (tmp_path / "docker" / live_state / "live").exists()
-    assert (tmp_path / "docker" / "swarm" / STATE[0]).exists() == (saved == STATE)
+    # Two steps mention swarm.new. Run them with their absolute paths redirected to the scratch directory.
+    scripts = [each["run"] for each in steps if "swarm.new" in each["run"]]
+    scripts = [script.replace("/var/lib/", "./").replace("/srv/", "./") for script in scripts]
+    passed = [subprocess.run(["bash", "-c", script], cwd=tmp_path, check=False).returncode == 0 for script in scripts]
+    is_usable = backup_files == REQUIRED_FILES
+    assert passed == [is_usable, is_usable]
+    assert (tmp_path / "docker" / previous_state_directory / "live").exists()
+    assert (tmp_path / "docker" / "swarm" / REQUIRED_FILES[0]).exists() == is_usable
 
 
+# A fake Docker client.
 # The engine has a plain volume, a bound one, one on NFS, one at a system path, and a bind whose path has a comma.
 DOCKER_WITH_VOLUMES = r"""
 case "$1 $2" in
@@ -42,7 +51,8 @@ case "$1 $2" in
   "volume inspect") printf '%s\n' plain idle "nas addr=nas :/x" "logs bind /var/log" "bound rw,bind $ROOT/my data" ;;
 esac
 """
-# Two services with volumes on two nodes, and two without. An update ends only when all four have begun.
+# A fake Docker client with two services that have volumes, on nodes a and b, and two that have none.
+# An update ends only when all four have begun, and fails for the service named in $BROKEN.
 DOCKER_WITH_SERVICES = r"""
 case "$1 $2" in
 "node ls") for n in a b; do case $4 in *Status*) echo "$n Ready Active" ;; *) echo "$n ,$n, Active" ;; esac; done ;;
@@ -59,20 +69,26 @@ esac
 
 
 def run_steps(root, phase, word, docker, **variables):
-    """Run the steps that contain `word` below `root`, with a script as the Docker client."""
+    """Run the steps of `phase` ("backup" or "restore") that contain `word`, with the script `docker` as the client.
+
+    `root` replaces /var/lib, /srv and /run in the steps. `variables` are added to the environment.
+    """
     (root / "bin").mkdir(exist_ok=True)
     (root / "bin" / "docker").write_text(f"#!/bin/bash\n{docker}")
     (root / "bin" / "docker").chmod(0o755)
     (root / "steps.yaml").write_text(retired_scaffold.procedure(with_volumes=True))
     steps = [each["run"] for each in read_yaml(root / "steps.yaml").data[phase] if word in each["run"]]
-    script = " && ".join(f"bash -c {shlex.quote(re.sub(' /(var/lib|srv|run)', f' {root}', each))}" for each in steps)
+    redirected = [re.sub(" /(var/lib|srv|run)", f" {root}", each) for each in steps]
+    script = " && ".join(f"bash -c {shlex.quote(each)}" for each in redirected)
     environment = {"PATH": f"{root}/bin:{os.defpath}", "ROOT": str(root), **variables}
     return subprocess.run(["bash", "-c", script], cwd=root, env=environment, check=False)
 
 
 @pytest.mark.parametrize("is_lost", [True, False])
 def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
-    volumes, bound = tmp_path / "docker" / "volumes", tmp_path / "my data"
+    """With `is_lost`, the directories are deleted before the restore. Otherwise only their files are damaged."""
+    volumes = tmp_path / "docker" / "volumes"
+    bound = tmp_path / "my data"  # the host directory behind the volume "bound"
     for name in ("plain", "idle", "bound", "nas", "logs"):
         (volumes / name / "_data").mkdir(parents=True)
     bound.mkdir(mode=0o710)
@@ -85,11 +101,13 @@ def test_plain_and_bound_volumes_are_restored(tmp_path, is_lost):
     assert (tmp_path / ".bound-volumes").read_text() == f"bound {bound}\n"
     for file in (*files, bound / "newer"):
         file.write_text("damaged")
-    for each in (bound, *volumes.iterdir()) if is_lost else ():
-        shutil.rmtree(each)
+    if is_lost:
+        for each in (bound, *volumes.iterdir()):
+            shutil.rmtree(each)
     assert run_steps(tmp_path, "restore", "volumes.new", DOCKER_WITH_VOLUMES).returncode == 0
     assert [file.read_text() for file in (*files, bound / "same")] == ["saved"] * 4
-    assert ((bound / "link").readlink().name, bound.stat().st_mode & 0o777) == (".rows", 0o710)
+    assert (bound / "link").readlink().name == ".rows"
+    assert bound.stat().st_mode & 0o777 == 0o710
     assert not (bound / "newer").exists()
     assert (tmp_path / "docker" / "volumes.old" / "bound" / "_data" / "newer").exists() != is_lost
 
@@ -103,4 +121,5 @@ def test_services_restart_together_on_their_own_nodes(tmp_path, broken):
     assert not (tmp_path / "timed-out").exists()
     # NAME.paused lists the nodes that were paused during that update; the unexpanded "paused-*" means none.
     paused = [(tmp_path / f"{name}.paused").read_text().strip() for name in ("db", "cache", "web")]
-    assert (paused, [*tmp_path.glob("paused-*")]) == (["paused-b", "paused-a", "paused-*"], [])
+    assert paused == ["paused-b", "paused-a", "paused-*"]
+    assert [*tmp_path.glob("paused-*")] == []  # no node is left paused

@@ -16,15 +16,19 @@ from swarmdrill._internal.pipeline.request.python_procedure import load_python_p
 from swarmdrill._internal.procedures import loading
 from swarmdrill.compat.loader import moves
 
-HAS_HISTORY = not subprocess.run(["git", "-C", ROOT, "cat-file", "-e", RELEASES[0]], capture_output=True).returncode
+HAS_HISTORY = subprocess.run(["git", "-C", ROOT, "cat-file", "-e", RELEASES[0]], capture_output=True).returncode == 0
+# Every release has at least this many.
+MIN_SCENARIOS = 126
+MIN_EXAMPLES = 15
 pytestmark = pytest.mark.skipif(not HAS_HISTORY, reason="this checkout lacks the released commits")
 
 
-def extract(commit, folder, to):
+def extract(commit, folder, target):
+    """Write `folder` as it was at `commit` into the directory `target`, and return its path there."""
     for name, content in released_files(commit, folder).items():
-        (to / name).parent.mkdir(parents=True, exist_ok=True)
-        (to / name).write_bytes(content)
-    return to / folder
+        (target / name).parent.mkdir(parents=True, exist_ok=True)
+        (target / name).write_bytes(content)
+    return target / folder
 
 
 def test_every_released_name_imports_without_a_warning():
@@ -58,14 +62,13 @@ def test_released_scenarios_are_collected_without_a_warning(commit, tmp_path):
     command = [sys.executable, "-mpytest", "--import-mode=importlib", "--collect-only", "-q", "-Werror", "scenarios"]
     environment = {**os.environ, "PYTHONPATH": str(tmp_path / "harness")}
     finished = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, timeout=300)
-    assert (finished.returncode, finished.stdout.count("::test_") >= 126) == (0, True), (
-        finished.stdout + finished.stderr
-    )
+    assert finished.returncode == 0, finished.stdout + finished.stderr
+    assert finished.stdout.count("::test_") >= MIN_SCENARIOS, finished.stdout
 
 
 @pytest.mark.parametrize("commit", RELEASES)
 def test_released_examples_load(commit, tmp_path):
     drills = [*map(read_drill, extract(commit, "examples", tmp_path).rglob("drill.yaml"))]
     procedures = [load_python_procedure(each, loading.load_procedure) for each in drills]
-    assert len(drills) >= 15
+    assert len(drills) >= MIN_EXAMPLES
     assert any(procedures)

@@ -40,7 +40,9 @@ def test_certify_request_keeps_its_order_of_arguments():
 
 
 def test_course_exposes_the_drill_file_and_the_fields_ignored_in_comparisons(course):
-    assert (course.same_ids, course.drill.backup[0].run, course.way_back) == (True, "a", None)
+    assert course.same_ids is True
+    assert course.drill.backup[0].run == "a"  # the backup command in the fixture's drill file
+    assert course.way_back is None
     assert [each.path for each in course.aside] == ["Spec.Mode.Replicated.Replicas"]
 
 
@@ -49,19 +51,22 @@ def test_deployment_is_stored_in_the_course(course, monkeypatch):
         return Deployment(context, Observation({}, leader="manager1"), {"page": 2}, {"nginx": "sha256:1"})
 
     monkeypatch.setattr("swarmdrill.compat.course.deploy_workload", deploy)
-    beginning.begin(course)
-    assert (course.baseline.leader, course.expected, course.images) == ("manager1", {"page": 2}, {"nginx": "sha256:1"})
+    beginning.begin(course)  # deploys the stacks
+    assert course.baseline.leader == "manager1"
+    assert course.expected == {"page": 2}
+    assert course.images == {"nginx": "sha256:1"}
     with pytest.raises(ConditionNotMet, match="no probe was answered"):
-        course.wait_good(1)
+        course.wait_good(seconds=1)  # waits for the probes
 
 
 @pytest.mark.usefixtures("leaderless")
-def test_recover_records_a_checkpoint_and_the_observer_sees_later_changes_to_expected_probe_counts(course):
-    observer = observer_of(course, 0)
+def test_recover_records_a_checkpoint_with_an_observer_that_follows_the_course(course):
+    observer = observer_of(course, since=0)
     course.expected = {"page": 2}
     assert observer.probes()["page"].wanted == 2
-    point = recover(course, said("restore"), observer, Baseline(course.baseline), [check_leader])
-    assert (course.checkpoints, point.assess().failures[0].cause) == ([point], Cause.NO_LEADER)
+    checkpoint = recover(course, said("restore"), observer, Baseline(course.baseline), [check_leader])
+    assert course.checkpoints == [checkpoint]
+    assert checkpoint.assess().failures[0].cause == Cause.NO_LEADER
 
 
 @pytest.mark.usefixtures("leaderless")
@@ -71,17 +76,23 @@ def test_backup_stores_its_results_in_the_course(course):
     assert Cause.ENGINE_LEFT_STOPPED in {each.cause for each in course.found}
     taking.look_at_backups(course)  # reads the engines' starts and stops into `watched`
     assert course.watched == {"manager1": [(0.0, "up")]}
-    assert "the last backup began" in Evidence(course, {}).of(Reason(Cause.STALE_BACKUP, said("restore")))[0]
+    evidence_lines = Evidence(course, logs={}).of(Reason(Cause.STALE_BACKUP, said("restore")))
+    assert "the last backup began" in evidence_lines[0]
 
 
 @pytest.mark.usefixtures("leaderless")
 def test_restore_stores_its_results_and_legacy_restore_returns_a_judge_that_can_recheck(course):
     taking.back_up(course, 1, restored=True)
-    # `known` reads the swarm state that the restore is compared with.
-    course.found, course.struck, before = [], True, restoring.known(course)
-    assert restore.restore(course, before, state_goes_on=False).reasons == course.found != []
+    before = restoring.known(course)  # reads the swarm state that the restore is compared with
+    course.found = []
+    course.struck = True
+    result = restore.restore(course, before, state_goes_on=False)
+    assert result.reasons
+    assert result.reasons == course.found
     assert isinstance(course.way_back, RecoveryTimes)
     assert course.way_back.led()  # waits for a leader
+
+    # The older `restoring.restore` returns a `Judge` instead of a result.
     judge = restoring.restore(course, before, state_goes_on=False)
     assert isinstance(judge, Judge)
     assert Cause.NO_LEADER in {each.cause for each in judge.reasons}
@@ -96,7 +107,8 @@ def test_recovery_times_are_stored_even_if_the_lab_fails_during_the_restore(cour
         raise LabBroken(said("no route"))
 
     taking.back_up(course, 1, restored=True)
-    course.procedure, began = SimpleNamespace(restore=fail), time.time()
+    course.procedure = SimpleNamespace(restore=fail)
+    began = time.time()
     with pytest.raises(LabBroken, match="no route"):
         restore.restore(course, restore.record_restore_point(course), state_goes_on=False)
     assert course.way_back.began >= began

@@ -18,23 +18,23 @@ def lab(fake_time: FakeClock) -> tuple[Simulation, Cluster]:
 
 
 def test_killed_engine_is_reported(lab: tuple[Simulation, Cluster]) -> None:
-    world, cluster = lab
+    simulation, cluster = lab
     assert killed(cluster) == []
-    world.die("manager2", MachineFailure.KILLED)
+    simulation.die("manager2", MachineFailure.KILLED)
     assert killed(cluster) == ["manager2"]
     with pytest.raises(LabBroken, match="Docker was killed on manager2"):
         require_none(cluster)
 
 
 def test_stopped_engine_is_not_reported(lab: tuple[Simulation, Cluster]) -> None:
-    cluster = lab[1]
+    _, cluster = lab
     cluster.managers[1].stop_docker()
     assert killed(cluster) == []
 
 
 def test_engine_ended_by_the_drill_is_not_reported(lab: tuple[Simulation, Cluster]) -> None:
-    cluster = lab[1]
+    simulation, cluster = lab
     # Record that the drill ends this engine on purpose.
     cluster.managers[1].tell_ended()
-    lab[0].die("manager2", MachineFailure.KILLED)
+    simulation.die("manager2", MachineFailure.KILLED)
     assert killed(cluster) == []

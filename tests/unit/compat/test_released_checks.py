@@ -39,12 +39,14 @@ def cluster(course):
 def test_way_back_records_each_phase_that_it_reaches(course, cluster):
     waits = WayBack(cluster, course.pulse, time.time())
     assert waits.managers() == cluster.managers
-    # `complete` takes a function that lists the problems of the nodes. `found(None)` creates its own probe service.
-    assert all(
-        (waits.led(), waits.complete(lambda _: []), waits.served({}, lost=False), waits.run(), waits.found(None))
-    )
+    assert waits.led()
+    assert waits.complete(problems=lambda _: [])
+    assert waits.served(expected={}, lost=False)
+    assert waits.run()
+    assert waits.found(service=None)  # creates its own probe service
     phases = ["leader", "nodes ready", "users served", "services run", "discovery whole"]
-    assert ([span.what for span in waits.spans], waits.problems) == (phases, {})
+    assert [span.what for span in waits.spans] == phases
+    assert waits.problems == {}
 
 
 def test_way_back_records_why_a_phase_was_not_reached(course, cluster):
@@ -54,13 +56,14 @@ def test_way_back_records_why_a_phase_was_not_reached(course, cluster):
     assert not waits.served({"page": 1}, lost=True)
     cluster.stop_docker(cluster.managers)
     assert not waits.led()
-    assert (waits.spans, [*waits.problems]) == ([], ["nodes ready", "users served", "leader"])
+    assert waits.spans == []
+    assert list(waits.problems) == ["nodes ready", "users served", "leader"]
 
 
 def test_machine_list_helpers_omit_a_down_node_and_put_the_leader_first(cluster, fake_time):
     stopped = cluster.followers()[0]
     stopped.stop_docker()
-    fake_time.sleep(60)
+    fake_time.sleep(60)  # long enough for the swarm to mark the node as down
     assert {*cluster.machines} - {*active(cluster).machines} == {stopped}
     assert led_first(cluster).machines[0] == wait_for_leader(cluster)
 
@@ -69,6 +72,7 @@ def test_service_without_a_task_is_idle(cluster, monkeypatch):
     services.create(cluster.managers[0], "web")
     cluster.wait(said("every service runs"), lambda: serving.all_run(cluster), seconds=60)
     assert isinstance(serving.none_idle(cluster), Done)
+    # Make every service appear to have no task on any node.
     monkeypatch.setattr(services.Running, "placement", lambda *_: {})
     assert all(isinstance(check(cluster), NotYet) for check in (serving.all_run, serving.none_idle))
 
@@ -78,9 +82,9 @@ def test_unavailable_image_is_rejected(course, service, error):
     # `filled` interpolates the stack's variables; `str` leaves values unchanged. The nodes have only the image nginx.
     stack = Mock(services={"web": service}, filled=str, file=course.order.drill.file)
     with pytest.raises(UsageProblem, match=error):
-        serving.require_images(course.order.drill, {"app": stack}, ["nginx"])
+        serving.require_images(course.order.drill, {"app": stack}, known=["nginx"])
     stack.services = {"web": {"image": "nginx"}}
-    serving.require_images(course.order.drill, {"app": stack}, ["nginx"])
+    serving.require_images(course.order.drill, {"app": stack}, known=["nginx"])
 
 
 def test_probe_of_an_unpublished_port_is_rejected(course):
@@ -93,10 +97,11 @@ def test_probe_of_an_unpublished_port_is_rejected(course):
 
 
 def test_lost_nodes_names_a_node_that_is_not_listed(cluster):
-    before, nodes = users_state(cluster.managers[0]), members(cluster)
-    assert [*lost_nodes(before, nodes, cluster.machines, {})] == []
+    before = users_state(cluster.managers[0])  # the swarm's objects
+    nodes = members(cluster)
+    assert [*lost_nodes(before, nodes, cluster.machines, former={})] == []
     others = [each for each in nodes if each.hostname != "manager3"]
-    assert [each.machine for each in lost_nodes(before, others, cluster.machines, {})] == ["manager3"]
+    assert [each.machine for each in lost_nodes(before, others, cluster.machines, former={})] == ["manager3"]
 
 
 def test_secret_digests_has_only_mounted_secrets(cluster, monkeypatch):
@@ -109,12 +114,12 @@ def test_secret_digests_has_only_mounted_secrets(cluster, monkeypatch):
 def test_unreachable_machine_makes_the_verdict_unknown(course, monkeypatch):
     monkeypatch.setattr("swarmdrill.compat.judging.read_drill_health", lambda *_, **__: LabHealth(()))
     course.found = [Reason(Cause.NO_LEADER, said("no leader"))]
-    # The last argument lists the machines that still answer.
-    assert [*doubts(course, Costs(), (), ["manager1", "manager2"])] == ["manager3 cannot be reached"]
+    assert [*doubts(course, Costs(), docker=(), reached=["manager1", "manager2"])] == ["manager3 cannot be reached"]
 
 
 def test_outcomes_are_collected_from_reports():
-    plugin, stored = Outcomes(), json.dumps({"disaster": "bad-update", "verdict": "restores"})
+    plugin = Outcomes()
+    stored = json.dumps({"disaster": "bad-update", "verdict": "restores"})
     for when in ("setup", "call"):
         plugin.pytest_runtest_logreport(SimpleNamespace(when=when, user_properties=[(PROPERTY, stored)]))
     assert [each.verdict for each in plugin.outcomes] == ["restores"]
@@ -124,6 +129,7 @@ def test_preflight_facts_come_from_the_newest_backup():
     def backup(index, volume):
         """Return a backup with one volume. A higher Raft `index` means a newer backup."""
         volumes = [SimpleNamespace(name=volume)]
-        return SimpleNamespace(state=SimpleNamespace(index=index, of_kind=lambda kind: volumes * (kind == "volume")))
+        state = SimpleNamespace(index=index, of_kind=lambda kind: volumes if kind == "volume" else [])
+        return SimpleNamespace(state=state)
 
     assert of_backups([backup(9, "new"), backup(3, "old")]).volumes == ["new"]

@@ -16,7 +16,8 @@ from swarmdrill._internal.base import messages
 from swarmdrill.compat.loader import moves
 
 
-def python(*arguments):
+def run_python(*arguments):
+    """Run a new interpreter in which warnings are errors."""
     return subprocess.run([sys.executable, "-W", "error", *arguments], capture_output=True, text=True)
 
 
@@ -24,7 +25,8 @@ def test_released_names_are_the_current_objects():
     from swarmdrill.base.messages import said  # noqa: PLC0415
     from swarmdrill.swarm import cluster  # noqa: PLC0415
 
-    assert (said, cluster.Cluster) == (api.message, api.Cluster)
+    assert said == api.message
+    assert cluster.Cluster == api.Cluster
 
 
 def test_module_or_name_that_never_existed_is_still_an_error():
@@ -64,13 +66,12 @@ def test_released_package_has_its_data_files():
 
 
 def test_renamed_parameters_accept_their_released_keywords():
+    # `missed` reports the targets that the measured costs (`found`) exceed: here, a recovery time of 9 s instead of 1.
     missed = import_module("swarmdrill.drill.measuring").missed
-    costs, targets = (
-        resolve_name("swarmdrill.drill.outcome:Costs"),
-        resolve_name("swarmdrill.drill.request.drill_file:Targets"),
-    )
+    costs = resolve_name("swarmdrill.drill.outcome:Costs")(rto=9)
+    targets = resolve_name("swarmdrill.drill.request.drill_file:Targets")(rto=1)
     assert [*inspect.signature(missed).parameters] == ["found", "targets"]
-    assert [each.cause for each in missed(found=costs(rto=9), targets=targets(rto=1))] == ["target-missed"]
+    assert [each.cause for each in missed(found=costs, targets=targets)] == ["target-missed"]
 
 
 def test_renamed_methods_work_under_their_released_names():
@@ -78,11 +79,12 @@ def test_renamed_methods_work_under_their_released_names():
     plan = import_module("swarmdrill.certify.upgrades.moves")
     roster = plan.Roster(1, 1)
     assert roster.parts == ("leader", "worker1")
-    assert plan.written(roster.shrunk(roster.read("leader,worker1"), fails=bool)) == "leader"
+    shortest = roster.shrunk(roster.read("leader,worker1"), fails=bool)  # every plan fails unless it is empty
+    assert plan.written(shortest) == "leader"  # `written` formats a plan
 
 
 def test_every_renamed_member_is_an_alias_of_one_that_exists():
-    import_module("swarmdrill.base")
+    import_module("swarmdrill.base")  # importing any old path installs the aliases
     for owner, members in moves()["members"].items():
         current = resolve_name(f"swarmdrill.{owner}")
         source = "".join(
@@ -90,20 +92,23 @@ def test_every_renamed_member_is_an_alias_of_one_that_exists():
         )
         for old, new in members.items():
             assert old in vars(current)
+            # A field or instance attribute is not on the class, so look for it in the source.
             assert hasattr(current, new) or re.search(rf"^    {new}:|self\.{new}\b", source, re.MULTILINE), (owner, new)
 
 
 @pytest.mark.session
 def test_current_paths_do_not_load_the_compatibility_package():
     code = "import sys, swarmdrill.api, swarmdrill._internal.cli.main; sys.exit('swarmdrill.compat' in sys.modules)"
-    assert python("-c", code).returncode == 0
+    assert run_python("-c", code).returncode == 0
 
 
 @pytest.mark.session
 @pytest.mark.parametrize("module", ["setup", "raft.plot"])
 def test_released_module_runs_as_a_program(module):
-    finished = python("-m", f"swarmdrill.{module}", "--help")
-    assert (finished.returncode, finished.stdout.startswith("usage:"), finished.stderr) == (0, True, "")
+    finished = run_python("-m", f"swarmdrill.{module}", "--help")
+    assert finished.stderr == ""
+    assert finished.returncode == 0
+    assert finished.stdout.startswith("usage:")
 
 
 @pytest.mark.session
@@ -111,15 +116,7 @@ def test_released_module_runs_as_a_program(module):
 @pytest.mark.parametrize("plugin", ["entry", "hooks"])
 def test_released_plugin_name_registers_the_plugin_once(tmp_path, plugin, options):
     (tmp_path / "pytest.toml").write_text("[pytest]\n")
-    arguments = [
-        *options,
-        "-p",
-        f"swarmdrill.pytestplugin.{plugin}",
-        "-p",
-        "no:cacheprovider",
-        "-Werror",
-        "--fixtures",
-        tmp_path,
-    ]
-    finished = python("-m", "pytest", *arguments)
-    assert (finished.returncode, finished.stdout.count("\ncluster -- ")) == (0, 1), finished.stdout + finished.stderr
+    plugin_options = ["-p", f"swarmdrill.pytestplugin.{plugin}", "-p", "no:cacheprovider"]
+    finished = run_python("-m", "pytest", *options, *plugin_options, "-Werror", "--fixtures", tmp_path)
+    assert finished.returncode == 0, finished.stdout + finished.stderr
+    assert finished.stdout.count("\ncluster -- ") == 1, finished.stdout  # the fixture `cluster` is listed once

@@ -9,15 +9,18 @@ from swarmdrill.compat.retired_backup import count_outcomes, is_archive, join_wi
 from swarmdrill.compat.retired_swarm import CombinedFault
 
 
-def fault(name, unavailable=None):
+def fault(name, unavailable_reason=None):
+    """Return a fake fault. In place of a cluster it takes a list, in which it logs each injection."""
     return SimpleNamespace(
-        name=name, available=lambda _: unavailable, inject=lambda log, victims: log.append((name, victims))
+        name=name, available=lambda _: unavailable_reason, inject=lambda log, victims: log.append((name, victims))
     )
 
 
 def test_combined_faults_are_injected_in_order_into_every_victim():
-    combined, log = CombinedFault((fault("disk-full"), fault("unplugged"))), []
-    assert (combined.name, combined.available(log)) == ("disk-full+unplugged", None)
+    combined = CombinedFault((fault("disk-full"), fault("unplugged")))
+    log = []
+    assert combined.name == "disk-full+unplugged"
+    assert combined.available(log) is None  # None means that nothing prevents it
     combined.inject(log, ["manager1", "manager2"])
     assert log == [("disk-full", ["manager1", "manager2"]), ("unplugged", ["manager1", "manager2"])]
 
@@ -27,12 +30,16 @@ def test_combined_fault_is_unavailable_if_any_part_is():
 
 
 def test_count_outcomes_agrees_with_the_current_simulation():
-    won = sum(count for outcome, count in count_outcomes(3, 2, 30, 1).items() if outcome.history == NEWEST)
-    assert 0 < won / 30 == newest_win_rate(RestoreCase(3, 2), 30, 1, DEFAULT_TIMING)
+    trials, seed = 30, 1
+    counts = count_outcomes(managers=3, restored=2, trials=trials, seed=seed)
+    newest_state_wins = sum(count for outcome, count in counts.items() if outcome.history == NEWEST)
+    assert newest_state_wins > 0
+    current_rate = newest_win_rate(RestoreCase(managers=3, restored=2), trials, seed, DEFAULT_TIMING)
+    assert newest_state_wins / trials == current_rate
 
 
 def test_simulate_keeps_the_newest_state_with_one_manager_restored():
-    assert simulate(3, 1, random.Random(1)).outcome.history == NEWEST
+    assert simulate(managers=3, restored=1, rng=random.Random(1)).outcome.history == NEWEST
 
 
 def test_is_archive_needs_an_existing_file(tmp_path):

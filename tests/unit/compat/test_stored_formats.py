@@ -33,12 +33,13 @@ from swarmdrill.training import challenge, kept
 from swarmdrill.training.classroom import roster
 
 RELEASED = Path(__file__).with_name("released")
+# The digest that the earlier release computed for backup.tar.gz.
 FINGERPRINT = "f2eb06a0bd8426274b309c9235dea6ec10ad0bab4e526c9445aeb177ae0fe121"
 
 
-def stored(name, *without):
-    """Return a JSON file of the released version, omitting the keys in `without`."""
-    return {key: value for key, value in json.loads((RELEASED / name).read_bytes()).items() if key not in without}
+def read_released(name, *omitted_keys):
+    """Return a JSON file of the released version, omitting the keys in `omitted_keys`."""
+    return {key: value for key, value in json.loads((RELEASED / name).read_bytes()).items() if key not in omitted_keys}
 
 
 def assert_preserved(old, new, path="$"):
@@ -66,12 +67,12 @@ def assert_preserved(old, new, path="$"):
     ],
 )
 def test_file_is_read_without_loss(name, read):
-    assert_preserved(stored(name), to_jsonable_python(read()))
+    assert_preserved(read_released(name), to_jsonable_python(read()))
 
 
 def test_run_record_round_trips():
     (file,) = RELEASED.glob("results/*.json")
-    assert_preserved(stored(file), json.loads(records.as_json(records.read(file))))
+    assert_preserved(read_released(file), json.loads(records.as_json(records.read(file))))
 
 
 @pytest.mark.parametrize(("name", "model"), [("certificate", document.STORED), ("upgrade", outcome.STORED)])
@@ -80,13 +81,15 @@ def test_signed_document_verifies_and_round_trips(name, model):
     statement = signature.opened((RELEASED / f"{name}.dsse.json").read_bytes(), key)
     plain = RELEASED / f"{name}.json"
     assert statement.digests[plain.name] == contents.digest_of(plain)
-    for found in (model.validate_python(statement.certificate), model.validate_json(plain.read_bytes())):
-        assert_preserved(stored(plain), json.loads(model.dump_json(found)))
+    for parsed in (model.validate_python(statement.certificate), model.validate_json(plain.read_bytes())):
+        assert_preserved(read_released(plain), json.loads(model.dump_json(parsed)))
 
 
 def test_claims_table_round_trips():
     table = claims_json.STORED.validate_json((RELEASED / "claims.json").read_bytes())
-    assert_preserved(stored("claims.json", "schema"), json.loads(claims_json.STORED.dump_json(table, by_alias=True)))
+    assert_preserved(
+        read_released("claims.json", "schema"), json.loads(claims_json.STORED.dump_json(table, by_alias=True))
+    )
 
 
 @pytest.mark.parametrize(
@@ -102,12 +105,13 @@ def test_claims_table_round_trips():
 def test_json_output_keeps_its_released_fields(name, command, status, monkeypatch, capsys):
     monkeypatch.chdir(RELEASED)
     assert main([*command.split(), "backup.tar.gz"]) == status
-    assert_preserved(stored(name, "looked", "seconds"), json.loads(capsys.readouterr().out))
+    # The time of the inspection ("looked") and its duration differ in each run.
+    assert_preserved(read_released(name, "looked", "seconds"), json.loads(capsys.readouterr().out))
 
 
 def test_released_backup_fingerprint_matches_only_its_backup(monkeypatch):
     monkeypatch.chdir(RELEASED)
-    assert stored("status.json")["statuses"][0]["digest"] == FINGERPRINT
+    assert read_released("status.json")["statuses"][0]["digest"] == FINGERPRINT
     assert main(["inspect", "--compare=status.json", "backup.tar.gz"]) == 0
     assert main(["inspect", "--compare=status.json", "older.tar.gz"]) == 1
 
@@ -118,10 +122,10 @@ def test_history_works_with_the_released_cache(tmp_path, monkeypatch):
     assert main(command) == 0
     (tmp_path / "state/history.sqlite").write_bytes(gzip.decompress((RELEASED / "history.sqlite.gz").read_bytes()))
     assert main(command) == 0
-    released = stored("history.json")
+    released = read_released("history.json")
     # A claim's title comes from the registry, not from the stored runs.
     released["rows"] = [{**row, "title": current_wording(row["title"])} for row in released["rows"]]
-    assert_preserved(released, stored(tmp_path / "out/history.json"))
+    assert_preserved(released, read_released(tmp_path / "out/history.json"))
 
 
 def test_list_of_expected_drills_is_read():
@@ -129,15 +133,15 @@ def test_list_of_expected_drills_is_read():
 
 
 def test_challenge_is_read_without_loss():
-    found = challenge.read(str(RELEASED))
-    assert_preserved(read_yaml(RELEASED / "challenge.yaml").data, found.model_dump(by_alias=True))
+    parsed = challenge.read(str(RELEASED))
+    assert_preserved(read_yaml(RELEASED / "challenge.yaml").data, parsed.model_dump(by_alias=True))
 
 
 def test_roster_is_read_without_loss(tmp_path, monkeypatch):
     monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path))
     roster.file().parent.mkdir(parents=True)
     shutil.copy(RELEASED / "roster.json", roster.file())
-    assert_preserved(stored("roster.json"), to_jsonable_python(roster.read()))
+    assert_preserved(read_released("roster.json"), to_jsonable_python(roster.read()))
 
 
 def test_bundle_index_is_read_without_loss(monkeypatch):
@@ -148,6 +152,7 @@ def test_bundle_index_is_read_without_loss(monkeypatch):
 
 
 def assert_events(lines, events):
+    """Assert that each event has the type, time and step of the corresponding JSON line."""
     expected = [(each["event"], each["at"], each["step"]) for each in map(json.loads, lines)]
     assert [(type(each).__name__, each.at, each.step) for each in events] == expected
 
@@ -159,15 +164,18 @@ def test_event_stream_is_read():
 
 def test_demo_recording_is_read():
     file = RELEASED / "recording.jsonl.gz"
-    assert_events(gzip.decompress(file.read_bytes()).splitlines()[1:], recorded.named(str(file)).events)
+    _header, *event_lines = gzip.decompress(file.read_bytes()).splitlines()
+    assert_events(event_lines, recorded.named(str(file)).events)
 
 
 def test_policy_file_is_read(tmp_path):
-    (file := tmp_path / "policy.toml").write_text('cold = true\nmax-age-hours = 26\n[contains]\nstacks = ["web"]')
+    file = tmp_path / "policy.toml"
+    file.write_text('cold = true\nmax-age-hours = 26\n[contains]\nstacks = ["web"]')
     policy = read_policy(file)
     assert (policy.cold, policy.max_age_hours, policy.contains.stacks) == (True, 26, ("web",))
 
 
 def test_hosts_file_is_read(tmp_path):
-    (file := tmp_path / "hosts.toml").write_text('[hosts.a]\nssh = "-p 22 ci@a.example"\ndirectory = "d"\nclusters = 2')
+    file = tmp_path / "hosts.toml"
+    file.write_text('[hosts.a]\nssh = "-p 22 ci@a.example"\ndirectory = "d"\nclusters = 2')
     assert listed(file, []) == (RemoteHost("a", ("-p", "22", "ci@a.example"), "d", 2),)

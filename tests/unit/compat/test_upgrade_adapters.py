@@ -28,30 +28,37 @@ from swarmdrill.upgrade.outcome import Decision, RollbackMethod, RollbackResult
 from swarmdrill.upgrade.request import UpgradeRequest
 from swarmdrill.upgrade.restored import origin
 
-LOST, DOWN = Reason(Cause.OBJECTS_LOST, said("a is lost")), Reason(Cause.NO_LEADER, said("no leader"))
+LOSS = Reason(Cause.OBJECTS_LOST, said("a is lost"))
+TIMEOUT = Reason(Cause.NO_LEADER, said("no leader"))
 
 
 def test_regression_knows_whether_it_is_a_timeout():
-    assert (Regression.of(DOWN), Regression.of(LOST)) == (Regression(DOWN.text, waited=True), comparing.Harm(LOST.text))
-    assert (Regression.of(DOWN).waited, Regression(LOST.text).waited) == (True, False)
+    assert Regression.of(TIMEOUT) == Regression(TIMEOUT.text, waited=True)
+    assert Regression.of(LOSS) == comparing.Harm(LOSS.text)
+    assert Regression.of(TIMEOUT).waited is True
+    assert Regression(LOSS.text).waited is False
 
 
-@pytest.mark.parametrize(("changes", "verdict"), [([], Decision.GO), ([Regression(LOST.text)], Decision.NO_GO)])
+@pytest.mark.parametrize(("changes", "verdict"), [([], Decision.GO), ([Regression(LOSS.text)], Decision.NO_GO)])
 def test_decision_accepts_an_upgrade_run(changes, verdict):
-    rollback = RollbackResult(RollbackMethod.BACKUP, 1, True, "")
+    rollback = RollbackResult(RollbackMethod.BACKUP, after=1, works=True, found="")
     # `crowded` lists the services whose tasks are unbalanced after the upgrade.
     fields = {"steps": [step()], "requests": REQUESTS, "way_back": [rollback], "crowded": ["web"], "changes": changes}
-    done = run.UpgradeRun(UpgradeRequest(VERSIONS, MOVES), Roster(1, 0), compared=True, **fields)
-    stored = decided(pickle.loads(pickle.dumps(done)))
-    assert (stored.verdict, stored.compared, stored.crowded, stored.way_back) == (verdict, True, ["web"], [rollback])
-    assert not done.lost_quorum(step())
+    upgrade = run.UpgradeRun(UpgradeRequest(VERSIONS, MOVES), Roster(1, 0), compared=True, **fields)
+    outcome = decided(pickle.loads(pickle.dumps(upgrade)))
+    assert outcome.verdict == verdict
+    assert outcome.compared is True
+    assert outcome.crowded == ["web"]
+    assert outcome.way_back == [rollback]
+    assert not upgrade.lost_quorum(step())
 
 
 def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeypatch):
     def fail(installer, _):
+        """Replace the rehearsal's first stage: record a change and a workaround, then break the lab."""
         ignored = installer.context.ignored
         assert {*course.aside} < {*ignored}, "judge.accept and the fields of the version are both ignored"
-        done.changes += [LOST]
+        upgrade.changes += [LOSS]
         installer.remarks.append("a workaround")
         raise LabBroken(said("no route"))
 
@@ -59,13 +66,15 @@ def test_upgrade_run_receives_the_results_in_its_released_fields(course, monkeyp
     monkeypatch.setattr(cluster.lab, "plan", lambda: SimpleNamespace(pace=2.0), raising=False)
     monkeypatch.setattr(type(cluster), "daemon_json", "", raising=False)
     monkeypatch.setattr(run, "_fetch_engines", fail)
-    done = carry_out.DrilledUpgrade(UpgradeRequest(VERSIONS, MOVES), Roster(3, 0))
+    upgrade = carry_out.DrilledUpgrade(UpgradeRequest(VERSIONS, MOVES), Roster(3, 0))
     with pytest.raises(LabBroken):
-        done.carry_out(course.order, cluster, course.client)
-    # `broke` is the lab's failure, `pace` its slowdown factor, `docker` the notes on Docker bugs, and `limit` the
-    # time allowed for an election.
-    assert (done.broke, done.is_over, done.pace, done.docker) == ("no route", False, 2.0, ["a workaround"])
-    assert (done.limit > 0, done.changes) == (True, [Regression(LOST.text)])
+        upgrade.carry_out(course.order, cluster, course.client)  # runs the rehearsal
+    assert upgrade.broke == "no route"  # the lab's failure
+    assert upgrade.is_over is False
+    assert upgrade.pace == 2.0  # the lab's slowdown factor
+    assert upgrade.docker == ["a workaround"]  # the notes on Docker bugs
+    assert upgrade.limit > 0  # the time allowed for an election
+    assert upgrade.changes == [Regression(LOSS.text)]
 
 
 def test_state_is_read_through_the_course(course, monkeypatch):
@@ -81,7 +90,8 @@ def test_comparisons_report_a_missing_leader(course):
     assert {type(each) for each in comparing.changes(course, comparing.held(course), seconds=1)} == {Regression}
     assert "no-leader" in comparison.workload_failures(course, said("restore"), 0)
     # These wait for the services and for service discovery, and return "" only on success.
-    assert "" not in (comparing.unserved(course), comparing.undiscovered(course))
+    assert comparing.unserved(course) != ""
+    assert comparing.undiscovered(course) != ""
     with pytest.raises(ConditionNotMet):
         comparing.settle(course)
     assert len(course.checkpoints) == 5  # one for each wait above
@@ -89,43 +99,49 @@ def test_comparisons_report_a_missing_leader(course):
 
 @pytest.mark.usefixtures("leaderless")
 def test_backup_replaces_the_earlier_findings(course):
-    course.found = [LOST]
+    course.found = [LOSS]
     with pytest.raises(ConditionNotMet, match="cannot be managed after the backup"):
         ways_back.backed_up(course)  # takes a backup
     texts = [each.text for each in fairness.blamed(course)]  # `blamed` lists the procedure's failures
-    assert (LOST.text in texts, "Docker is not running after backup 1" in texts) == (False, True)
+    assert LOSS.text not in texts
+    assert "Docker is not running after backup 1" in texts
 
 
 def test_guards_raise_if_the_lab_is_at_fault(course, monkeypatch):
     broken = LabHealth((MachineHealth("manager1", unreachable="no route"),))
     monkeypatch.setattr(attribution, "drill_health", lambda *_: broken)
     monkeypatch.setattr(attribution, "require_healthy_lab", lambda *_: None)
-    # The lab has the normal pace (1), but the load generator lags by 5 s, so the host counts as overloaded.
-    course.found, guard = [DOWN], fairness.Fairness(course, 1, late=5)
+    course.found = [TIMEOUT]
     with pytest.raises(LabBroken, match="no route"):
-        fairness.require_sound_docker(course, [])
+        fairness.require_sound_docker(course, [])  # raises if the lab or Docker caused the findings
+
+    # The lab has the normal pace, but the load generator lags by 5 s, so the host counts as overloaded.
+    guard = fairness.Fairness(course, pace=1, late=5)
     # `words`, later named `confirm`, returns the failures as text, or raises if overload explains them all.
-    assert guard.words([Regression(LOST.text)], 0) == LOST.text
+    assert guard.words([Regression(LOSS.text)], 0) == LOSS.text
     with pytest.raises(LabBroken, match="overloaded"):
-        guard.confirm([Regression(DOWN.text, waited=True)], 0)
+        guard.confirm([Regression(TIMEOUT.text, waited=True)], 0)
 
 
 @pytest.mark.usefixtures("leaderless")
 def test_installer_waits_for_the_workload_of_its_course(course):
     installer = changing.Administrator(course, {})
     installer.change = lambda *_: EngineChange("", 1, None, "")
-    installer.wait_back([])
+    installer.wait_back([])  # the old name of `wait_ready` still exists
     with pytest.raises(ConditionNotMet):
         installer.change_and_settle([], VERSIONS[1])
-    assert (installer.cluster, len(course.checkpoints)) == (course.cast.cluster, 1)
+    assert installer.cluster == course.cast.cluster
+    assert len(course.checkpoints) == 1
 
 
 def test_restored_swarm_restarts_the_services_of_the_later_baseline(course, monkeypatch):
     monkeypatch.setattr("swarmdrill.compat.upgrade.restore_copy", lambda *_: ["volume data"])
-    monkeypatch.setattr(origin, "restart_services", restart := Mock())
+    restart = Mock()
+    monkeypatch.setattr(origin, "restart_services", restart)
     installer = changing.Administrator(course, {})
     installer.start = Mock()
     assert origin.restore_swarm(None, installer) == ["volume data"]
+    # The baseline is recorded only after the restore. Docker does not restart its service "once" by itself.
     course.baseline = Observation({}, services={"once": Mock(Service, running=[1], always_restarts=False)})
     course.procedure.backup(course.cast)
     restart.assert_called_once_with(course.cast.cluster, ["once"])

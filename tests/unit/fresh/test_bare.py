@@ -10,11 +10,11 @@ from fresh import base_image
 from fresh.machine import REPOSITORY
 from swarmdrill._internal.base.errors import UsageProblem
 
-System = Callable[..., None]
+SetOsRelease = Callable[..., None]
 
 
 @pytest.fixture
-def system(monkeypatch: pytest.MonkeyPatch) -> System:
+def set_os_release(monkeypatch: pytest.MonkeyPatch) -> SetOsRelease:
     """A function that fakes this host's os-release(5) fields."""
 
     def pretend(**fields: str) -> None:
@@ -25,27 +25,27 @@ def system(monkeypatch: pytest.MonkeyPatch) -> System:
 
 def test_image_has_exactly_the_install_guides_prerequisites() -> None:
     text = (REPOSITORY / "docs" / "install.md").read_text(encoding="utf-8")
-    asked = re.search(r"apt-get install ([a-z0-9\s-]+)`", text)
-    assert asked is not None, "docs/install.md lists no prerequisites"
-    assert tuple(asked[1].split()) == base_image.PREREQUISITES
+    install_command = re.search(r"apt-get install ([a-z0-9\s-]+)`", text)
+    assert install_command is not None, "docs/install.md lists no prerequisites"
+    assert tuple(install_command[1].split()) == base_image.PREREQUISITES
 
 
-def test_image_uses_this_hosts_debian_release(system: System) -> None:
-    system(ID="debian", VERSION_CODENAME="trixie")
+def test_image_uses_this_hosts_debian_release(set_os_release: SetOsRelease) -> None:
+    set_os_release(ID="debian", VERSION_CODENAME="trixie")
     assert base_image.release() == "trixie"
     assert base_image.tag().startswith("swarmdrill/fresh:trixie-")
 
 
 @pytest.mark.parametrize("fields", [{"ID": "ubuntu", "PRETTY_NAME": "Ubuntu 24.04"}, {"ID": "debian"}])
-def test_another_system_is_refused(system: System, fields: dict[str, str]) -> None:
-    system(**fields)
+def test_another_system_is_refused(set_os_release: SetOsRelease, fields: dict[str, str]) -> None:
+    set_os_release(**fields)
     with pytest.raises(UsageProblem, match="is made of this host's Debian release, and this host is "):
         base_image.release()
 
 
-def test_tag_changes_with_the_package_list(system: System, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_tag_changes_with_the_package_list(set_os_release: SetOsRelease, monkeypatch: pytest.MonkeyPatch) -> None:
     """Otherwise an added package would be missing until someone removed the image."""
-    system(ID="debian", VERSION_CODENAME="trixie")
+    set_os_release(ID="debian", VERSION_CODENAME="trixie")
     before = base_image.tag()
     monkeypatch.setattr(base_image, "PREREQUISITES", (*base_image.PREREQUISITES, "curl"))
     assert base_image.tag() != before

@@ -104,14 +104,14 @@ def host(tmp_path: Path) -> SourceHost:
 
 
 @pytest.fixture
-def given(host: SourceHost) -> Configuration:
+def configuration(host: SourceHost) -> Configuration:
     """The files and environment variables that the fresh machine gets from that host."""
     return package_sources.collect_configuration(host)
 
 
-def test_only_the_listed_files_and_variables_are_copied(given: Configuration) -> None:
+def test_only_the_listed_files_and_variables_are_copied(configuration: Configuration) -> None:
     """This is the complete list, so that any addition has to be made here too."""
-    assert sorted(given.files) == [
+    assert sorted(configuration.files) == [
         "/etc/apt/apt.conf.d/90this-host",
         "/etc/apt/auth.conf.d/company.conf",
         "/etc/apt/keyrings/company.asc",
@@ -127,7 +127,7 @@ def test_only_the_listed_files_and_variables_are_copied(given: Configuration) ->
         "/opt/key.gpg",
         "/usr/share/keyrings/debian.gpg",
     ]
-    assert given.environment == {
+    assert configuration.environment == {
         "http_proxy": "http://proxy.example:3128",
         "NO_PROXY": "localhost",
         "SSL_CERT_FILE": "/etc/swarmdrill-fresh/certificates/etc/company/root.pem",
@@ -137,8 +137,8 @@ def test_only_the_listed_files_and_variables_are_copied(given: Configuration) ->
     }
 
 
-def test_apt_reaches_its_sources_and_runs_no_program_of_the_host(given: Configuration) -> None:
-    assert given.files["/etc/apt/apt.conf.d/90this-host"].decode().splitlines() == [
+def test_apt_reaches_its_sources_and_runs_no_program_of_the_host(configuration: Configuration) -> None:
+    assert configuration.files["/etc/apt/apt.conf.d/90this-host"].decode().splitlines() == [
         'Acquire::Retries "3";',
         'Acquire::http::Proxy "http://cache.example:3142";',
         'Acquire::https::CaInfo "/etc/swarmdrill-fresh/certificates/etc/company/root.pem";',
@@ -146,9 +146,9 @@ def test_apt_reaches_its_sources_and_runs_no_program_of_the_host(given: Configur
     ]
 
 
-def test_pip_reaches_its_indexes_and_no_directory_of_the_host(given: Configuration) -> None:
+def test_pip_reaches_its_indexes_and_no_directory_of_the_host(configuration: Configuration) -> None:
     """Environment variables override the files."""
-    assert given.files["/etc/pip.conf"].decode().splitlines() == [
+    assert configuration.files["/etc/pip.conf"].decode().splitlines() == [
         "[global]",
         "cert = /etc/swarmdrill-fresh/certificates/etc/company/root.pem",
         "extra-index-url = https://more.example/simple",
@@ -157,8 +157,8 @@ def test_pip_reaches_its_indexes_and_no_directory_of_the_host(given: Configurati
     ]
 
 
-def test_npm_reaches_its_registries(given: Configuration) -> None:
-    assert given.files["/etc/swarmdrill-fresh/npmrc"].decode().splitlines() == [
+def test_npm_reaches_its_registries(configuration: Configuration) -> None:
+    assert configuration.files["/etc/swarmdrill-fresh/npmrc"].decode().splitlines() == [
         "//npm.example/:_authToken=sesame",
         "@company:registry=https://npm.company.example/",
         "cafile=/etc/swarmdrill-fresh/certificates/etc/company/root.pem",
@@ -171,15 +171,15 @@ def test_locally_added_certificate_is_copied_with_the_whole_bundle(tmp_path: Pat
     for name in ("usr/local/share/ca-certificates/company.crt", "etc/ssl/certs/ca-certificates.crt"):
         (tmp_path / name).parent.mkdir(parents=True)
         (tmp_path / name).write_text(f"content of {name}\n")
-    given = package_sources.collect_configuration(SourceHost({}, tmp_path, lambda _: ""))
+    configuration = package_sources.collect_configuration(SourceHost({}, tmp_path, lambda _: ""))
     copied_bundle = "/etc/swarmdrill-fresh/certificates/etc/ssl/certs/ca-certificates.crt"
-    assert given.files == {
+    assert configuration.files == {
         copied_bundle: b"content of etc/ssl/certs/ca-certificates.crt\n",
         "/etc/apt/apt.conf.d/90this-host": f'Acquire::https::CaInfo "{copied_bundle}";\n'.encode(),
     }
-    assert given.environment == dict.fromkeys(package_sources.CERTIFICATE_VARIABLES, copied_bundle)
+    assert configuration.environment == dict.fromkeys(package_sources.CERTIFICATE_VARIABLES, copied_bundle)
 
 
 def test_unconfigured_host_gives_an_empty_configuration(tmp_path: Path) -> None:
-    given = package_sources.collect_configuration(SourceHost({"HOME": "/home/me"}, tmp_path, lambda _: ""))
-    assert (given.files, given.environment) == ({}, {})
+    configuration = package_sources.collect_configuration(SourceHost({"HOME": "/home/me"}, tmp_path, lambda _: ""))
+    assert (configuration.files, configuration.environment) == ({}, {})

@@ -7,12 +7,12 @@ from fresh.machine import ROOT, USER, Account, FreshMachine
 from swarmdrill._internal.host.address import DEFAULT_SOCKET
 from swarmdrill._internal.lab.machines.containers.provider import Containers
 
-RIGHTS = ("--cap-add", "ALL", "--cgroupns=private")
+PRIVILEGE_OPTIONS = ("--cap-add", "ALL", "--cgroupns=private")
 
 
 @pytest.fixture(autouse=True)
 def _fake_engine_privileges(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(Containers, "engine_rights", lambda _, image: RIGHTS)
+    monkeypatch.setattr(Containers, "engine_rights", lambda _, image: PRIVILEGE_OPTIONS)
 
 
 def test_start_command_shares_nothing_with_this_host() -> None:
@@ -20,16 +20,16 @@ def test_start_command_shares_nothing_with_this_host() -> None:
     assert machine.start_command("image:1") == [
         *("docker", "--host", DEFAULT_SOCKET, "run", "--detach", "--init", "--label", machine.LABEL),
         *("--mount", f"type=volume,destination=/var/lib/docker,volume-label={machine.LABEL}"),
-        *RIGHTS,
+        *PRIVILEGE_OPTIONS,
         *("image:1", "sh", "-c", machine.BOOT),
     ]
 
 
 @pytest.mark.parametrize("account", [ROOT, USER])
 def test_command_runs_with_the_c_locale_and_the_proxy_variable(account: Account) -> None:
-    command = FreshMachine("1a2b", {"https_proxy": "http://me:sesame@proxy.example"}).command(
-        account, "make setup", "/here"
-    )
+    """The proxy variable is passed by name only, so that its password is not in the command line."""
+    container = FreshMachine("1a2b", {"https_proxy": "http://me:sesame@proxy.example"})
+    command = container.command(account, "make setup", "/here")
     assert command == [
         *("docker", "--host", DEFAULT_SOCKET, "exec", "--interactive", "--user", account.name, "--workdir", "/here"),
         *("--env", "LANG=C", "--env", f"HOME={account.home}", "--env", f"USER={account.name}"),

@@ -15,27 +15,29 @@ from fresh.runner import Result
 from fresh.steps import Step
 from swarmdrill._internal.base.errors import UsageProblem
 
-# It replaces "good" with "bad" in `file`, after which a step must fail and print "the fault's words".
-FAULT = PlantedFault("a fault", "file", "good", "bad", (), "the fault's words")
+# After this fault is planted, a step must fail and print its `words`.
+FAULT = PlantedFault("a fault", path="file", good="good", bad="bad", phases=(), words="the fault's words")
 
 
 def result(problem: str, *, tried: bool = True) -> Result:
     """Return the result of a `make drill` step. It was skipped if `tried` is false."""
-    return Result(Step(ROOT, "make drill", "drill"), problem, "", 0.0, Path("log"), tried=tried)
+    return Result(Step(ROOT, "make drill", "drill"), problem, said="", seconds=0.0, log=Path("log"), tried=tried)
 
 
 @pytest.mark.parametrize(
-    ("problems", "seen"),
+    ("problems", "is_detected"),
     [
-        ([""], False),
-        (["", "exit status 2\n    the fault's words"], True),
-        (["exit status 2\n    no network"], False),
-        (["exit status 2\n    the fault's words", "exit status 2\n    something else"], False),
-        ([], False),
+        pytest.param([""], False, id="no-failure"),
+        pytest.param(["", "exit status 2\n    the fault's words"], True, id="expected-failure"),
+        pytest.param(["exit status 2\n    no network"], False, id="other-failure"),
+        pytest.param(
+            ["exit status 2\n    the fault's words", "exit status 2\n    something else"], False, id="two-failures"
+        ),
+        pytest.param([], False, id="no-steps"),
     ],
 )
-def test_fault_is_detected_only_if_the_single_failed_step_reports_it(problems: list[str], seen: bool) -> None:
-    assert FAULT.seen_in([result(problem) for problem in problems]) is seen
+def test_fault_is_detected_only_if_the_single_failed_step_reports_it(problems: list[str], is_detected: bool) -> None:
+    assert FAULT.seen_in([result(problem) for problem in problems]) is is_detected
 
 
 def test_skipped_steps_after_the_failure_are_ignored() -> None:
@@ -68,10 +70,10 @@ def test_faults_cover_setup_and_the_unit_tests() -> None:
 
 
 def test_junit_file_has_a_case_for_each_fault(tmp_path: Path) -> None:
-    unseen, *seen = FAULTS
-    program.write_proof([unseen], tmp_path / "junit" / "fresh-proof.xml")
+    undetected, *detected = FAULTS
+    program.write_proof([undetected], tmp_path / "junit" / "fresh-proof.xml")
     cases = list(ElementTree.parse(tmp_path / "junit" / "fresh-proof.xml").iter("testcase"))
     assert [(case.get("name"), [child.tag for child in case]) for case in cases] == [
-        (unseen.name, ["failure"]),
-        *((fault.name, []) for fault in seen),
+        (undetected.name, ["failure"]),
+        *((fault.name, []) for fault in detected),
     ]

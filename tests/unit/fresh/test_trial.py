@@ -19,33 +19,38 @@ from fresh.steps import PHASES, Step
 from swarmdrill._internal.base.errors import LabBroken
 from swarmdrill._internal.base.messages import message
 
+# A step has an account, a title and a script.
 SETUP = Step(ROOT, "make setup", "setup")
 DRILL = Step(ROOT, "make drill", "drill")
 UNIT = Step(ROOT, "make unit", "unit", suite="unit")
 # This step must fail and print its `refusal`. The machine's engine is started afterwards.
-REFUSED = Step(USER, "make setup, until it asks", "refuse", refusal="join the group", engine=True)
+REFUSAL_STEP = Step(USER, "make setup, until it asks", "refuse", refusal="join the group", engine=True)
 
 
 class FakeMachine:
-    """A machine with a scripted status and output for each command. `did` records every call."""
+    """A machine with a scripted status and output for each command. `calls` records every call.
+
+    `answers` maps a script to its exit status (None: a timeout) and output, or a path to a file's content.
+    """
 
     def __init__(self, answers: Mapping[str, tuple[int | None, str]]) -> None:
         self.answers = answers
-        self.did: list[str] = []
+        self.calls: list[str] = []
 
     def give_repository(self, account: Account, archive: bytes) -> None:
-        self.did.append(f"clone for {account.name}")
+        self.calls.append(f"clone for {account.name}")
 
     def start_engine(self) -> None:
-        self.did.append("engine")
+        self.calls.append("engine")
 
     def get(self, account: Account, path: str) -> bytes:
         if path not in self.answers:
             raise LabBroken(message("no such file"))
-        return self.answers[path][1].encode()
+        _, content = self.answers[path]
+        return content.encode()
 
     def run(self, account: Account, script: str, log: Path, *, timeout: float, directory: str) -> int | None:
-        self.did.append(script)
+        self.calls.append(script)
         status, output = self.answers.get(script, (0, "done\n"))
         with log.open("a", encoding="utf-8") as file:
             file.write(output)
@@ -72,7 +77,7 @@ class FakeMachines:
         finally:
             self.removed = True
 
-    def carry_out(self, *phases: Mapping[Account, tuple[Step, ...]]) -> list[Result]:
+    def run_phases(self, *phases: Mapping[Account, tuple[Step, ...]]) -> list[Result]:
         """Run the phases in order. Each has the steps for each account's machine."""
         return runner.run_phases(phases, "image:1", Configuration(), b"", self._logs)
 
@@ -84,66 +89,70 @@ def fakes(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> FakeMachines:
 
 def test_steps_run_in_order_and_report_their_last_line(fakes: FakeMachines) -> None:
     fakes.answers["setup"] = (0, "working\nset up\n")
-    results = fakes.carry_out({ROOT: (SETUP, DRILL)})
+    results = fakes.run_phases({ROOT: (SETUP, DRILL)})
     assert [(each.step.title, each.problem, each.said) for each in results] == [
         ("make setup", "", "set up"),
         ("make drill", "", "done"),
     ]
-    assert fakes.machines[ROOT].did == ["clone for root", "setup", "drill"]
+    assert fakes.machines[ROOT].calls == ["clone for root", "setup", "drill"]
     assert fakes.removed
 
 
 def test_failure_skips_later_steps_only_on_that_machine(fakes: FakeMachines) -> None:
     fakes.answers["setup"] = (2, "no apt\n")
-    other = Step(USER, "make drill", "other drill")
-    results = fakes.carry_out({ROOT: (SETUP,), USER: (other,)}, {ROOT: (DRILL,), USER: (other,)})
-    assert [(each.step.account.name, each.tried, bool(each.problem)) for each in results] == [
-        ("root", True, True),
-        ("user", True, False),
-        ("root", False, True),
-        ("user", True, False),
-    ]
-    assert results[0].problem == "exit status 2\n    no apt"
-    assert results[2].problem == "not tried, since `make setup` failed"
+    user_step = Step(USER, "make drill", "other drill")
+    results = fakes.run_phases({ROOT: (SETUP,), USER: (user_step,)}, {ROOT: (DRILL,), USER: (user_step,)})
+    assert [each.step.account.name for each in results] == ["root", "user", "root", "user"]
+    assert [each.tried for each in results] == [True, True, False, True]
+    root_setup, user_first, root_drill, user_second = results
+    assert root_setup.problem == "exit status 2\n    no apt"
+    assert root_drill.problem == "not tried, since `make setup` failed"
+    assert not user_first.problem
+    assert not user_second.problem
 
 
 def test_step_that_times_out_fails(fakes: FakeMachines) -> None:
     fakes.answers["setup"] = (None, "waiting\n")
-    (result,) = fakes.carry_out({ROOT: (SETUP,)})
+    (result,) = fakes.run_phases({ROOT: (SETUP,)})
     assert result.problem == "no end after 600 s\n    waiting"
 
 
 @pytest.mark.parametrize(
-    ("status", "output", "good"),
-    [(2, "join the group\n", True), (0, "join the group\n", False), (2, "no network\n", False), (None, "", False)],
+    ("status", "output", "passes"),
+    [
+        pytest.param(2, "join the group\n", True, id="expected-refusal"),
+        pytest.param(0, "join the group\n", False, id="exit-status-zero"),
+        pytest.param(2, "no network\n", False, id="other-error"),
+        pytest.param(None, "", False, id="timeout"),
+    ],
 )
 def test_refusal_passes_only_with_a_nonzero_status_and_the_expected_text(
-    fakes: FakeMachines, status: int, output: str, good: bool
+    fakes: FakeMachines, status: int, output: str, passes: bool
 ) -> None:
     fakes.answers["refuse"] = (status, output)
-    (result,) = fakes.carry_out({USER: (REFUSED,)})
-    assert (not result.problem) is good
-    assert ("engine" in fakes.machines[USER].did) is good
+    (result,) = fakes.run_phases({USER: (REFUSAL_STEP,)})
+    assert (not result.problem) is passes
+    assert ("engine" in fakes.machines[USER].calls) is passes
 
 
 def test_output_of_earlier_steps_is_ignored(fakes: FakeMachines) -> None:
     """The log also contains the earlier steps."""
     fakes.answers["setup"] = (0, "join the group\n")
     fakes.answers["refuse"] = (2, "no network\n")
-    before = Step(USER, "make setup", "setup")
-    assert [bool(each.problem) for each in fakes.carry_out({USER: (before, REFUSED)})] == [False, True]
+    earlier_step = Step(USER, "make setup", "setup")
+    assert [bool(each.problem) for each in fakes.run_phases({USER: (earlier_step, REFUSAL_STEP)})] == [False, True]
 
 
 @pytest.mark.parametrize("status", [0, 1])
 def test_junit_file_is_fetched_even_if_tests_failed(fakes: FakeMachines, tmp_path: Path, status: int) -> None:
     fakes.answers |= {"unit": (status, "7 passed\n"), "reports/junit/unit.xml": (0, "<testsuite/>")}
-    (result,) = fakes.carry_out({ROOT: (UNIT,)})
+    (result,) = fakes.run_phases({ROOT: (UNIT,)})
     assert bool(result.problem) is bool(status)
     assert (tmp_path / "logs" / "unit.xml").read_text() == "<testsuite/>"
 
 
 def test_missing_junit_file_fails_the_step(fakes: FakeMachines) -> None:
-    (result,) = fakes.carry_out({ROOT: (UNIT,)})
+    (result,) = fakes.run_phases({ROOT: (UNIT,)})
     assert result.problem == "no such file"
 
 
@@ -153,16 +162,16 @@ def test_machines_are_removed_on_interrupt(fakes: FakeMachines, monkeypatch: pyt
 
     monkeypatch.setattr(runner, "_run_steps", interrupted)
     with pytest.raises(KeyboardInterrupt):
-        fakes.carry_out({ROOT: (SETUP,)})
+        fakes.run_phases({ROOT: (SETUP,)})
     assert fakes.removed
 
 
 def test_every_step_becomes_a_junit_case(tmp_path: Path) -> None:
     log = tmp_path / "root.log"
     results = [
-        Result(SETUP, "", "set up", 65.04, log),
-        Result(DRILL, "exit status 2\n    no machine", "no machine", 3.0, log),
-        Result(DRILL, "not tried, since `make drill` failed", "", 0.0, log, tried=False),
+        Result(SETUP, problem="", said="set up", seconds=65.04, log=log),
+        Result(DRILL, problem="exit status 2\n    no machine", said="no machine", seconds=3.0, log=log),
+        Result(DRILL, problem="not tried, since `make drill` failed", said="", seconds=0.0, log=log, tried=False),
     ]
     command.write_junit(results, tmp_path / "junit" / "fresh.xml")
     cases = list(ET.parse(tmp_path / "junit" / "fresh.xml").iter("testcase"))

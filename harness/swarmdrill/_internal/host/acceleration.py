@@ -15,7 +15,7 @@ BOOT_ID = Path("/proc/sys/kernel/random/boot_id")
 KVM_DEVICE = Path("/dev/kvm")
 CPUINFO = Path("/proc/cpuinfo")
 QEMU = "qemu-system-x86_64"
-# The CPU that a guest sees: the host's under KVM. Emulated, `max` double-faulted and Nehalem was stable (QEMU 10.0.2).
+# The guest's CPU by accelerator. Under emulation (tcg), `max` double-faulted and Nehalem was stable (QEMU 10.0.2).
 CPU_MODELS = {"kvm": "host", "tcg": "Nehalem"}
 BOOT_PROBE_SECONDS = 20
 KVM_BOOT_SECONDS = 30
@@ -45,17 +45,17 @@ def detect_acceleration() -> Acceleration:
     cache_file = locations.state_directory() / CACHE_FILE
     kernel = next(locations.boxes_directory().glob("*/vmlinuz"), None)
     # The cached result holds until the host reboots or a test kernel becomes available.
-    key = f"{BOOT_ID.read_text().strip()} {kernel is not None}"
+    host_state = f"{BOOT_ID.read_text().strip()} {kernel is not None}"
     if cache_file.exists():
         cached = json.loads(cache_file.read_text())
-        if cached.pop("host") == key:
+        if cached.pop("host") == host_state:
             if isinstance(cached["reason"], dict):  # older cache files hold only the English text
                 cached["reason"] = from_record(cached["reason"])
             return Acceleration(**cached)
     acceleration = probe_acceleration(kernel)
     if shutil.which(QEMU) is not None and cache_file.parent.is_dir():  # without QEMU nothing was tried
         temporary = cache_file.with_suffix(f".{os.getpid()}")
-        record = {"host": key, **vars(acceleration), "reason": quoted(acceleration.reason).record()}
+        record = {"host": host_state, **vars(acceleration), "reason": quoted(acceleration.reason).record()}
         temporary.write_text(json.dumps(record))
         temporary.replace(cache_file)
     return acceleration
@@ -68,7 +68,7 @@ def probe_acceleration(kernel: Path | None = None) -> Acceleration:
     """
     if not KVM_DEVICE.exists():
         return emulated_acceleration(message("no {device}", device=KVM_DEVICE))
-    flag = next((flag for flag in ("vmx", "svm") if flag in _cpu_flags()), None)
+    flag = next((each for each in ("vmx", "svm") if each in _cpu_flags()), None)  # Intel's or AMD's virtualization
     if flag is None:
         reason = message("{device} exists but is unusable: the CPU reports neither vmx nor svm", device=KVM_DEVICE)
         return emulated_acceleration(reason)

@@ -49,6 +49,7 @@ def _api_range(version: str) -> tuple[Version, Version]:
     """Return the lowest and highest API version of a Docker release, as far as the tables above distinguish them."""
 
     def look_up(table: Mapping[Version, Version]) -> Version:
-        return table[max(release for release in table if release <= parse_version(version))]
+        latest_change = max(release for release in table if release <= parse_version(version))
+        return table[latest_change]
 
     return look_up(_LOWEST_API), look_up(_HIGHEST_API)

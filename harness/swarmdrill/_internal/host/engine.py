@@ -15,8 +15,8 @@ def query_engine(host: Host) -> ServiceAnswer:
     if program is None:
         return ServiceAnswer(error=message("the docker client is missing"))
     # Not `docker info`, which collects far more than whether an engine answers.
-    command = host.docker_command("version", "--format", "{{.Server.Version}}")
-    return services.query_service([program, *command[1:]], tools.extract_version, run=host.run)
+    _, *arguments = host.docker_command("version", "--format", "{{.Server.Version}}")
+    return services.query_service([program, *arguments], tools.extract_version, run=host.run)
 
 
 def list_running_containers(host: Host) -> tuple[str, ...]:

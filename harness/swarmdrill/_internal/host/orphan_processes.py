@@ -1,4 +1,4 @@
-"""Terminate the processes that a dead run left on this host. They have its lab's `mark` in their environment."""
+"""Terminate the processes that a dead run left on this host. Their environment has `mark`, its lab's random token."""
 
 import os
 import signal
@@ -27,7 +27,7 @@ def terminate_marked_processes(mark: str) -> None:
     for signal_number, spared_program in ((signal.SIGTERM, "docker"), (signal.SIGKILL, "")):
         for pid, name in find_marked_processes(mark).items():
             if name != spared_program:
-                _send(pid, signal_number, mark)
+                _signal_if_marked(pid, signal_number, mark)
         try:
             wait_until(message("the lab's processes exit"), partial(_poll_processes_gone, mark), timeout=KILL_SECONDS)
         except ConditionNotMet as problem:
@@ -61,7 +61,7 @@ def _has_mark(pid: int, mark: str) -> bool:
         return False
 
 
-def _send(pid: int, signal_number: signal.Signals, mark: str) -> None:
+def _signal_if_marked(pid: int, signal_number: signal.Signals, mark: str) -> None:
     """Signal the process only if it still has the mark, because its PID may have been reused."""
     with suppress(ProcessLookupError):
         descriptor = os.pidfd_open(pid)

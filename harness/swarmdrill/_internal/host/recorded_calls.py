@@ -50,18 +50,20 @@ class CallLedger:
 
     def read(self) -> list[RecordedCall]:
         """Return the recorded calls in order. The last one may be unfinished."""
-        entries = _read_descriptor(self.calls_fd).split(self.separator.encode() + b"\n")[1:]
+        entries = _read_descriptor(self.calls_fd).split(self.separator.encode() + b"\n")[1:]  # [0] is the header
         return [self._parse_call(each.split(self.separator.encode() + b" ")) for each in entries]
 
     def _parse_call(self, fields: list[bytes]) -> RecordedCall:
         """Parse a call's fields: arguments, start time, stdout, stderr, and end time with exit status."""
-        argv = tuple(_decode(word) for word in fields[0].split(b"\0")[:-1])
-        started = _to_seconds(fields[1]) if len(fields) > 1 and fields[1].strip() else os.fstat(self.calls_fd).st_mtime
-        if len(fields) < 5 or not fields[4].strip():  # interrupted, so it is the last call
-            stdout, stderr = _decode(_read_descriptor(self.stdout_fd)), _decode(_read_descriptor(self.stderr_fd))
-            return RecordedCall(argv, started, max(started, os.fstat(self.stdout_fd).st_mtime), stdout, stderr, None)
-        ended, status = fields[4].split()
-        return RecordedCall(argv, started, _to_seconds(ended), _decode(fields[2]), _decode(fields[3]), int(status))
+        arguments, start, stdout, stderr, ending, *_ = [*fields, b"", b"", b"", b""]  # missing fields are empty
+        argv = tuple(_decode(word) for word in arguments.split(b"\0")[:-1])
+        started = _to_seconds(start) if start.strip() else os.fstat(self.calls_fd).st_mtime
+        if not ending.strip():  # interrupted, so it is the last call and the output files are still its own
+            stdout, stderr = _read_descriptor(self.stdout_fd), _read_descriptor(self.stderr_fd)
+            ended = max(started, os.fstat(self.stdout_fd).st_mtime)
+            return RecordedCall(argv, started, ended, _decode(stdout), _decode(stderr), status=None)
+        end, status = ending.split()
+        return RecordedCall(argv, started, _to_seconds(end), _decode(stdout), _decode(stderr), int(status))
 
 
 @contextmanager
@@ -73,7 +75,7 @@ def open_ledger() -> Iterator[CallLedger]:
         _open_memory_file("stderr") as stderr,
     ):
         ledger = CallLedger(calls, stdout, stderr)
-        # The wrapper checks this header, so that it never writes to a descriptor that was closed and reused.
+        # The script checks this header, so that it never writes to a descriptor that was closed and reused.
         os.write(calls, f"{ledger.separator}.\n".encode())
         yield ledger
 

@@ -22,7 +22,7 @@ MIN_TEMP_BYTES = 50_000_000
 def read_meminfo(field: str) -> int:
     """Return a field of /proc/meminfo in bytes, such as `MemTotal` or `MemAvailable`."""
     fields = dict(line.split(":") for line in MEMINFO.read_text().splitlines())
-    return int(fields[field].split()[0]) * 1024
+    return int(fields[field].split()[0]) * 1024  # such as "16384 kB"
 
 
 def cgroup_cpu_limit() -> float:
@@ -109,7 +109,7 @@ def require_disk(directory: Path, machine_count: int, bytes_each: int) -> None:
 def require_temp_space() -> None:
     """Raise UsageProblem unless there is space for temporary files: sockets, call records and unfinished reports."""
     directory, tmpdir = _temp_directory(), os.environ.get("TMPDIR")
-    if tmpdir and directory != Path(tmpdir).absolute():
+    if tmpdir and directory != Path(tmpdir).absolute():  # Python silently skips a TMPDIR that it cannot write
         problem = message(
             "TMPDIR={directory} cannot be written: free some space in it, or set TMPDIR to another directory",
             directory=tmpdir,

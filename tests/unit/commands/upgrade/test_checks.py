@@ -32,6 +32,7 @@ MANAGERS = ["manager1", "manager2", "manager3"]
 
 
 def node(name: str, *, version: str = "26.1.5", reachable: bool = True, availability: str = "active") -> dict[str, Any]:
+    """Return a manager in Engine API format."""
     return {
         "Spec": {"Role": "manager", "Availability": availability},
         "Description": {"Hostname": name, "Engine": {"EngineVersion": version}},
@@ -39,9 +40,12 @@ def node(name: str, *, version: str = "26.1.5", reachable: bool = True, availabi
     }
 
 
-def service(mode: Mapping[str, Any], *constraints: str, state: str = "") -> dict[str, Any]:
+def service(mode: Mapping[str, Any], *constraints: str, update_state: str = "") -> dict[str, Any]:
+    """Return the service "web" in Engine API format."""
     spec = {"Name": "web", "Mode": mode, "TaskTemplate": {"Placement": {"Constraints": list(constraints)}}}
-    return {"Spec": spec, **({"UpdateStatus": {"State": state}} if state else {})}
+    if update_state:
+        return {"Spec": spec, "UpdateStatus": {"State": update_state}}
+    return {"Spec": spec}
 
 
 def network(subnet: str) -> dict[str, Any]:
@@ -55,64 +59,103 @@ HEALTHY: dict[str, Any] = {
 }
 
 
+def results_by_id(facts: SwarmFacts, *targets: str) -> dict[str, str]:
+    """Run the preflight checks for the target versions, and return the result of each by check id."""
+    return {each.id: each.result.value for each in run_preflight_checks(facts, *targets)}
+
+
 class TestChecks:
     def test_a_good_swarm_passes_all(self) -> None:
         assert {each.result for each in run_preflight_checks(SwarmFacts(**HEALTHY))} == {CheckResult.PASSING}
 
     def test_running_swarm_also_gets_the_engine_checks(self) -> None:
-        findings = {
-            each.id: each.result.value
-            for each in run_preflight_checks(SwarmFacts(**HEALTHY, asked={"LiveRestoreEnabled": True}))
-        }
-        assert (findings["live-restore"], findings["certificates"]) == ("error", "unknown")
-        assert {each.result for each in run_preflight_checks(SwarmFacts(**HEALTHY, asked={"Name": "a"}))} == {
-            CheckResult.PASSING,
-            CheckResult.UNKNOWN,
-        }
+        results = results_by_id(SwarmFacts(**HEALTHY, asked={"LiveRestoreEnabled": True}))
+        assert results["live-restore"] == "error"
+        assert results["certificates"] == "unknown"
+
+    def test_healthy_running_swarm_has_only_passing_and_unknown_checks(self) -> None:
+        checks = run_preflight_checks(SwarmFacts(**HEALTHY, asked={"Name": "a"}))
+        assert {each.result for each in checks} == {CheckResult.PASSING, CheckResult.UNKNOWN}
 
     @pytest.mark.parametrize(
-        ("planted", "check", "result", "text"),
+        ("overrides", "check", "result", "text"),
         [
-            ({"nodes": [node("a"), node("b"), node("c", reachable=False)]}, "quorum", "error", "c"),
-            ({"nodes": [node("a")], "services": []}, "quorum", "warning", "managers: 1"),
-            (
+            pytest.param(
+                {"nodes": [node("a"), node("b"), node("c", reachable=False)]},
+                "quorum",
+                "error",
+                "c",
+                id="unreachable-manager",
+            ),
+            pytest.param(
+                {"nodes": [node("a")], "services": []}, "quorum", "warning", "managers: 1", id="single-manager"
+            ),
+            pytest.param(
                 {"nodes": [*HEALTHY["nodes"], node("d", version="20.10.24")]},
                 "engines-alike",
                 "warning",
                 "20.10.24, 26.1.5",
+                id="mixed-versions",
             ),
-            ({"nodes": [*HEALTHY["nodes"], node("d", availability="drain")]}, "availability", "warning", "d"),
-            (
+            pytest.param(
+                {"nodes": [*HEALTHY["nodes"], node("d", availability="drain")]},
+                "availability",
+                "warning",
+                "d",
+                id="drained-node",
+            ),
+            pytest.param(
                 {"nodes": [*HEALTHY["nodes"], {**node("d"), "Description": {}}]},
                 "engines-alike",
                 "warning",
                 "Docker , 26.1.5",
+                id="node-without-a-version",
             ),
-            (
+            pytest.param(
                 {"nodes": [*HEALTHY["nodes"], {**node("d"), "Status": {"State": "down"}}]},
                 "availability",
                 "warning",
                 "d",
+                id="down-node",
             ),
-            ({"networks": [network("10.11.0.1/16")]}, "subnets", "warning", "front (10.11.0.1/16)"),
-            ({"services": [service({"Replicated": {"Replicas": 1}})]}, "replicas", "warning", "web"),
-            ({"services": [service({"Global": {}}, "node.hostname==a")]}, "constraints", "warning", "web"),
-            ({"services": [service({"Global": {}}, state="updating")]}, "updates", "warning", "web"),
+            pytest.param(
+                {"networks": [network("10.11.0.1/16")]},
+                "subnets",
+                "warning",
+                "front (10.11.0.1/16)",
+                id="subnet-with-host-bits",
+            ),
+            pytest.param(
+                {"services": [service({"Replicated": {"Replicas": 1}})]},
+                "replicas",
+                "warning",
+                "web",
+                id="single-replica",
+            ),
+            pytest.param(
+                {"services": [service({"Global": {}}, "node.hostname==a")]},
+                "constraints",
+                "warning",
+                "web",
+                id="pinned-service",
+            ),
+            pytest.param(
+                {"services": [service({"Global": {}}, update_state="updating")]},
+                "updates",
+                "warning",
+                "web",
+                id="update-in-progress",
+            ),
         ],
     )
-    def test_each_check_detects_its_problem(self, planted: dict[str, Any], check: str, result: str, text: str) -> None:
-        failing = [
-            each
-            for each in run_preflight_checks(SwarmFacts(**{**HEALTHY, **planted}))
-            if each.result is not CheckResult.PASSING
-        ]
-        assert [(each.id, each.result.value) for each in failing] == [(check, result)]
-        assert text in str(failing[0].found)
-
-
-def results(facts: SwarmFacts, *targets: str) -> dict[str, str]:
-    """Run the preflight checks for the target versions, and return the result of each by check id."""
-    return {each.id: each.result.value for each in run_preflight_checks(facts, *targets)}
+    def test_each_check_detects_its_problem(
+        self, overrides: dict[str, Any], check: str, result: str, text: str
+    ) -> None:
+        checks = run_preflight_checks(SwarmFacts(**HEALTHY | overrides))
+        (failing,) = [each for each in checks if each.result is not CheckResult.PASSING]
+        assert failing.id == check
+        assert failing.result.value == result
+        assert text in str(failing.found)
 
 
 @pytest.mark.parametrize(
@@ -128,26 +171,23 @@ def results(facts: SwarmFacts, *targets: str) -> dict[str, str]:
 def test_options_that_the_target_lacks_are_reported(container: object, last_without: str, first_with: str) -> None:
     spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
     facts = SwarmFacts(**{**HEALTHY, "services": [{"Spec": spec}]})
-    assert [results(facts, each)["known"] for each in (last_without, first_with)] == ["error", "passing"]
+    assert results_by_id(facts, last_without)["known"] == "error"
+    assert results_by_id(facts, first_with)["known"] == "passing"
 
 
 def test_every_intermediate_version_must_support_the_options() -> None:
-    facts = SwarmFacts(**HEALTHY, volumes=["data"])
-    assert [results(facts, *versions)["known"] for versions in (["26.1.5"], ["20.10.24", "26.1.5"])] == [
-        "passing",
-        "error",
-    ]
+    facts = SwarmFacts(**HEALTHY, volumes=["data"])  # Docker 20.10 has no cluster volumes
+    assert results_by_id(facts, "26.1.5")["known"] == "passing"
+    assert results_by_id(facts, "20.10.24", "26.1.5")["known"] == "error"
 
 
 def test_host_bits_in_a_swarm_subnet_are_an_error_only_for_a_strict_engine() -> None:
     with_host_bits = SwarmFacts(**{**HEALTHY, "networks": [network("10.11.0.1/16")]})
-    assert [results(with_host_bits, each)["subnets"] for each in ("20.10.24", "25.0.3+a1", "25.0.4")] == [
-        "warning",
-        "error",
-        "warning",
-    ]
+    assert results_by_id(with_host_bits, "20.10.24")["subnets"] == "warning"
+    assert results_by_id(with_host_bits, "25.0.3+a1")["subnets"] == "error"  # this version rejects such a subnet
+    assert results_by_id(with_host_bits, "25.0.4")["subnets"] == "warning"
     local_network = {**with_host_bits.networks[0], "Scope": "local"}
-    assert results(replace(with_host_bits, networks=[local_network]), "25.0.0")["subnets"] == "passing"
+    assert results_by_id(replace(with_host_bits, networks=[local_network]), "25.0.0")["subnets"] == "passing"
 
 
 @pytest.mark.parametrize(("labelled", "result"), [(1, "warning"), (2, "passing")])
@@ -156,18 +196,24 @@ def test_label_of_a_single_node_pins_a_service(labelled: int, result: str) -> No
     for each in nodes[:labelled]:
         each["Spec"]["Labels"] = {"db": "true"}
     facts = SwarmFacts(nodes, [service({"Global": {}}, "node.labels.db == true")], [])
-    assert results(facts)["constraints"] == result
+    assert results_by_id(facts)["constraints"] == result
 
 
 def test_unset_options_are_supported_by_every_version() -> None:
     container = {"OomScoreAdj": 0, "Privileges": {"NoNewPrivileges": False, "Seccomp": None}}
     spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"ContainerSpec": container}}
-    assert results(SwarmFacts(**{**HEALTHY, "services": [{"Spec": spec}]}), "20.10.5")["known"] == "passing"
-    assert results(SwarmFacts(**HEALTHY, volumes=["data"]), "20.10.24")["known"] == "error"
+    assert results_by_id(SwarmFacts(**{**HEALTHY, "services": [{"Spec": spec}]}), "20.10.5")["known"] == "passing"
 
 
-def backed_up(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...] = ()) -> SwarmFacts:
-    """Return a healthy swarm with a backup that is `hours` old and whose certificate expires in `days_left` days."""
+def test_cluster_volumes_are_not_supported_by_docker_20_10() -> None:
+    assert results_by_id(SwarmFacts(**HEALTHY, volumes=["data"]), "20.10.24")["known"] == "error"
+
+
+def swarm_with_backup(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...] = ()) -> SwarmFacts:
+    """Return a healthy swarm with a backup that is `hours` old and whose certificate expires in `days_left` days.
+
+    `fatal` lists the problems that make the backup unusable.
+    """
     now = datetime.now(UTC)
     identity = SimpleNamespace(valid_until=now + timedelta(days=days_left))
     backup: Any = SimpleNamespace(
@@ -178,7 +224,7 @@ def backed_up(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...]
 
 
 @pytest.mark.parametrize(
-    ("planted", "check", "result"),
+    ("overrides", "check", "result"),
     [
         ({}, "backup", "passing"),
         ({}, "certificates", "passing"),
@@ -190,14 +236,14 @@ def backed_up(*, hours: float = 1, days_left: float = 80, fatal: tuple[str, ...]
     ],
 )
 def test_backups_age_damage_and_certificate_expiry_are_checked(
-    planted: dict[str, Any], check: str, result: str
+    overrides: dict[str, Any], check: str, result: str
 ) -> None:
-    assert results(backed_up(**planted))[check] == result
+    assert results_by_id(swarm_with_backup(**overrides))[check] == result
 
 
 def test_a_downgrade_from_an_engine_newer_than_the_option_table_is_not_checked() -> None:
     def result(current: str, target: str) -> str:
-        return results(SwarmFacts(**HEALTHY | {"nodes": [node("a", version=current)]}), target)["known"]
+        return results_by_id(SwarmFacts(**HEALTHY | {"nodes": [node("a", version=current)]}), target)["known"]
 
     assert result("30.1.0", "29.1.3") == "unknown"
     assert result("30.1.0", "30.2.0") == result("29.7.2", "29.1.3") == "passing"
@@ -206,23 +252,40 @@ def test_a_downgrade_from_an_engine_newer_than_the_option_table_is_not_checked()
 def test_zero_swap_is_an_option_that_needs_docker_29() -> None:
     spec = {"Name": "web", "Mode": {"Global": {}}, "TaskTemplate": {"Resources": {"SwapBytes": 0}}}
     facts = SwarmFacts(**HEALTHY | {"services": [{"Spec": spec}]})
-    assert [results(facts, each)["known"] for each in ("28.5.2", "29.0.0")] == ["error", "passing"]
+    assert results_by_id(facts, "28.5.2")["known"] == "error"
+    assert results_by_id(facts, "29.0.0")["known"] == "passing"
 
 
 @pytest.mark.parametrize(
-    # `answers` is whether this host's Docker is available. The fake target engine supports API 1.24 to 1.51.
-    ("answers", "daemon_json", "clients", "expected"),
+    # The fake target engine supports API 1.24 to 1.51, and rejects the daemon.json key "gone".
+    ("has_local_docker", "daemon_json", "clients", "expected"),
     [
-        (True, "", [], {}),
-        (True, '{"hosts": []}', [], {"daemon-json": "passing", "host-settings": "unknown"}),
-        (True, '{"mtu": 1400}', ["cli=1.44"], {"daemon-json": "passing", "clients": "passing"}),
-        (True, '{"gone": 1}', ["traefik=1.9", "cli=1.44"], {"daemon-json": "error", "clients": "error"}),
-        (True, "", ["1.60"], {"clients": "warning"}),
-        (False, '{"live-restore": true}', [], {"live-restore": "error", "daemon-json": "unknown"}),
+        pytest.param(True, "", [], {}, id="nothing-to-check"),
+        pytest.param(
+            True, '{"hosts": []}', [], {"daemon-json": "passing", "host-settings": "unknown"}, id="host-specific-key"
+        ),
+        pytest.param(
+            True, '{"mtu": 1400}', ["cli=1.44"], {"daemon-json": "passing", "clients": "passing"}, id="all-accepted"
+        ),
+        pytest.param(
+            True,
+            '{"gone": 1}',
+            ["traefik=1.9", "cli=1.44"],
+            {"daemon-json": "error", "clients": "error"},
+            id="key-and-client-rejected",
+        ),
+        pytest.param(True, "", ["1.60"], {"clients": "warning"}, id="client-too-new"),
+        pytest.param(
+            False,
+            '{"live-restore": true}',
+            [],
+            {"live-restore": "error", "daemon-json": "unknown"},
+            id="no-local-docker",
+        ),
     ],
 )
 def test_target_engine_checks_daemon_json_and_clients(
-    answers: bool, daemon_json: str, clients: list[str], expected: object, monkeypatch: pytest.MonkeyPatch
+    has_local_docker: bool, daemon_json: str, clients: list[str], expected: object, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(
         engine_probe, "probe_components", lambda *_: engine_probe.EngineComponents("1", "1", "1.24", "1.51")
@@ -230,35 +293,43 @@ def test_target_engine_checks_daemon_json_and_clients(
     monkeypatch.setattr(
         engine_probe, "try_daemon_json", lambda _, __, text, ___: "no such key" if "gone" in text else ""
     )
-    containers: Any = SimpleNamespace(answers=lambda: answers, prepare=lambda _: "image", host=None)
+    containers: Any = SimpleNamespace(answers=lambda: has_local_docker, prepare=lambda _: "image", host=None)
     findings = engine.check_with_engine(releases.find_release("28.5.2"), containers, daemon_json, clients)
     assert {each.id: each.result.value for each in findings} == expected
 
 
 def test_start_version_that_the_nodes_do_not_run_is_listed_as_not_covered() -> None:
-    own = SwarmFacts([node("a", version="26.1.5+dfsg1")], (), ())
-    assert not [*check_start_version(own, "26.1.5+mine")]
-    outcome = decided(done(checks=[*check_start_version(own, "20.10.5")]))
+    facts = SwarmFacts([node("a", version="26.1.5+dfsg1")], (), ())
+    assert not [*check_start_version(facts, "26.1.5+mine")]
+    outcome = decided(done(checks=[*check_start_version(facts, "20.10.5")]))
     assert "your nodes run Docker 26.1.5, but the rehearsal starts from 20.10.5" in outcome.not_covered
 
 
-# Each letter of `copies` is a backup of the same node. Files with the suffix `lost` are left out.
-@pytest.mark.parametrize(("copies", "lost", "mark"), [("a", ".none", "✓"), ("a", ".wal", "✗"), ("ab", ".none", "!")])
+@pytest.mark.parametrize(
+    ("backup_names", "omitted_suffix", "mark"),
+    [
+        pytest.param(["a"], ".none", "✓", id="complete-backup-passes"),
+        pytest.param(["a"], ".wal", "✗", id="backup-without-a-log-is-an-error"),
+        pytest.param(["a", "b"], ".none", "!", id="two-backups-of-one-node-are-a-warning"),
+    ],
+)
 def test_backups_are_judged_alone_and_together(
-    copies: str,
-    lost: str,
+    backup_names: list[str],
+    omitted_suffix: str,
     mark: str,
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
-    for copy in copies:
+    for name in backup_names:
         for path, content in BackupBuilder().all().items():
-            (file := tmp_path / copy / "swarm" / path).parent.mkdir(parents=True, exist_ok=True)
-            if file.suffix != lost:
+            file = tmp_path / name / "swarm" / path
+            file.parent.mkdir(parents=True, exist_ok=True)
+            if file.suffix != omitted_suffix:
                 file.write_bytes(content)
-    main.main(["upgrade", "-v", *(f"--backup={tmp_path / each}" for each in copies)])
+    main.main(["upgrade", "-v", *(f"--backup={tmp_path / each}" for each in backup_names)])
+    # A check's line starts with its mark, and its title is followed by "(check id, source)".
     assert re.findall(r"([✓✗!])[^✓✗!]*\(backup,\s+backup\)", capsys.readouterr().out) == [mark]
 
 
@@ -271,4 +342,4 @@ def test_the_advice_for_a_single_replica_protects_local_data() -> None:
 
 @pytest.mark.parametrize(("target", "result"), [("26.1.4", "warning"), ("26", None), ("26.1.5", None), ("28", None)])
 def test_a_downgrade_is_pointed_out(target, result):
-    assert results(SwarmFacts(**HEALTHY), target).get("downgrade") == result
+    assert results_by_id(SwarmFacts(**HEALTHY), target).get("downgrade") == result

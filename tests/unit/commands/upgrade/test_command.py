@@ -56,10 +56,8 @@ def test_bad_request_gives_a_one_line_error(
     capsys: pytest.CaptureFixture[str], tmp_path: Path, options: str, problem: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
-    assert (
-        main.main(["upgrade", f"--reports-dir={tmp_path}", *options.format(here=tmp_path).split()])
-        == ExitStatus.BAD_REQUEST
-    )
+    argv = ["upgrade", f"--reports-dir={tmp_path}", *options.format(here=tmp_path).split()]
+    assert main.main(argv) == ExitStatus.BAD_REQUEST
     assert problem in capsys.readouterr().err
 
 
@@ -78,7 +76,7 @@ def test_published_ports_of_a_stack_are_probed(
     options: Sequence[str], probed: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     ports = [{"target": 1, "published": port, "mode": "host"} for port in (8080, 5432, 53)]
-    ports[-1]["protocol"] = "udp"
+    ports[-1]["protocol"] = "udp"  # port 53, which is therefore never probed
     (tmp_path / "stack.yaml").write_text(json.dumps({"services": {"all": {"image": "nginx", "ports": ports}}}))
     assert main.main([*UPGRADE, "--plan", f"--stack={tmp_path / 'stack.yaml'}", *options]) == ExitStatus.GOOD
     assert re.findall(r"\{node\}:(\d+)", capsys.readouterr().out) == probed
@@ -96,7 +94,9 @@ def test_packages_for_another_architecture_are_refused(
     assert "is built for s390x" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize(("result", "status"), [(CheckResult.ERROR, 1), (CheckResult.WARNING, 2)])
+@pytest.mark.parametrize(
+    ("result", "status"), [(CheckResult.ERROR, ExitStatus.FAILED), (CheckResult.WARNING, ExitStatus.BAD_REQUEST)]
+)
 def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_start(
     result: CheckResult,
     status: int,
@@ -106,7 +106,8 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
 ) -> None:
     def refuse(_: object, plugins: Sequence[Any]) -> int:
         """Stand in for the pytest session, and end it as if the upgrade could not start."""
-        plugins[-1]._plugin.request.done.ending = Ending(refused=message("docker does not start"))
+        upgrade_results = plugins[-1]._plugin.request.done
+        upgrade_results.ending = Ending(refused=message("docker does not start"))
         return pytest.ExitCode.USAGE_ERROR
 
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
@@ -114,37 +115,51 @@ def test_failed_preflight_check_sets_the_exit_status_when_the_upgrade_cannot_sta
     monkeypatch.setattr(pytest, "main", refuse)
     assert main.main([*UPGRADE, f"--reports-dir={tmp_path}"]) == status
     printed = "".join(capsys.readouterr())
-    assert ("docker does not start" in printed, "live-restore: it is on" in printed) == (True, status == 1)
+    assert "docker does not start" in printed
+    assert ("live-restore: it is on" in printed) == (result is CheckResult.ERROR)
 
 
 @pytest.mark.parametrize(
     # `sysctl` is set by the stack's service. With None, no drill is passed, so there is no stack to check.
     ("sysctl", "expected"),
     [
-        (None, "? known-risks, Docker 28.5.2: your services and networks were not checked against"),
-        ("conf.eth0.forwarding", "✗ interface-sysctl, compose.yaml: Docker 28.5.2 affects app"),
-        ("conf.all.forwarding", "✓ known-risks, compose.yaml: no known risk of Docker 28.5.2 applies"),
+        pytest.param(
+            None, "? known-risks, Docker 28.5.2: your services and networks were not checked against", id="no-stack"
+        ),
+        pytest.param(
+            "conf.eth0.forwarding", "✗ interface-sysctl, compose.yaml: Docker 28.5.2 affects app", id="risky-sysctl"
+        ),
+        pytest.param(
+            "conf.all.forwarding",
+            "✓ known-risks, compose.yaml: no known risk of Docker 28.5.2 applies",
+            id="harmless-sysctl",
+        ),
     ],
 )
 def test_every_rehearsal_reports_the_known_risks(sysctl, expected, tmp_path, monkeypatch, capsys):
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     monkeypatch.setattr(pytest, "main", lambda *_, **__: pytest.ExitCode.INTERNAL_ERROR)
     # Disable the rules that do not depend on the sysctl.
-    general = ("containerd-open-files", "iptables-raw-table")
-    (tmp_path / "off.toml").write_text("".join(f'[[rule]]\nid = "{each}"\nwhen = false\n' for each in general))
+    unrelated_rules = ("containerd-open-files", "iptables-raw-table")
+    (tmp_path / "off.toml").write_text("".join(f'[[rule]]\nid = "{each}"\nwhen = false\n' for each in unrelated_rules))
     ports = [{"target": 80, "published": 80, "mode": "host"}]
+    # The sysctl is the default of an unset variable, so a rule matches only if the stack is interpolated.
     service = {"image": "nginx", "ports": ports, "sysctls": [f"net.ipv4.${{UNSET:-{sysctl}}}=1"]}
     (tmp_path / "compose.yaml").write_text(json.dumps({"services": {"app": service}}))
     steps = "backup: [run: 'true']\nrestore: [run: 'true']\nprobes: [http: 'http://{node}:80/']"
     (tmp_path / "drill.yaml").write_text(f"version: 1\nstack: compose.yaml\n{steps}")
-    drill = [f"--drill={tmp_path / 'drill.yaml'}"] if sysctl else []
-    main.main([*UPGRADE, f"--reports-dir={tmp_path}", f"--rules={tmp_path / 'off.toml'}", *drill])
+    drill_option = [f"--drill={tmp_path / 'drill.yaml'}"] if sysctl else []
+    main.main([*UPGRADE, f"--reports-dir={tmp_path}", f"--rules={tmp_path / 'off.toml'}", *drill_option])
     assert expected in "".join(capsys.readouterr())
 
 
 @pytest.mark.parametrize(
     ("verdicts", "status"),
-    [(["go", "go"], ExitStatus.GOOD), (["go", "unknown"], ExitStatus.LAB_BROKE), (["unknown", "no-go"], 1)],
+    [
+        (["go", "go"], ExitStatus.GOOD),
+        (["go", "unknown"], ExitStatus.LAB_BROKE),
+        (["unknown", "no-go"], ExitStatus.FAILED),
+    ],
 )
 def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
     verdicts: list[str],
@@ -154,7 +169,8 @@ def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     """Shrinking finds the shortest plan that fails for the same cause: here, upgrading only the leader."""
-    size, directories = SwarmSize(3, 0), []
+    size = SwarmSize(managers=3, workers=0)
+    directories: list[Path] = []
 
     def fake_trial(options: Sequence[str], reports: Path) -> Any:
         directories.append(reports)
@@ -163,12 +179,12 @@ def test_trials_exit_with_the_worst_result_and_shrink_a_no_go(
         assert options[:2] == ["upgrade", "--from=a"]
         assert "--trials" not in " ".join(options)
         option, _, value = options[-1].partition("=")
-        # A random trial has the verdict given for its seed. A shrunk plan fails alike only if it includes the leader.
-        if option == "--seed":
+        if option == "--seed":  # a random trial, whose verdict is `verdicts[seed]`
             moves = format_moves(size.generate_moves(MemberOrder.RANDOM, int(value)))
             return SimpleNamespace(
                 verdict=Decision(verdicts[int(value)]), moves=moves, causes=["changed"], reasons=[], assumptions=[]
             )
+        # A shortened plan (--moves). It fails for the original cause, "changed", only if it includes the leader.
         return SimpleNamespace(steps=value.split(","), causes=["changed" if "leader" in value else "check"])
 
     monkeypatch.setattr(trials, "_run_trial", fake_trial)

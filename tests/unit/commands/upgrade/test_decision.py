@@ -7,9 +7,9 @@ By default, 12 of 900 requests failed and the longest outage was 0.4 s. Times ar
   `cut_short` is why the run ended early, `silent` lists unmonitored targets, and `untried` the cases not tested.
 - `step`: `problem`, `discovery`, `serving`, `members` and `ingress` hold failures. `unmanaged` is the management
   outage, and `led` is whether the step included the leader.
-- `Requests(sent, failed, outages)`: `late` is the load generator's lag (99th percentile), and `latest` its maximum.
-  A `late` above 0.1 times `pace` means that the host is overloaded.
-- `RollbackResult(method, step number, works, error)` and `Call(command, manager, error)`.
+- `Requests`: `gap` is the longest interval between requests. `late` is the load generator's lag (99th percentile),
+  and `latest` its maximum. A `late` above 0.1 times `pace` means that the host is overloaded.
+- `Call(command, manager, error)` is a management command that was tried after a step.
 """
 
 from dataclasses import replace
@@ -44,10 +44,22 @@ from swarmdrill._internal.judge.attribution import difference_finding, timeout_f
 from swarmdrill._internal.pipeline import signature
 
 # An outage of 1 s was measured, but the load generator once stalled for 1.9 s.
-STALLED_LOAD = Requests(900, 0, {"page": 1.0}, latest=1.9)
+STALLED_LOAD = Requests(sent=900, failed=0, outages={"page": 1.0}, latest=1.9)
+# The load generator lagged by 9 s, which shows that the host was overloaded.
+OVERLOADED_LOAD = Requests(sent=900, late=9)
 
 
-def write(outcome: UpgradeOutcome, directory: Path) -> None:
+def request_with(**options: Any) -> UpgradeRequest:
+    """Return the request for the default one-step upgrade, with `options` such as limits."""
+    return UpgradeRequest(VERSIONS, MOVES, **options)
+
+
+def failed_rollback(method: RollbackMethod, error: str) -> RollbackResult:
+    """Return the result of a rollback that failed after step 1."""
+    return RollbackResult(method, after=1, works=False, found=error)
+
+
+def write_reports(outcome: UpgradeOutcome, directory: Path) -> None:
     """Write the reports of `outcome` to `directory`, signed with a new key."""
     key = directory.with_name(f"{directory.name}.key")
     signature.generate_key_pair(key)
@@ -57,7 +69,7 @@ def write(outcome: UpgradeOutcome, directory: Path) -> None:
 def test_the_page_is_japanese_and_its_json_english(tmp_path: Path) -> None:
     outcome = decided(done(steps=[step(problem=message("{program} is missing", program="dockerd"))]))
     with using_language("ja"):
-        write(outcome, tmp_path)
+        write_reports(outcome, tmp_path)
     for name in (page.HTML, page.MARKDOWN):
         assert "dockerdがありません" in (tmp_path / name).read_text(encoding="utf-8")
     assert (tmp_path / page.JSON).read_bytes().isascii()
@@ -72,23 +84,53 @@ class TestDecision:
     @pytest.mark.parametrize(
         ("changed", "reason"),
         [
-            ({"checks": [Check("subnets", CheckResult.ERROR, message("front"))]}, "subnets: front"),
-            ({"steps": [step(problem="no leader")]}, "manager2 to 28.5.2: no leader"),
-            ({"steps": [step(discovery="worker1 does not find web.1")]}, "does not find web.1"),
-            ({"steps": [step(serving="web does not run")]}, "manager2 to 28.5.2: web does not run"),
-            ({"steps": [step(members="manager1 is not a member")]}, "manager2 to 28.5.2: manager1 is not a member"),
-            ({"steps": [step(ingress="not joined")]}, "manager2 to 28.5.2: not joined"),
-            ({"interruptions": [Interruption("it dies", "m", "", "", "no leader", 1)]}, "the repair failed: no leader"),
-            ({"changes": [difference_finding(message("config/page is lost"))]}, "config/page is lost"),
-            (
-                {"way_back": [RollbackResult(RollbackMethod.BACKUP, 1, False, "no leader")]},
+            pytest.param(
+                {"checks": [Check("subnets", CheckResult.ERROR, message("front"))]},
+                "subnets: front",
+                id="preflight-error",
+            ),
+            pytest.param(
+                {"steps": [step(problem="no leader")]}, "manager2 to 28.5.2: no leader", id="node-does-not-recover"
+            ),
+            pytest.param(
+                {"steps": [step(discovery="worker1 does not find web.1")]},
+                "does not find web.1",
+                id="service-discovery",
+            ),
+            pytest.param(
+                {"steps": [step(serving="web does not run")]}, "manager2 to 28.5.2: web does not run", id="service-down"
+            ),
+            pytest.param(
+                {"steps": [step(members="manager1 is not a member")]},
+                "manager2 to 28.5.2: manager1 is not a member",
+                id="membership",
+            ),
+            pytest.param({"steps": [step(ingress="not joined")]}, "manager2 to 28.5.2: not joined", id="ingress"),
+            pytest.param(
+                {"interruptions": [Interruption("it dies", "m", left="", repair="", problem="no leader", seconds=1)]},
+                "the repair failed: no leader",
+                id="failed-repair",
+            ),
+            pytest.param(
+                {"changes": [difference_finding(message("config/page is lost"))]},
+                "config/page is lost",
+                id="lost-object",
+            ),
+            pytest.param(
+                {"way_back": [failed_rollback(RollbackMethod.BACKUP, "no leader")]},
                 "rollback from the backup failed after step 1: no leader",
+                id="failed-restore",
             ),
-            (
-                {"request": UpgradeRequest(VERSIONS, MOVES, max_outage=0.3)},
+            pytest.param(
+                {"request": request_with(max_outage=0.3)},
                 "outage of 0.4 s exceeds the limit of 0.3 s",
+                id="outage-limit",
             ),
-            ({"request": UpgradeRequest(VERSIONS, MOVES, max_failed=11)}, "12 requests failed; the limit is 11"),
+            pytest.param(
+                {"request": request_with(max_failed=11)},
+                "12 requests failed; the limit is 11",
+                id="failed-request-limit",
+            ),
         ],
     )
     def test_each_regression_is_a_no_go(self, changed: dict[str, Any], reason: str) -> None:
@@ -99,28 +141,62 @@ class TestDecision:
     @pytest.mark.parametrize(
         ("changed", "reason"),
         [
-            ({"steps": []}, "0 of 1 steps were completed"),
-            ({"roster": SwarmSize(3, 0)}, "the plan does not upgrade every node"),
-            ({"cut_short": message("no leader")}, "ended early: no leader"),
-            ({"requests": Requests()}, "no requests were sent"),
-            ({"silent": ["the page on manager1"]}, "monitoring stopped early for the page on manager1"),
-            (
-                {"way_back": [RollbackResult(RollbackMethod.ENGINES, 1, False, "refused")]},
-                "the pre-upgrade backup was not",
+            pytest.param({"steps": []}, "0 of 1 steps were completed", id="no-steps"),
+            pytest.param(
+                {"roster": SwarmSize(managers=3, workers=0)},
+                "the plan does not upgrade every node",
+                id="plan-omits-nodes",
             ),
-            (
+            pytest.param({"cut_short": message("no leader")}, "ended early: no leader", id="ended-early"),
+            pytest.param({"requests": Requests()}, "no requests were sent", id="no-requests"),
+            pytest.param(
+                {"silent": ["the page on manager1"]},
+                "monitoring stopped early for the page on manager1",
+                id="monitoring-stopped",
+            ),
+            pytest.param(
+                {"way_back": [failed_rollback(RollbackMethod.ENGINES, "refused")]},
+                "the pre-upgrade backup was not",
+                id="restore-not-tested",
+            ),
+            pytest.param(
                 {
-                    "requests": Requests(9, 9, {"page": 99.0}, late=0.4),
-                    "request": UpgradeRequest(VERSIONS, MOVES, max_failed=0),
+                    "requests": Requests(sent=9, failed=9, outages={"page": 99.0}, late=0.4),
+                    "request": request_with(max_failed=0),
                 },
                 "this host is overloaded",
+                id="overload-with-failures",
             ),
-            ({"requests": Requests(900, 0, {}, late=0.4)}, "this host is overloaded"),
-            ({"requests": Requests(900, 0, {}, late=9), "steps": [step(problem="not ready")]}, "28.5.2: not ready"),
-            ({"requests": STALLED_LOAD, "request": UpgradeRequest(VERSIONS, MOVES, max_outage=0.5)}, "sent for 1.9 s"),
-            ({"requests": STALLED_LOAD, "request": UpgradeRequest(VERSIONS, MOVES, max_outage=2.0)}, "sent for 1.9 s"),
-            ({"requests": STALLED_LOAD, "request": UpgradeRequest(VERSIONS, MOVES, max_failed=0)}, "sent for 1.9 s"),
-            ({"checks": [Check("clients", CheckResult.UNKNOWN, message("not asked"))]}, "clients: not asked"),
+            pytest.param(
+                {"requests": Requests(sent=900, failed=0, outages={}, late=0.4)},
+                "this host is overloaded",
+                id="overload-without-failures",
+            ),
+            pytest.param(
+                {"requests": Requests(sent=900, failed=0, outages={}, late=9), "steps": [step(problem="not ready")]},
+                "28.5.2: not ready",
+                id="overload-with-failed-step",
+            ),
+            pytest.param(
+                {"requests": STALLED_LOAD, "request": request_with(max_outage=0.5)},
+                "sent for 1.9 s",
+                id="stall-and-outage-over-limit",
+            ),
+            pytest.param(
+                {"requests": STALLED_LOAD, "request": request_with(max_outage=2.0)},
+                "sent for 1.9 s",
+                id="stall-and-outage-under-limit",
+            ),
+            pytest.param(
+                {"requests": STALLED_LOAD, "request": request_with(max_failed=0)},
+                "sent for 1.9 s",
+                id="stall-and-request-limit",
+            ),
+            pytest.param(
+                {"checks": [Check("clients", CheckResult.UNKNOWN, message("not asked"))]},
+                "clients: not asked",
+                id="unknown-preflight-check",
+            ),
         ],
     )
     def test_incomplete_run_is_unknown(self, changed: dict[str, Any], reason: str) -> None:
@@ -129,116 +205,124 @@ class TestDecision:
         assert reason in "\n".join(outcome.reasons)
 
     def test_stalled_load_generator_matters_only_near_a_limit(self) -> None:
-        distant_limits = UpgradeRequest(VERSIONS, MOVES, max_outage=3.0, max_failed=60)
+        distant_limits = request_with(max_outage=3.0, max_failed=60)
         assert decided(done(requests=STALLED_LOAD, request=distant_limits)).verdict is Decision.GO
-        assert (
-            decided(done(requests=replace(STALLED_LOAD, outages={"page": 5.0}), request=distant_limits)).verdict
-            is Decision.NO_GO
-        )
+        long_outage = replace(STALLED_LOAD, outages={"page": 5.0})
+        assert decided(done(requests=long_outage, request=distant_limits)).verdict is Decision.NO_GO
 
     def test_busy_host_explains_a_timeout_but_not_a_loss(self) -> None:
-        late = Requests(900, late=9)
         timeout = timeout_finding(message("b does not run"))
-        lost = difference_finding(message("a is lost"))
-        only_timeout, both = (decided(done(requests=late, changes=each)) for each in ([timeout], [timeout, lost]))
-        assert (only_timeout.verdict, "b does not run" in only_timeout.reasons) == (Decision.UNKNOWN, True)
-        assert (both.verdict, both.reasons[0]) == (Decision.NO_GO, "a is lost")
-        assert decided(done(requests=late, steps=[step(members="m is not a member")])).causes == ["members-changed"]
+        only_timeout = decided(done(requests=OVERLOADED_LOAD, changes=[timeout]))
+        assert only_timeout.verdict is Decision.UNKNOWN
+        assert "b does not run" in only_timeout.reasons
+
+        loss = difference_finding(message("a is lost"))
+        timeout_and_loss = decided(done(requests=OVERLOADED_LOAD, changes=[timeout, loss]))
+        assert timeout_and_loss.verdict is Decision.NO_GO
+        assert timeout_and_loss.reasons[0] == "a is lost"
+
+    def test_busy_host_does_not_explain_a_changed_membership(self) -> None:
+        outcome = decided(done(requests=OVERLOADED_LOAD, steps=[step(members="m is not a member")]))
+        assert outcome.causes == ["members-changed"]
 
     @pytest.mark.parametrize(("late", "verdict"), [(0.3, Decision.GO), (0.5, Decision.UNKNOWN)])
     def test_allowed_lag_scales_with_the_labs_pace(self, late: float, verdict: Decision) -> None:
-        assert decided(done(requests=Requests(900, late=late), pace=4)).verdict is verdict
+        assert decided(done(requests=Requests(sent=900, late=late), pace=4)).verdict is verdict
 
     def test_lab_failure_keeps_an_earlier_no_go(self) -> None:
-        assert decided(done(), "ssh: no route").verdict is Decision.UNKNOWN
-        assert (
-            decided(done(changes=[difference_finding(message("config/page is lost"))]), "ssh: no route").verdict
-            is Decision.NO_GO
-        )
+        lab_failure = "ssh: no route"
+        assert decided(done(), lab_failure).verdict is Decision.UNKNOWN
+        with_loss = done(changes=[difference_finding(message("config/page is lost"))])
+        assert decided(with_loss, lab_failure).verdict is Decision.NO_GO
 
 
 @pytest.mark.parametrize(
     ("machines", "causes"),
-    [("manager1 manager2 manager3", []), ("manager1 manager2", ["quorum-lost"]), ("worker1 worker2", ["quorum-lost"])],
+    [
+        pytest.param("manager1 manager2 manager3", [], id="three-of-five-managers"),
+        pytest.param("manager1 manager2", ["quorum-lost"], id="two-of-five-managers"),
+        pytest.param("worker1 worker2", ["quorum-lost"], id="only-workers"),
+    ],
 )
 def test_quorum_loss_is_excused_only_if_a_majority_is_upgraded(machines: str, causes: list[str]) -> None:
     steps = [replace(step(unmanaged=600.0), machines=machines.split())]
-    assert decided(done(steps=steps, roster=SwarmSize(5, 2))).causes == causes
+    assert decided(done(steps=steps, roster=SwarmSize(managers=5, workers=2))).causes == causes
 
 
 @pytest.mark.parametrize(
     # The management outage may last 10 s, or 60 s if the step included the leader. A single manager has no limit.
     ("managers", "leaderless", "unmanaged", "causes"),
     [
-        (3, None, 9.0, []),
-        (3, None, 11.0, ["quorum-lost"]),
-        (3, 58.0, 59.0, []),
-        (3, 60.0, 61.0, ["quorum-lost"]),
-        (1, None, 61.0, []),
+        pytest.param(3, None, 9.0, [], id="follower-within-limit"),
+        pytest.param(3, None, 11.0, ["quorum-lost"], id="follower-over-limit"),
+        pytest.param(3, 58.0, 59.0, [], id="leader-within-limit"),
+        pytest.param(3, 60.0, 61.0, ["quorum-lost"], id="leader-over-limit"),
+        pytest.param(1, None, 61.0, [], id="single-manager"),
     ],
 )
 def test_long_management_outage_is_excused_only_for_the_leader(
     managers: int, leaderless: float | None, unmanaged: float, causes: list[str]
 ) -> None:
     steps = [step(leaderless=leaderless, unmanaged=unmanaged, led=leaderless is not None)]
-    assert decided(done(steps=steps, roster=SwarmSize(managers, 0))).causes == causes
+    assert decided(done(steps=steps, roster=SwarmSize(managers=managers, workers=0))).causes == causes
 
 
 def test_later_election_does_not_excuse_a_followers_quorum_loss() -> None:
-    assert decided(done(steps=[step(leaderless=56.0, unmanaged=55.0)], roster=SwarmSize(3, 0))).causes == [
-        "quorum-lost"
-    ]
+    follower_step = step(leaderless=56.0, unmanaged=55.0)
+    outcome = decided(done(steps=[follower_step], roster=SwarmSize(managers=3, workers=0)))
+    assert outcome.causes == ["quorum-lost"]
 
 
 @pytest.mark.parametrize(("outage", "verdict"), [(0, Decision.UNKNOWN), (3.5, Decision.UNKNOWN), (6, Decision.NO_GO)])
 def test_outage_limit_is_undecided_if_requests_are_too_far_apart(outage: float, verdict: Decision) -> None:
-    limited = UpgradeRequest(VERSIONS, MOVES, max_outage=2.0)
-    assert decided(done(requests=Requests(90, 0, {"page": outage}, gap=3.5), request=limited)).verdict is verdict
+    limited = request_with(max_outage=2.0)
+    assert (
+        decided(done(requests=Requests(sent=90, failed=0, outages={"page": outage}, gap=3.5), request=limited)).verdict
+        is verdict
+    )
 
 
 def test_point_of_no_return_requires_a_tested_restore() -> None:
-    assert (
-        page.rollback_summary(decided(done(way_back=[RollbackResult(RollbackMethod.ENGINES, 1, False, "refused")])))
-        == ""
-    )
+    outcome = decided(done(way_back=[failed_rollback(RollbackMethod.ENGINES, "refused")]))
+    assert page.rollback_summary(outcome) == ""
 
 
-@pytest.mark.parametrize("wrong", ["--backup={}/none", "--api-client=x", "--max-failed=-1"])
+@pytest.mark.parametrize("bad_option", ["--backup={}/none", "--api-client=x", "--max-failed=-1"])
 def test_refused_request_removes_the_reports_of_the_previous_run(
-    wrong: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    bad_option: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
-    write(decided(done()), reports := tmp_path / "reports")
-    assert (
-        main.main(["upgrade", "--from=26.1.5", "--to=28.5.2", f"--reports-dir={reports}", wrong.format(tmp_path)]) == 2
-    )
+    reports = tmp_path / "reports"
+    write_reports(decided(done()), reports)
+    argv = ["upgrade", "--from=26.1.5", "--to=28.5.2", f"--reports-dir={reports}", bad_option.format(tmp_path)]
+    assert main.main(argv) == ExitStatus.BAD_REQUEST
     assert not [*reports.iterdir()]
 
 
 def test_lag_during_the_steps_does_not_excuse_a_failed_restore() -> None:
-    rollbacks = [RollbackResult(RollbackMethod.BACKUP, 1, False, "secret/token is lost")]
-    assert decided(done(requests=Requests(900, late=0.11), way_back=rollbacks)).causes == ["no-way-back"]
+    rollbacks = [failed_rollback(RollbackMethod.BACKUP, "secret/token is lost")]
+    assert decided(done(requests=Requests(sent=900, late=0.11), way_back=rollbacks)).causes == ["no-way-back"]
 
 
-@pytest.mark.parametrize(("through", "is_covered"), [("manager1", False), ("manager2", True)])
+@pytest.mark.parametrize(("second_manager", "is_covered"), [("manager1", False), ("manager2", True)])
 def test_mixed_version_coverage_needs_calls_through_both_versions(
-    through: str, is_covered: bool, tmp_path: Path
+    second_manager: str, is_covered: bool, tmp_path: Path
 ) -> None:
-    outcome = decided(done(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", through)])]))
-    write(outcome, tmp_path)
+    outcome = decided(done(steps=[step(calls=[Call("deploy", "manager1"), Call("deploy", second_manager)])]))
+    write_reports(outcome, tmp_path)
     assert ("management commands on managers with different versions" not in outcome.not_covered) == is_covered
     assert ("2 commands were run on managers of either version" in (tmp_path / page.MARKDOWN).read_text()) == is_covered
 
 
 def test_untested_cases_are_listed_as_not_covered() -> None:
-    assert {*NEEDS_FULL_DEPTH} < {*decided(done()).not_covered}
-    full = UpgradeRequest(VERSIONS, MOVES, depth=Depth.FULL)
+    assert set(NEEDS_FULL_DEPTH) < set(decided(done()).not_covered)
+    full = request_with(depth=Depth.FULL)
     assert "the drill ended early" in decided(done(request=full)).not_covered[0]
     assert decided(done(request=full, untried=[message("a power cut")])).not_covered[1] == "a power cut"
 
 
 @pytest.mark.parametrize(
-    # `works` has, by step number, whether each of the first two rollback methods works.
+    # `works` has, by step number, whether a downgrade alone works, and whether a restore of the backup works.
     ("works", "expected"),
     [
         ({1: (True, True), 2: (False, True)}, "Rollback works after every step."),
@@ -253,37 +337,38 @@ def test_untested_cases_are_listed_as_not_covered() -> None:
 def test_point_of_no_return_is_the_first_step_without_a_rollback(
     works: dict[int, tuple[bool, bool]], expected: str
 ) -> None:
-    rollbacks = [
-        RollbackResult(method, n, ok, "")
-        for n, both in works.items()
-        for method, ok in zip(RollbackMethod, both, strict=False)
-    ]
+    rollbacks = []
+    for number, (downgrade_works, restore_works) in works.items():
+        rollbacks.append(RollbackResult(RollbackMethod.ENGINES, after=number, works=downgrade_works, found=""))
+        rollbacks.append(RollbackResult(RollbackMethod.BACKUP, after=number, works=restore_works, found=""))
     assert page.rollback_summary(decided(done(steps=[step(), step()], way_back=rollbacks))).startswith(expected)
 
 
-@pytest.mark.parametrize("changed", [None, page.JSON, page.HTML, page.MARKDOWN])
-def test_decision_is_signed(changed: str | None, tmp_path: Path) -> None:
-    write(decided(done(changes=[difference_finding(message("config/page is lost"))])), tmp_path)
-    if changed:
-        (tmp_path / changed).write_text("GO", encoding="utf-8")
+@pytest.mark.parametrize("tampered_file", [None, page.JSON, page.HTML, page.MARKDOWN])
+def test_signature_verifies_only_if_no_report_was_changed(tampered_file: str | None, tmp_path: Path) -> None:
+    write_reports(decided(done(changes=[difference_finding(message("config/page is lost"))])), tmp_path)
+    if tampered_file:
+        (tmp_path / tampered_file).write_text("GO", encoding="utf-8")
     status = main.main(["verify-certificate", str(tmp_path / page.ENVELOPE), f"--key={tmp_path}.key.pub"])
-    assert status == (ExitStatus.FAILED if changed else ExitStatus.GOOD)
+    assert status == (ExitStatus.FAILED if tampered_file else ExitStatus.GOOD)
 
 
 @pytest.mark.parametrize(
-    ("through", "expected"),
+    ("managers", "expected"),
     [(["manager1", "manager2"], "on managers of either version"), (["manager1"], "none had the old version")],
 )
-def test_page_reports_mixed_versions_only_if_calls_used_both(tmp_path: Path, through: list[str], expected: str) -> None:
-    calls = [Call("deploy", each) for each in through]
-    write(decided(done(steps=[step(calls=calls)])), tmp_path)
+def test_page_reports_mixed_versions_only_if_calls_used_both(
+    tmp_path: Path, managers: list[str], expected: str
+) -> None:
+    calls = [Call("deploy", each) for each in managers]
+    write_reports(decided(done(steps=[step(calls=calls)])), tmp_path)
     assert expected in (tmp_path / page.HTML).read_text(encoding="utf-8")
 
 
 def test_page_claims_only_what_was_tested(tmp_path: Path) -> None:
     outcome = decided(done(steps=[], compared=False, way_back=[]))
     assert outcome.verdict is Decision.UNKNOWN
-    write(outcome, tmp_path)
+    write_reports(outcome, tmp_path)
     html = (tmp_path / page.HTML).read_text(encoding="utf-8")
     assert "Not compared with the baseline." in html
     assert "Not tested." in html
@@ -298,7 +383,7 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
             changes=[difference_finding(message("a <b> is lost"))],
         )
     )
-    write(outcome, tmp_path)
+    write_reports(outcome, tmp_path)
     assert UPGRADE_ADAPTER.validate_json((tmp_path / page.JSON).read_bytes()) == outcome
     html, markdown = ((tmp_path / name).read_text(encoding="utf-8") for name in (page.HTML, page.MARKDOWN))
     for text in (html, markdown):
@@ -317,7 +402,8 @@ def test_decision_is_written_in_human_and_machine_readable_formats(tmp_path: Pat
 
 @pytest.mark.parametrize(("late", "verdict"), [(0.05, Decision.NO_GO), (0.12, Decision.UNKNOWN)])
 def test_lag_in_one_step_explains_its_timeouts_and_outages(late: float, verdict: Decision) -> None:
-    requests, limited = Requests(90, late=late), UpgradeRequest(VERSIONS, MOVES, max_outage=0)
+    requests = Requests(sent=90, late=late)
+    limited = request_with(max_outage=0)
     assert decided(done(steps=[step(serving="web is down", requests=requests)])).verdict is verdict
     assert decided(done(steps=[step(requests=requests)], request=limited)).verdict is verdict
 

@@ -14,21 +14,22 @@ NO_CONTEXT: Any = None
 
 
 @pytest.mark.parametrize(
-    ("stderr", "kind"),
+    ("stderr", "error_type"),
     [
         ("E: Could not get lock /var/lib/dpkg/lock-frontend", LabBroken),
         ("E: You don't have enough free space in /var/cache/apt/archives/", LabBroken),
         ("E: Sub-process /usr/bin/dpkg returned an error code (1)", ConditionNotMet),
     ],
 )
-def test_failed_installation_is_attributed_by_its_error(stderr: str, kind: type[Exception]) -> None:
+def test_failed_installation_is_attributed_by_its_error(stderr: str, error_type: type[Exception]) -> None:
     failed = SimpleNamespace(exit_status=100, stdout="", stderr=stderr)
     machine: Any = SimpleNamespace(name="manager1", run=lambda *_, **__: failed)
     installer = DockerInstaller(NO_CONTEXT, {"manager1": "26.1.5"})
-    with pytest.raises(kind, match=stderr[:20]) as raised:
+    with pytest.raises(error_type, match=stderr[:20]) as raised:
         installer.install(machine, "28.5.2")
+    assert raised.type is error_type
     # After a failed installation, the node's version is recorded as unknown.
-    assert (raised.type, installer.engine_by_node) == (kind, {"manager1": ""})
+    assert installer.engine_by_node == {"manager1": ""}
 
 
 def test_node_that_cannot_be_replaced_in_a_rollback_is_a_lab_failure(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -40,14 +41,21 @@ def test_node_that_cannot_be_replaced_in_a_rollback_is_a_lab_failure(monkeypatch
         DockerInstaller(NO_CONTEXT, {})._replace_nodes([], "26.1.5")
 
 
-# `watched` has the seconds without a leader during the installation and during the restart; None means no election.
-@pytest.mark.parametrize(("watched", "leaderless"), [((14.0, None), 14.0), ((None, 11.0), 11.0), ((None, None), None)])
+# `watch_results`: the seconds without a leader during the installation and during the restart. None: no election.
+@pytest.mark.parametrize(
+    ("watch_results", "leaderless"),
+    [
+        pytest.param((14.0, None), 14.0, id="during-the-installation"),
+        pytest.param((None, 11.0), 11.0, id="during-the-restart"),
+        pytest.param((None, None), None, id="no-election"),
+    ],
+)
 def test_election_counts_even_if_the_packages_restarted_the_engine(
-    watched: tuple[float | None, ...], leaderless: float | None, monkeypatch: pytest.MonkeyPatch
+    watch_results: tuple[float | None, ...], leaderless: float | None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # `change_engine` starts one leader watch before it installs the packages. It starts a second one for the restart
-    # only if the first saw no election. Each fake watch reports the next value of `watched`.
-    watches = (SimpleNamespace(leaderless_seconds=lambda seconds=seconds: seconds) for seconds in watched)
+    # only if the first saw no election. Each fake watch reports the next value of `watch_results`.
+    watches = (SimpleNamespace(leaderless_seconds=lambda seconds=seconds: seconds) for seconds in watch_results)
     monkeypatch.setattr(engines, "LeaderWatch", SimpleNamespace(start=lambda _: next(watches)))
     monkeypatch.setattr(DockerInstaller, "cluster", SimpleNamespace(managers=[], on_each=lambda *_: None))
     for name in ("stage_packages", "restart", "wait_ready"):

@@ -8,7 +8,8 @@ from swarmdrill._internal.cli.upgrades.flags import add_arguments
 
 
 def test_stack_option_may_repeat_a_file_but_not_name_a_second_one(capsys):
-    add_arguments(parser := argparse.ArgumentParser())
+    parser = argparse.ArgumentParser()
+    add_arguments(parser)
     assert str(parser.parse_args(["--stack=a.yml", "--stack=a.yml"]).stack) == "a.yml"
     with pytest.raises(SystemExit, match="2"):
         parser.parse_args(["--stack=a.yml", "--stack=b.yml"])

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from fakes.logs.backup_builder import SECRET, SERVICE, UNLOCK_KEY, BackupBuilder, encode_object
-from swarmdrill._internal.base.errors import LabBroken, UsageProblem
+from swarmdrill._internal.base.errors import ExitStatus, LabBroken, UsageProblem
 from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.cli import main
 from swarmdrill._internal.commands.upgrade.preflight.facts import SwarmFacts
@@ -39,9 +39,10 @@ def test_unusable_input_is_refused(options, error, tmp_path, monkeypatch, capsys
         builder = BackupBuilder(name, days=36500, locked=True, first="n1")
         builder.change(SERVICE, encode_object(f"of-{name}", name, 3))
         builder.change(SECRET, encode_object("x1", "later", 4))
-        builder.put(Path(name), committed=builder.last - (name == "n2"))
+        builder.put(Path(name), committed=builder.last if name == "n1" else builder.last - 1)
+    # A backup without its Raft log.
     next(BackupBuilder(days=36500).put(Path("damaged")).rglob("*.wal")).unlink()
-    assert main.main(["upgrade", "--to=28.5.2", *options.split()]) == 2
+    assert main.main(["upgrade", "--to=28.5.2", *options.split()]) == ExitStatus.BAD_REQUEST
     assert error in capsys.readouterr().err
 
 
@@ -58,10 +59,19 @@ def service(*constraints, mode=None, container=(), **task):
     return {"Spec": {"Name": "app", "Mode": mode or {"Replicated": {"Replicas": 9}}, "TaskTemplate": task}}
 
 
-FLEET = [node("m1"), node("m2"), node("w1"), node("w2"), node("w3", disk="ssd"), node("w4", "drain", old="yes")]
-# The lab's machines manager1, worker1 and worker2 represent the backed-up nodes m2, w2 and w3.
+BACKED_UP_NODES = [
+    node("m1"),
+    node("m2"),
+    node("w1"),
+    node("w2"),
+    node("w3", disk="ssd"),
+    node("w4", "drain", old="yes"),
+]
+NODE_BY_NAME = {each["ID"]: each for each in BACKED_UP_NODES}
+# Each lab machine represents one of the backed-up nodes.
 LAB = specs.LabResources(
-    {"manager1": FLEET[1], "worker1": FLEET[3], "worker2": FLEET[4]}, bind_paths=["/run/docker.sock"]
+    {"manager1": NODE_BY_NAME["m2"], "worker1": NODE_BY_NAME["w2"], "worker2": NODE_BY_NAME["w3"]},
+    bind_paths=["/run/docker.sock"],
 )
 
 
@@ -69,11 +79,13 @@ LAB = specs.LabResources(
     # m2 is the restored manager. `workers` is the requested number of workers; None leaves the choice to the plan.
     ("nodes", "constraints", "workers", "chosen"),
     [
-        (FLEET, (), None, "m2 m1 w1 w3"),
-        (FLEET, ("node.hostname==w2",), None, "m2 m1 w2 w3"),
-        (FLEET, ("node.labels.disk==ssd",), 1, "m2 m1 w3"),
-        (FLEET, (), 8, "m2 m1 w1 w2 w3"),
-        ([node("m2", "drain"), node("w1"), node("w2"), node("w3")], (), None, "m2 w1 w2"),
+        pytest.param(BACKED_UP_NODES, (), None, "m2 m1 w1 w3", id="default"),
+        pytest.param(BACKED_UP_NODES, ("node.hostname==w2",), None, "m2 m1 w2 w3", id="pinned-to-a-worker"),
+        pytest.param(BACKED_UP_NODES, ("node.labels.disk==ssd",), 1, "m2 m1 w3", id="label-decides-the-only-worker"),
+        pytest.param(BACKED_UP_NODES, (), 8, "m2 m1 w1 w2 w3", id="more-requested-than-active"),
+        pytest.param(
+            [node("m2", "drain"), node("w1"), node("w2"), node("w3")], (), None, "m2 w1 w2", id="drained-manager"
+        ),
     ],
 )
 def test_lab_workers_are_chosen_to_suit_the_services_placement(nodes, constraints, workers, chosen):
@@ -83,7 +95,7 @@ def test_lab_workers_are_chosen_to_suit_the_services_placement(nodes, constraint
 
 def test_a_lab_that_could_run_nothing_is_refused():
     with pytest.raises(UsageProblem, match="drained"):
-        assign_nodes(SwarmFacts([node("m1", "drain"), node("w1")], (), ()), ["m1"], 0)
+        assign_nodes(SwarmFacts([node("m1", "drain"), node("w1")], (), ()), ["m1"], workers=0)
 
 
 @pytest.mark.parametrize(
@@ -102,37 +114,40 @@ def test_placement_constraints_and_replicas_are_adapted_to_the_labs_nodes(constr
 
 
 def test_adapted_spec_drops_only_unsupported_settings_and_notes_omit_their_values():
+    # "planted" stands for a secret value.
     usable = [{"Type": "bind", "Source": "/run/docker.sock"}, {"Type": "volume", "Source": "data"}]
     remote = {"Type": "volume", "VolumeOptions": {"DriverConfig": {"Options": {"o": "password=planted"}}}}
     container = {"Mounts": [*usable, remote, {"Type": "bind", "Source": "/mnt"}], "User": "app", "Env": ["A=planted"]}
     original = service(container=container, LogDriver={"Name": "splunk", "Options": {"token": "planted"}})
     untouched = deepcopy(original)
     spec, notes = specs.adapt_spec(original, LAB)
-    changed = spec["TaskTemplate"]["ContainerSpec"]
-    assert (changed["Mounts"], changed["Env"], changed["Image"]) == (usable, ["A=planted"], "nginx:latest")
-    assert not {"User", "LogDriver"} & {*changed, *spec["TaskTemplate"]}
+    adapted_container = spec["TaskTemplate"]["ContainerSpec"]
+    assert adapted_container["Mounts"] == usable
+    assert adapted_container["Env"] == ["A=planted"]
+    assert adapted_container["Image"] == "nginx:latest"  # the lab's own image replaces the missing one
+    assert not {"User", "LogDriver"} & {*adapted_container, *spec["TaskTemplate"]}
     assert {"host paths and remote volumes", "the splunk log driver"} <= {*notes}
     assert "planted" not in json.dumps(notes)
     assert original == untouched
 
 
 def test_restored_swarm_without_overlay_traffic_is_a_broken_lab():
-    def failing(network):
+    def observation_with_broken(network):
         return Observation({}, paths=(NetworkPath(network, "ping", "manager1", "worker1", "app", works=False),))
 
     # Only the probe service's own network has to work.
-    require_overlay_traffic(failing("encrypted"))
+    require_overlay_traffic(observation_with_broken("encrypted"))
     with pytest.raises(LabBroken, match="manager1 -> worker1"):
-        require_overlay_traffic(failing(PROBE_SERVICE))
+        require_overlay_traffic(observation_with_broken(PROBE_SERVICE))
 
 
 def test_a_supplied_image_keeps_its_command():
-    spec, _ = specs.adapt_spec(service(container={"Args": ["serve"]}), specs.LabResources(LAB.nodes, ["app:1"]))
+    spec, _ = specs.adapt_spec(service(container={"Args": ["serve"]}), specs.LabResources(LAB.nodes, images=["app:1"]))
     assert spec["TaskTemplate"]["ContainerSpec"] == {"Image": "app:1", "Args": ["serve"]}
 
 
 @pytest.mark.parametrize(
-    ("document", "was_active", "why"),
+    ("document", "was_active", "skip_reason"),
     [
         (service(), False, ""),
         (service(RestartPolicy={"Condition": "on-failure"}), True, ""),
@@ -142,5 +157,5 @@ def test_a_supplied_image_keeps_its_command():
         (service("node.hostname==w1"), True, "no lab node satisfies its constraints"),
     ],
 )
-def test_finished_and_scheduled_work_is_not_started(document, was_active, why):
-    assert specs.skip_reason(document, LAB, was_active=was_active) == why
+def test_finished_and_scheduled_work_is_not_started(document, was_active, skip_reason):
+    assert specs.skip_reason(document, LAB, was_active=was_active) == skip_reason

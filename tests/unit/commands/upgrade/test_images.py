@@ -24,13 +24,13 @@ from swarmdrill._internal.pipeline.stacks.substitutes import STAND_IN
 
 NODE = machine("manager1")
 BOTH_IMAGES = frozenset({"nginx:latest", "shop:1"})
-# The Docker version, image store, data root and image names.
-OLD = NodeImages("26.1.5", "containerd", "/var/lib/docker", BOTH_IMAGES)
+OLD = NodeImages(version="26.1.5", image_store="containerd", data_root="/var/lib/docker", names=BOTH_IMAGES)
 NEW = replace(OLD, version="28.5.2")
-SWITCHED, EMPTY = replace(NEW, image_store="overlay2"), frozenset[str]()
+NEW_WITH_OTHER_STORE = replace(NEW, image_store="overlay2")
+NO_IMAGES = frozenset[str]()
 
 
-def tracker_of(
+def start_tracker(
     monkeypatch: pytest.MonkeyPatch, *readings: NodeImages | None, registry: bool = False, **stacks: object
 ) -> ImageTracker:
     """Return a tracker that has taken the first of `readings`, the node's successive image lists (None: unreadable)."""
@@ -46,37 +46,56 @@ def tracker_of(
 
 
 @pytest.mark.parametrize(
-    # `after` is the node's listing after the change. With a `registry`, Swarm may have pulled lost images again by
-    # then.
+    # `after` is the node's listing after the change. With a `registry`, Swarm may have pulled lost images again.
     ("after", "registry", "lost", "cause"),
     [
-        (NEW, True, EMPTY, ""),
-        (replace(SWITCHED, names=EMPTY), False, BOTH_IMAGES, "image store changed from containerd to overlay2"),
-        (
-            replace(SWITCHED, names=BOTH_IMAGES - {"shop:1"}, builtin_image_reloaded=True),
+        pytest.param(NEW, True, NO_IMAGES, "", id="all-kept"),
+        pytest.param(
+            replace(NEW_WITH_OTHER_STORE, names=NO_IMAGES),
+            False,
+            BOTH_IMAGES,
+            "image store changed from containerd to overlay2",
+            id="store-switched",
+        ),
+        pytest.param(
+            replace(NEW_WITH_OTHER_STORE, names=BOTH_IMAGES - {"shop:1"}, builtin_image_reloaded=True),
             False,
             BOTH_IMAGES,
             "image store changed",
+            id="store-switched-and-one-reloaded",
         ),
-        (SWITCHED, True, BOTH_IMAGES, "image store changed"),
-        (SWITCHED, False, EMPTY, ""),
-        (replace(NEW, data_root="/srv/docker", names=EMPTY), False, BOTH_IMAGES, "from /var/lib/docker to /srv/docker"),
-        (replace(OLD, names=BOTH_IMAGES - {"shop:1"}), False, {"shop:1"}, "a restart of Docker 26.1.5"),
-        (replace(NEW, builtin_image_reloaded=True), False, {"nginx:latest"}, "from Docker 26.1.5 to 28.5.2"),
+        pytest.param(NEW_WITH_OTHER_STORE, True, BOTH_IMAGES, "image store changed", id="pulled-again"),
+        pytest.param(NEW_WITH_OTHER_STORE, False, NO_IMAGES, "", id="migrated-to-the-new-store"),
+        pytest.param(
+            replace(NEW, data_root="/srv/docker", names=NO_IMAGES),
+            False,
+            BOTH_IMAGES,
+            "from /var/lib/docker to /srv/docker",
+            id="data-root-moved",
+        ),
+        pytest.param(
+            replace(OLD, names=BOTH_IMAGES - {"shop:1"}), False, {"shop:1"}, "a restart of Docker 26.1.5", id="deleted"
+        ),
+        pytest.param(
+            replace(NEW, builtin_image_reloaded=True),
+            False,
+            {"nginx:latest"},
+            "from Docker 26.1.5 to 28.5.2",
+            id="deleted-and-reloaded",
+        ),
     ],
-    ids=["kept", "switched", "reloaded", "pulled", "migrated", "moved", "deleted", "deleted-and-reloaded"],
 )
 def test_images_lost_in_an_engine_change_are_reported_with_the_cause(
     monkeypatch: pytest.MonkeyPatch, after: NodeImages, registry: bool, lost: set[str], cause: str
 ) -> None:
-    tracker = tracker_of(monkeypatch, OLD, after, registry=registry)
+    tracker = start_tracker(monkeypatch, OLD, after, registry=registry)
     tracker.note_engine_change([NODE])
     assert {each.image for each in tracker.missing} == lost
     assert all(each.lost and cause in each.cause for each in tracker.missing)
 
 
 def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
-    tracker = tracker_of(monkeypatch, OLD, SWITCHED, OLD, registry=True)
+    tracker = start_tracker(monkeypatch, OLD, NEW_WITH_OTHER_STORE, OLD, registry=True)
     tracker.note_engine_change([NODE])
     tracker.missing.clear()
     tracker.note_engine_change([NODE])
@@ -86,19 +105,20 @@ def test_switching_back_to_the_earlier_image_store_loses_nothing(monkeypatch: py
 def test_removed_image_counts_as_lost_only_if_the_engine_changed_since_the_last_reading(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    tracker = tracker_of(
-        monkeypatch, OLD, replace(OLD, names=BOTH_IMAGES - {"shop:1"}), None, replace(NEW, names=EMPTY)
+    tracker = start_tracker(
+        monkeypatch, OLD, replace(OLD, names=BOTH_IMAGES - {"shop:1"}), None, replace(NEW, names=NO_IMAGES)
     )
-    # shop:1 is pruned before the change. The engine then does not answer at first, and comes back without nginx.
-    for read in (tracker.refresh, tracker.note_engine_change, tracker.refresh):
-        read([NODE])
+    tracker.refresh([NODE])  # shop:1 was pruned before the change
+    tracker.note_engine_change([NODE])  # the engine does not answer yet
+    tracker.refresh([NODE])  # it comes back without nginx
     assert [each.image for each in tracker.missing] == ["nginx:latest"]
 
 
 def test_replacement_node_is_reported_to_need_the_stacks_original_images(monkeypatch: pytest.MonkeyPatch) -> None:
     adaptation = Adaptation({"services": {"db": {"image": STAND_IN}}})
     stack = SimpleNamespace(services={"db": {"image": "postgres:16"}}, adaptation=adaptation)
-    tracker = tracker_of(monkeypatch, *[replace(OLD, names=frozenset({STAND_IN}))] * 2, app=stack)
+    only_stand_in = replace(OLD, names=frozenset({STAND_IN}))  # the lab's own image, which replaced postgres
+    tracker = start_tracker(monkeypatch, only_stand_in, only_stand_in, app=stack)
     tracker.note_replacement(NODE)
     assert [(each.image, each.lost) for each in tracker.missing] == [("postgres:16", False)]
 
@@ -115,19 +135,26 @@ def test_an_untagged_image_is_named_by_its_digest() -> None:
     )
     assert listing
     assert (listing.version, listing.names) == ("20.10.24", {"shop:1", "db@sha256:2"})
+
+
+def test_machine_that_gives_no_image_list_has_no_reading() -> None:
     assert read_images(NODE) is None
 
 
 def test_every_report_states_the_assumption_beside_the_verdict(tmp_path: Path) -> None:
-    missing = [MissingImage(node, "shop:1", True, "It was lost.") for node in ("worker1", "manager1")]
-    outcome, line = decided(done(missing_images=missing)), "assumes that manager1 and worker1 can pull shop:1 again."
-    assert (outcome.verdict, outcome.assumptions) == (Decision.GO, [f"{line} It was lost."])
-    assert f"✓ GO, with assumptions\n  {line}" in "\n".join(page.terminal_summary(outcome, tmp_path))
-    signature.generate_key_pair(key := tmp_path / "key")
+    missing = [MissingImage(node, "shop:1", lost=True, cause="It was lost.") for node in ("worker1", "manager1")]
+    outcome = decided(done(missing_images=missing))
+    assumption = "assumes that manager1 and worker1 can pull shop:1 again."
+    assert outcome.verdict is Decision.GO
+    assert outcome.assumptions == [f"{assumption} It was lost."]
+    assert f"✓ GO, with assumptions\n  {assumption}" in "\n".join(page.terminal_summary(outcome, tmp_path))
+    key = tmp_path / "key"
+    signature.generate_key_pair(key)
     page.write(outcome, tmp_path, key)
-    for name, end in ((page.HTML, "</header>"), (page.MARKDOWN, "\n## ")):
-        top = (tmp_path / name).read_text(encoding="utf-8").partition(end)[0]
-        assert ("GO, with assumptions" in top, line in top) == (True, True)
+    for name, header_end in ((page.HTML, "</header>"), (page.MARKDOWN, "\n## ")):
+        header, _, _ = (tmp_path / name).read_text(encoding="utf-8").partition(header_end)
+        assert "GO, with assumptions" in header
+        assert assumption in header
 
 
 def test_report_without_assumptions_and_missing_images_keys_is_a_plain_go() -> None:

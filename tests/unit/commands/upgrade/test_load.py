@@ -1,9 +1,8 @@
 """Measuring an upgrade's outages, failures and latency from requests that a load generator sends at a fixed rate.
 
-The arguments of `summarize_requests` are the monitor, how many nodes must answer each probe, the period's start and
-end, and the nodes being upgraded. In its result, `late` and `latest` are the load generator's lag (99th percentile and
-maximum), `slow` is the 99th percentile of latency, `elsewhere` counts failures on nodes that were not being upgraded,
-and `gap` is the longest interval between requests. Times are in seconds.
+In the resulting `Requests`, `late` and `latest` are the load generator's lag (99th percentile and maximum), and `slow`
+is the 99th percentile of latency. `elsewhere` counts failures on nodes that were not being upgraded, and `gap` is the
+longest interval between requests. Times are in seconds.
 """
 
 from types import SimpleNamespace
@@ -17,15 +16,21 @@ from swarmdrill._internal.pipeline.monitoring.monitor import Sample
 from swarmdrill._internal.pipeline.request.drill_file import Probe
 
 PAGE = "http://{node}/"
+# The number of nodes that must answer the probe.
+ONE_NODE = {PAGE: 1}
+TWO_NODES = {PAGE: 2}
 
 
 def fake_monitor(**answers: str) -> Any:
-    """Return a monitor with ten samples a second from each machine: `.` for a success and `x` for a failure."""
+    """Return a monitor with ten samples a second from each machine: `.` for a success and `x` for a failure.
+
+    Each request is sent 1 ms late, and the request with index n takes n ms.
+    """
     probe = Probe(http="http://{node}/")
     samples = {
         f"{probe.name} on {name}": [
-            Sample(at / 10, "" if sign == "." else "refused", delay_seconds=0.001, duration_seconds=at / 1000)
-            for at, sign in enumerate(text)
+            Sample(index / 10, "" if symbol == "." else "refused", delay_seconds=0.001, duration_seconds=index / 1000)
+            for index, symbol in enumerate(text)
         ]
         for name, text in answers.items()
     }
@@ -41,39 +46,45 @@ def fake_monitor(**answers: str) -> Any:
 
 class TestRequests:
     def test_outage_requires_every_node_to_fail(self) -> None:
-        requests = load.summarize_requests(fake_monitor(one="..xxxx....", two="....xxxx.."), {PAGE: 2}, 0, 1)
-        assert (requests.sent, requests.failed, requests.longest_outage_seconds) == (20, 8, 0.2)
-        assert (requests.late, requests.elsewhere, requests.gap) == (0.001, 8, 0.1)
-        assert (
-            load.summarize_requests(
-                fake_monitor(one="..xxxx....", two="....xxxx.."), {PAGE: 2}, 0, 1, {"one"}
-            ).elsewhere
-            == 4
-        )
+        monitor = fake_monitor(one="..xxxx....", two="....xxxx..")
+        requests = load.summarize_requests(monitor, TWO_NODES, since=0, until=1)
+        assert (requests.sent, requests.failed) == (20, 8)
+        assert requests.longest_outage_seconds == 0.2  # the two samples in which both nodes fail
+
+    def test_failures_elsewhere_exclude_the_upgraded_nodes(self) -> None:
+        monitor = fake_monitor(one="..xxxx....", two="....xxxx..")
+        assert load.summarize_requests(monitor, TWO_NODES, since=0, until=1).elsewhere == 8
+        assert load.summarize_requests(monitor, TWO_NODES, since=0, until=1, upgraded_nodes={"one"}).elsewhere == 4
+
+    def test_lag_gap_and_latency_are_measured(self) -> None:
+        monitor = fake_monitor(one="..xxxx....", two="....xxxx..")
+        requests = load.summarize_requests(monitor, TWO_NODES, since=0, until=1)
+        assert requests.late == 0.001
+        assert requests.gap == 0.1
         assert (requests.median, requests.slow) == (0.004, 0.01), "latency covers only successes, plus 1 ms of lag"
 
     def test_latency_counts_from_the_scheduled_time(self) -> None:
         """Otherwise a stalled load generator would hide slow responses."""
         monitor = fake_monitor(one="..x")
         monitor.samples()["http://{node}/ on one"][0] = Sample(0, "", delay_seconds=2.0, duration_seconds=0.001)
-        requests = load.summarize_requests(monitor, {PAGE: 1}, 0, 1)
+        requests = load.summarize_requests(monitor, ONE_NODE, since=0, until=1)
         assert requests.slow == pytest.approx(2.001, rel=0.001)
         assert HdrHistogram.decode(requests.histogram).get_total_count() == 2
         assert requests.failures == {"http://{node}/": 1}
 
     def test_node_without_a_task_has_no_failed_requests(self) -> None:
         """One task in host mode moves from the first machine to the second."""
-        requests = load.summarize_requests(fake_monitor(one="...xxxxxxx", two="xxxxx....."), {PAGE: 1}, 0, 1)
+        requests = load.summarize_requests(fake_monitor(one="...xxxxxxx", two="xxxxx....."), ONE_NODE, since=0, until=1)
         assert (requests.sent, requests.failed, requests.longest_outage_seconds) == (11, 3, 0.2)
-        assert (
-            load.summarize_requests(fake_monitor(one="...xxxxxxx", two="xxxxx...xx"), {PAGE: 1}, 0, 1).failed == 3 + 2
-        )
+        # If the task then fails on the second machine, those two requests count too.
+        failing_again = fake_monitor(one="...xxxxxxx", two="xxxxx...xx")
+        assert load.summarize_requests(failing_again, ONE_NODE, since=0, until=1).failed == 3 + 2
 
     def test_requests_outside_the_period_are_ignored(self) -> None:
-        assert load.summarize_requests(fake_monitor(one="xxxxx....."), {PAGE: 1}, 0.5, 1) == load.summarize_requests(
-            fake_monitor(one=".........."), {PAGE: 1}, 0.5, 1
-        )
-        assert load.summarize_requests(fake_monitor(one="....."), {PAGE: 1}, 5, 9).sent == 0
+        after_failures = load.summarize_requests(fake_monitor(one="xxxxx....."), ONE_NODE, since=0.5, until=1)
+        without_failures = load.summarize_requests(fake_monitor(one=".........."), ONE_NODE, since=0.5, until=1)
+        assert after_failures == without_failures
+        assert load.summarize_requests(fake_monitor(one="....."), ONE_NODE, since=5, until=9).sent == 0
 
     def test_a_generator_that_stopped_is_noticed(self) -> None:
         assert load.find_unmonitored_targets(fake_monitor(one="....", two="." * 80), 8) == ["http://{node}/ on one"]
@@ -83,19 +94,22 @@ class TestRequests:
         monitor.is_running = False
         assert load.find_unmonitored_targets(monitor, 8) == ["the managers"]
 
-    @pytest.mark.parametrize(("waiting", "outage"), [(("one", "two"), 1.9), (("one",), 0.0)])
-    def test_stalled_responses_on_all_nodes_are_an_outage(self, waiting: tuple[str, ...], outage: float) -> None:
+    @pytest.mark.parametrize(("stalled_nodes", "outage"), [(("one", "two"), 1.9), (("one",), 0.0)])
+    def test_stalled_responses_on_all_nodes_are_an_outage(self, stalled_nodes: tuple[str, ...], outage: float) -> None:
         monitor = fake_monitor(one="." * 40, two="." * 40)
-        for name in waiting:
+        # The requests from second 1.0 on get their responses only at second 2.9.
+        for name in stalled_nodes:
             monitor.samples()[f"{PAGE} on {name}"][10:29] = [
-                Sample(at / 10, "", duration_seconds=2.9 - at / 10) for at in range(10, 29)
+                Sample(index / 10, "", duration_seconds=2.9 - index / 10) for index in range(10, 29)
             ]
-        assert load.summarize_requests(monitor, {PAGE: 2}, 0, 4).longest_outage_seconds == outage
+        assert load.summarize_requests(monitor, TWO_NODES, since=0, until=4).longest_outage_seconds == outage
 
     def test_single_stall_of_the_generator_is_reported_as_lag(self) -> None:
         monitor = fake_monitor(one="." * 40)
+        # The requests that are due from second 1.0 on are sent only at second 2.9.
         monitor.samples()[f"{PAGE} on one"][10:29] = [
-            Sample(at / 10, "", delay_seconds=2.9 - at / 10) for at in range(10, 29)
+            Sample(index / 10, "", delay_seconds=2.9 - index / 10) for index in range(10, 29)
         ]
-        requests = load.summarize_requests(monitor, {PAGE: 1}, 0, 4)
-        assert (requests.longest_outage_seconds, requests.latest) == (0.0, 1.9)
+        requests = load.summarize_requests(monitor, ONE_NODE, since=0, until=4)
+        assert requests.longest_outage_seconds == 0.0
+        assert requests.latest == 1.9

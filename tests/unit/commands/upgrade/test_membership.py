@@ -18,37 +18,41 @@ def _simulated_environment(fake_time: FakeClock) -> Iterator[None]:
         yield
 
 
-def after_two_steps(time: FakeClock, *deviations: Deviation) -> tuple[str, str | None]:
+def upgrade_two_managers(time: FakeClock, *deviations: Deviation) -> tuple[str, str | None]:
     """Upgrade two of three simulated managers. Return the problems with node names and with the ingress network.
 
     `deviations` are the ways in which the simulated Docker misbehaves.
     """
     world, cluster = simulated_lab(time, managers=3, workers=0)
     world.lies.update(deviations)
-    membership, (*upgraded, _) = Membership.read(cluster), cluster.managers
+    membership = Membership.read(cluster)
+    upgraded = cluster.managers[:2]
     for machine in upgraded:
         upgrade.upgrade_manager(cluster, machine, "28.5.2")
     return membership.describe_misnamed_nodes(), membership.describe_missing_ingress(upgraded)
 
 
 def test_unchanged_membership_has_no_problem(fake_time: FakeClock) -> None:
-    assert after_two_steps(fake_time) == ("", "")
+    assert upgrade_two_managers(fake_time) == ("", "")
 
 
 def test_node_without_ingress_is_reported(fake_time: FakeClock) -> None:
-    members, ingress = after_two_steps(fake_time, Deviation.INGRESS_IS_LOST)
-    assert members == ""
-    assert "manager2: network" in str(ingress)
-    assert "not joined" in str(ingress)
+    name_problem, ingress_problem = upgrade_two_managers(fake_time, Deviation.INGRESS_IS_LOST)
+    assert name_problem == ""
+    assert "manager2: network" in str(ingress_problem)
+    assert "not joined" in str(ingress_problem)
 
 
 def test_node_with_another_nodes_name_is_reported(fake_time: FakeClock) -> None:
-    members, ingress = after_two_steps(fake_time, Deviation.NAMES_ARE_MIXED)
-    assert ("the node ID of manager2 is listed for manager1" in members, ingress) == (True, "")
+    name_problem, ingress_problem = upgrade_two_managers(fake_time, Deviation.NAMES_ARE_MIXED)
+    assert "the node ID of manager2 is listed for manager1" in name_problem
+    assert ingress_problem == ""
 
 
 def test_missing_node_is_reported_but_one_that_never_had_ingress_is_not(fake_time: FakeClock) -> None:
     _, cluster = simulated_lab(fake_time, managers=3, workers=0)
-    membership = Membership(cluster, {"another id": "worker1"}, "", ())
+    membership = Membership(
+        cluster, hostname_by_id={"another id": "worker1"}, ingress_network_id="", ingress_members=()
+    )
     assert membership.describe_misnamed_nodes() == "worker1 is not a member of the swarm"
     assert membership.describe_missing_ingress(cluster.managers) is None

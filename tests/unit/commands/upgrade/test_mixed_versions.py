@@ -14,7 +14,7 @@ from swarmdrill._internal.commands.upgrade import mixed_versions
 from swarmdrill._internal.lab.swarm.replies import classify_reply
 
 # A task's error in a known Docker race, which does not count against the upgrade.
-BUSY = "unable to remount dir as readonly: mount tmpfs: device or resource busy"
+KNOWN_RACE_ERROR = "unable to remount dir as readonly: mount tmpfs: device or resource busy"
 
 
 def run_with_failing_update(status, stderr):
@@ -24,21 +24,22 @@ def run_with_failing_update(status, stderr):
         status_and_output = (status, "", stderr) if "--env-add=MIXED=yes" in argv else (0, "", "")
         return classify_reply("manager1", " ".join(argv), *status_and_output, 1, timeout_seconds=60)
 
-    tasks = SimpleNamespace(documents=lambda: [{"Status": {"Err": BUSY}}, {"Status": {}}])
+    tasks = SimpleNamespace(documents=lambda: [{"Status": {"Err": KNOWN_RACE_ERROR}}, {"Status": {}}])
     manager = SimpleNamespace(name="manager1", engine=SimpleNamespace(docker=docker, listed=lambda *_, **__: tasks))
     return [*mixed_versions._run_object_calls(Mock(), manager, "web", "file")]
 
 
 def test_a_killed_client_is_not_a_mixed_version_failure():
     with pytest.raises(LabBroken):
-        run_with_failing_update(-9, "")
+        run_with_failing_update(status=-9, stderr="")  # SIGKILL
 
 
 def test_a_paused_update_is_reported_with_the_task_error_and_the_drill_goes_on():
     calls = run_with_failing_update(
-        1, "service update paused: update paused due to failure or early termination of task x"
+        status=1, stderr="service update paused: update paused due to failure or early termination of task x"
     )
-    assert [BUSY in each.problem for each in calls if each.problem] == [True]
+    (failed_call,) = [each for each in calls if each.problem]
+    assert KNOWN_RACE_ERROR in failed_call.problem
     assert calls[-1].name == "remove the network"
     # Put these calls into the results of an otherwise successful upgrade.
     upgrade = done()

@@ -13,8 +13,7 @@ from swarmdrill._internal.commands.upgrade.move_plan import MemberOrder, Moves, 
 from swarmdrill._internal.commands.upgrade.report import plan
 from swarmdrill._internal.commands.upgrade.request import UpgradeRequest
 
-# Three managers and one worker.
-SIZE = SwarmSize(3, 1)
+SIZE = SwarmSize(managers=3, workers=1)
 
 
 @pytest.mark.parametrize(
@@ -75,7 +74,7 @@ def test_failing_plan_is_shrunk_without_repeating_a_candidate(needed: list[str],
 
 
 def test_the_plan_names_versions_and_elections() -> None:
-    size = SwarmSize(3, 1, passes=2)
+    size = SwarmSize(managers=3, workers=1, passes=2)  # each node is upgraded twice
     request = UpgradeRequest(("20.10.24", "26.1.5", "28.5.2"), size.generate_moves(MemberOrder.LEADER_FIRST))
     text = "\n".join(plan.render_plan(request, size, ["http://{node}/"]))
     assert "leader to 26.1.5: one election;" in text
@@ -86,6 +85,7 @@ def test_the_plan_names_versions_and_elections() -> None:
 
 
 def test_moved_tasks_and_unbalanced_services_are_counted() -> None:
+    # The number of tasks, by service and node.
     before = {"web": {"a": 1, "b": 1}, "db": {"a": 1}, "all": {"a": 1, "b": 1}}
     after = {"web": {"b": 2}, "db": {"c": 1}, "all": {"a": 1, "b": 1}}
     assert comparison.count_moved_tasks(before, after) == {"web": 1, "db": 1}

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
@@ -18,28 +19,34 @@ from swarmdrill._internal.base.locations import STATE_VARIABLE
 from swarmdrill._internal.cli import main
 
 # The documentation's example rule, `old-log-agent`.
-EXAMPLE = (ROOT / "docs/upgrade-risks.md").read_text(encoding="utf-8").split("```toml\n")[1].split("```")[0]
-STACK = "services:\n  app: {image: '%s', volumes: ['/run/docker.sock:/s']}\nsecrets: {key: {file: missing}}"
+EXAMPLE_RULE = (ROOT / "docs/upgrade-risks.md").read_text(encoding="utf-8").split("```toml\n")[1].split("```")[0]
+# One service that mounts the Docker socket. %s is its image.
+STACK_TEMPLATE = "services:\n  app: {image: '%s', volumes: ['/run/docker.sock:/s']}\nsecrets: {key: {file: missing}}"
 FILES = {
-    "old.yaml": STACK % "traefik:${TRAEFIK_TAG:-v2.11.2}",
-    "agent.yaml": STACK % "team/log-agent:4.1",
-    "unset.yaml": STACK % "traefik:${TRAEFIK_TAG}",
+    "old.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG:-v2.11.2}",
+    "agent.yaml": STACK_TEMPLATE % "team/log-agent:4.1",
+    "unset.yaml": STACK_TEMPLATE % "traefik:${TRAEFIK_TAG}",
     "external.yaml": "services: {app: {networks: [lan]}}\nnetworks: {lan: {external: true}}",
     "api.json": '{"min-api-version": "1.24"}',
     "nft.json": '{"firewall-backend": "nftables"}',
-    "own.toml": EXAMPLE,
-    "replace.toml": EXAMPLE.replace("old-log-agent", "traefik-api"),
+    "own.toml": EXAMPLE_RULE,
+    "replace.toml": EXAMPLE_RULE.replace("old-log-agent", "traefik-api"),
     "covers.toml": 'covers = "=99.0"',
     "off.toml": '[[rule]]\nid = "traefik-api"\nwhen = false',
     "misspelt.toml": '[[rule]]\nid = "open-file-limit"\nwhen = false',
     "invented.toml": '[[rule]]\nid = "zzz"\nwhen = false',
     "override.yaml": "services: {proxy: {deploy: {replicas: 2}}, web: {image: nginx}}",
-    "hub.yaml": STACK % "docker.io/library/log-agent:4.1",
-    "hub.toml": EXAMPLE.replace("*/", ""),
+    "hub.yaml": STACK_TEMPLATE % "docker.io/library/log-agent:4.1",
+    "hub.toml": EXAMPLE_RULE.replace("*/", ""),
     "wrong-key": "SWMKEY-1-" + "B" * 42 + "A",
     "key": UNLOCK_KEY,
     "pytest.ini": "[pytest]",
 }
+
+
+class CommandResult(NamedTuple):
+    status: int
+    output: str
 
 
 @pytest.fixture
@@ -50,7 +57,12 @@ def upgrade(tmp_path, monkeypatch, capsys):
     monkeypatch.setenv(STATE_VARIABLE, str(tmp_path / "state"))
     for name, text in FILES.items():
         Path(name).write_text(text)
-    return lambda options: (main.main(["upgrade", *options.split()]), "".join(capsys.readouterr()))
+
+    def run(options: str) -> CommandResult:
+        status = main.main(["upgrade", *options.split()])
+        return CommandResult(status, "".join(capsys.readouterr()))
+
+    return run
 
 
 @pytest.mark.parametrize(
@@ -90,11 +102,12 @@ def upgrade(tmp_path, monkeypatch, capsys):
 )
 def test_each_finding_gives_its_exit_code_and_message(upgrade, options, status, text):
     code, output = upgrade(options)
-    assert (code, text in output) == (status, True), output
+    assert code == status, output
+    assert text in output
 
 
 def test_output_has_the_answer_then_the_affected_services_then_the_next_command(upgrade):
-    lines = upgrade("--to=29.0.0 --stack=old.yaml")[1].splitlines()
+    lines = upgrade("--to=29.0.0 --stack=old.yaml").output.splitlines()
     assert lines[:4] == [
         "✗ Do not upgrade to Docker 29.0.0 yet. Problems to fix first: 1.",
         "",
@@ -107,7 +120,8 @@ def test_output_has_the_answer_then_the_affected_services_then_the_next_command(
 
 def test_passed_checks_appear_only_with_verbose(upgrade):
     options = "--to=29.0.0 --stack=agent.yaml"
-    assert ("✓" in upgrade(options)[1], "✓ no subnet has host bits" in upgrade(f"{options} -v")[1]) == (False, True)
+    assert "✓" not in upgrade(options).output
+    assert "✓ no subnet has host bits" in upgrade(f"{options} -v").output
 
 
 @pytest.mark.parametrize(
@@ -122,12 +136,12 @@ def test_passed_checks_appear_only_with_verbose(upgrade):
 )
 def test_the_next_command_continues_with_the_same_inputs(upgrade, options, command):
     BackupBuilder(days=36500).put(Path("swarm"))
-    assert upgrade(options)[1].splitlines()[-1] == f"  swarmdrill upgrade {command}"
+    assert upgrade(options).output.splitlines()[-1] == f"  swarmdrill upgrade {command}"
 
 
 def test_variables_come_from_the_environment(upgrade, monkeypatch):
     monkeypatch.setenv("TRAEFIK_TAG", "v3.6.1")
-    assert upgrade("--to=29.0.0 --stack=old.yaml")[0] == 0
+    assert upgrade("--to=29.0.0 --stack=old.yaml").status == 0
 
 
 @pytest.mark.parametrize(
@@ -156,10 +170,11 @@ def test_variables_come_from_the_environment(upgrade, monkeypatch):
     ],
 )
 def test_an_image_pattern_may_be_a_whole_reference(upgrade, pattern, image, mark):
-    Path("own.toml").write_text(EXAMPLE.replace('"*/log-agent", tag = "<4.2"', f'"{pattern}"'))
-    Path("own.yaml").write_text(STACK % image)
-    output = upgrade("--to=29.0.0 --stack=own.yaml --rules=own.toml")[1]
-    assert next((line.strip()[0] for line in output.splitlines() if "old-log-agent," in line), None) == mark
+    Path("own.toml").write_text(EXAMPLE_RULE.replace('"*/log-agent", tag = "<4.2"', f'"{pattern}"'))
+    Path("own.yaml").write_text(STACK_TEMPLATE % image)
+    output = upgrade("--to=29.0.0 --stack=own.yaml --rules=own.toml").output
+    marks = (line.strip()[0] for line in output.splitlines() if "old-log-agent," in line)
+    assert next(marks, None) == mark  # None: the rule does not match
 
 
 @pytest.mark.parametrize(
@@ -184,7 +199,8 @@ def test_the_api_version_can_come_from_the_environment(upgrade, monkeypatch, env
     service = f"image: agent, volumes: ['/run/docker.sock:/s'], environment: {environment}"
     Path("own.yaml").write_text(f"services: {{agent: {{{service}}}}}")
     code, output = upgrade("--to=29.0.0 --stack=own.yaml")
-    assert (code, "unset variables" in output) == (status, is_unset), output
+    assert code == status, output
+    assert ("unset variables" in output) == is_unset, output
 
 
 @pytest.mark.parametrize("path", ["-", "backup.zip/swarm"])
@@ -192,18 +208,22 @@ def test_a_backup_can_be_piped_or_lie_inside_an_archive(upgrade, monkeypatch, pa
     BackupBuilder(days=36500).put(Path("swarm"))
     archive = Path(shutil.make_archive("backup", "zip", base_dir="swarm"))
     monkeypatch.setattr(sys, "stdin", io.TextIOWrapper(io.BytesIO(archive.read_bytes())))
-    assert "(known-risks, backup)" in upgrade(f"--to=27.5.1 -v --backup={path}")[1]
+    assert "(known-risks, backup)" in upgrade(f"--to=27.5.1 -v --backup={path}").output
 
 
 def test_a_locked_backup_needs_its_key_and_a_damaged_one_never_passes(upgrade):
-    backup, options = BackupBuilder(locked=True, days=36500).put(Path("swarm")), "--to=27.5.1 -v --backup=swarm"
+    backup = BackupBuilder(locked=True, days=36500).put(Path("swarm"))
+    options = "--to=27.5.1 -v --backup=swarm"
     code, output = upgrade(options)
-    assert (code, "--unlock-key-file" in output) == (2, True)
-    assert "Check the unlock key" in upgrade(f"{options} --unlock-key-file=wrong-key")[1]
-    assert "(known-risks, backup)" in upgrade(f"{options} --unlock-key-file=key")[1]
-    next(backup.rglob("*.wal")).unlink()
+    assert code == 2
+    assert "--unlock-key-file" in output
+    assert "Check the unlock key" in upgrade(f"{options} --unlock-key-file=wrong-key").output
+    assert "(known-risks, backup)" in upgrade(f"{options} --unlock-key-file=key").output
+
+    next(backup.rglob("*.wal")).unlink()  # damage the backup by removing its Raft log
     code, output = upgrade(f"{options} --unlock-key-file=key")
-    assert (code, "✓" in output) == (1, False)
+    assert code == 1
+    assert "✓" not in output
 
 
 @pytest.mark.parametrize(
@@ -221,14 +241,16 @@ def test_a_locked_backup_needs_its_key_and_a_damaged_one_never_passes(upgrade):
         ('"service"', '"task"', "kind: expected service"),
         ("docker_socket = true", 'docker_socket = "yes"', "docker_socket: expected true or false"),
         ("source =", "# ", "source is missing"),
-        ("[[rule]]", EXAMPLE + "[[rule]]", "a unique name"),
+        ("[[rule]]", EXAMPLE_RULE + "[[rule]]", "a unique name"),
         ("[[rule]]", "min_api = { 30 = 1.40 }\n[[rule]]", "min_api: expected"),
     ],
 )
 def test_an_invalid_rule_is_rejected(upgrade, old, new, error):
-    Path("own.toml").write_text(EXAMPLE.replace(old, new))
+    Path("own.toml").write_text(EXAMPLE_RULE.replace(old, new))
     code, output = upgrade("--to=29.0.0 --stack=old.yaml --rules=own.toml")
-    assert (code, "own.toml: " in output, error in output) == (2, True, True), output
+    assert code == 2, output
+    assert "own.toml: " in output
+    assert error in output
 
 
 @pytest.mark.parametrize(
@@ -247,7 +269,9 @@ def test_an_invalid_rule_is_rejected(upgrade, old, new, error):
 def test_an_invalid_stack_is_rejected_with_its_position(upgrade, text, error):
     Path("bad.yaml").write_text(text)
     code, output = upgrade("--to=29.0.0 --stack=bad.yaml")
-    assert (code, "bad.yaml:1:" in output, error in output) == (2, True, True), output
+    assert code == 2, output
+    assert "bad.yaml:1:" in output
+    assert error in output
 
 
 def test_the_reports_of_the_last_rehearsal_are_untouched(upgrade):
@@ -258,6 +282,7 @@ def test_the_reports_of_the_last_rehearsal_are_untouched(upgrade):
 
 
 def test_the_command_does_not_import_the_lab():
+    """The lab's code needs pytest and pydantic, so neither may be loaded."""
     code = (
         "import sys, swarmdrill._internal.cli.upgrades.upgrade; sys.exit(bool({'pytest', 'pydantic'} & {*sys.modules}))"
     )

@@ -40,17 +40,25 @@ def is_excused(action: Any, *arguments: object) -> bool:
     # `unmanaged` is the management outage in seconds.
     ("lab", "changed", "limits", "excused"),
     [
-        (OVERLOADED, DEGRADED, {}, True),
-        (OVERLOADED, {"problem": "manager1 is not ready"}, {}, True),
-        (OVERLOADED, {"unmanaged": 30}, {}, True),
-        (OVERLOADED, {}, {"max_outage": 0.1}, True),
-        (OVERLOADED, {}, {"max_failed": 11}, True),
-        (KNOWN_BUG, DEGRADED, {}, True),
-        (HEALTHY, DEGRADED, {}, False),
-        (OVERLOADED, {}, {"max_outage": 1, "max_failed": 12}, False),
-        (OVERLOADED, {"failures": {**DEGRADED["failures"], "objects-lost": "gone"}}, {}, False),
-        (KNOWN_BUG, {"problem": "manager1 is not ready"}, {}, False),
-        (CRASHED, {"problem": "Docker does not start"}, {}, False),
+        pytest.param(OVERLOADED, DEGRADED, {}, True, id="overload-explains-degraded-service"),
+        pytest.param(OVERLOADED, {"problem": "manager1 is not ready"}, {}, True, id="overload-explains-unready-node"),
+        pytest.param(OVERLOADED, {"unmanaged": 30}, {}, True, id="overload-explains-management-outage"),
+        pytest.param(OVERLOADED, {}, {"max_outage": 0.1}, True, id="overload-explains-outage"),
+        pytest.param(OVERLOADED, {}, {"max_failed": 11}, True, id="overload-explains-failed-requests"),
+        pytest.param(KNOWN_BUG, DEGRADED, {}, True, id="bug-explains-degraded-service"),
+        pytest.param(HEALTHY, DEGRADED, {}, False, id="healthy-lab"),
+        pytest.param(OVERLOADED, {}, {"max_outage": 1, "max_failed": 12}, False, id="nothing-to-excuse"),
+        pytest.param(
+            OVERLOADED,
+            {"failures": {**DEGRADED["failures"], "objects-lost": "gone"}},
+            {},
+            False,
+            id="overload-does-not-explain-loss",
+        ),
+        pytest.param(
+            KNOWN_BUG, {"problem": "manager1 is not ready"}, {}, False, id="bug-does-not-explain-unready-node"
+        ),
+        pytest.param(CRASHED, {"problem": "Docker does not start"}, {}, False, id="crash-is-not-the-labs-fault"),
     ],
 )
 def test_failed_step_is_excused_only_if_the_lab_explains_all_of_it(
@@ -60,9 +68,9 @@ def test_failed_step_is_excused_only_if_the_lab_explains_all_of_it(
     monkeypatch.setattr(run, "wait_for_leader", lambda _: "manager1")
     monkeypatch.setattr(run, "_run_step", lambda *_, **__: step(**changed))
     request = UpgradeRequest(VERSIONS, (Move(("follower1",)),), **limits)
-    upgrade = done(steps=[], roster=SwarmSize(3, 0), request=request)
+    upgrade = done(steps=[], roster=SwarmSize(managers=3, workers=0), request=request)
     installer = SimpleNamespace(cluster=CLUSTER, engine_by_node={"manager1": VERSIONS[0]})
-    membership = SimpleNamespace(describe_misnamed_nodes=str, describe_missing_ingress=lambda _: None)
+    membership = SimpleNamespace(describe_misnamed_nodes=lambda: "", describe_missing_ingress=lambda _: None)
     assert is_excused(run._run_steps, installer, None, membership, upgrade) is excused
 
 
@@ -81,5 +89,6 @@ def test_comparison_is_withdrawn_if_overload_explains_it(
     monkeypatch.setattr(health, "read_drill_health", lambda *_, **__: OVERLOADED)
     upgrade = done(changes=[reason])
     assert is_excused(run._require_changes_caused_by_upgrade, CLUSTER, upgrade) is excused
-    stored = decided(upgrade)
-    assert (stored.compared, stored.changes) == ((False, []) if excused else (True, [reason.text]))
+    outcome = decided(upgrade)
+    assert outcome.compared is not excused
+    assert outcome.changes == ([] if excused else [reason.text])

@@ -18,7 +18,7 @@ from swarmdrill._internal.observe.state import ClusterState, SwarmObject
 from swarmdrill._internal.pipeline.monitoring.monitor import Monitor, TimedWrite
 
 
-def guard(context: object = None) -> Any:
+def fake_guard(context: object = None) -> Any:
     """Return a fake overload guard that confirms every problem instead of blaming the lab."""
     deployment = SimpleNamespace(context=context)
     return SimpleNamespace(
@@ -49,14 +49,15 @@ def roll_back(
     )
     monkeypatch.setattr(rollback, "current_leader", lambda *_: "")
     monkeypatch.setattr(rollback.RollbackTester, "_test_downgrade", lambda *_: [])
-    rollbacks = rollback.RollbackTester(installer, guard(context), "old", [])
-    rollbacks.test_rollback(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
-    return rollbacks.results[-1], [each.name for each in monitor.timed_writes]
+    tester = rollback.RollbackTester(installer, fake_guard(context), "old", [])
+    tester.test_rollback(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
+    return tester.results[-1], [each.name for each in monitor.timed_writes]
 
 
 def test_writes_since_the_backup_began_may_be_lost(monkeypatch: pytest.MonkeyPatch) -> None:
-    result, expected_writes = roll_back(monkeypatch, "old", {"before"})
-    assert (result.works, expected_writes) == (True, ["before"])
+    result, expected_writes = roll_back(monkeypatch, engine_version="old", restored_writes={"before"})
+    assert result.works
+    assert expected_writes == ["before"]
 
 
 @pytest.mark.parametrize(
@@ -70,45 +71,50 @@ def test_rollback_fails_without_a_downgrade_or_an_effective_restore(
     engine_version: str, restored_writes: set[str], expected: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     result, _ = roll_back(monkeypatch, engine_version, restored_writes)
-    assert (result.works, expected in result.found) == (False, True)
+    assert not result.works
+    assert expected in result.found
 
 
 def test_new_node_ids_are_reported_unless_replaced_on_purpose() -> None:
     def state(**ids: str) -> ClusterState:
         return ClusterState(tuple(SwarmObject("node", name, id_, {}) for name, id_ in ids.items()))
 
-    before, now = state(a="1", b="2"), state(a="1", b="3", client="4")
+    before = state(a="1", b="2")
+    now = state(a="1", b="3", client="4")
+    # Each message starts with the node's name.
     assert [each.split()[0] for each in comparison.find_new_members(before, now)] == ["b", "client"]
-    assert [each.split()[0] for each in comparison.find_new_members(before, now, ["b"])] == ["client"]
+    assert [each.split()[0] for each in comparison.find_new_members(before, now, replaced_machines=["b"])] == ["client"]
 
 
 @pytest.mark.parametrize(
-    # The downgrade's error, whether dockerd runs afterwards, the findings, and whether the old engines read the state
-    # (None: unknown).
-    ("problem", "runs", "changes", "read"),
+    # `problem` is the downgrade's error. For `state_was_read`, None means unknown.
+    ("problem", "dockerd_runs", "changes", "state_was_read"),
     [
-        ("", True, [], True),
-        ("", True, [timeout_finding(message("users are not served"))], True),
-        ("", True, [difference_finding(message("config/page is lost"))], False),
-        ("docker does not start", False, [], False),
-        ("apt fails", False, [], None),
-        ("manager1 is not ready", True, [], None),
+        pytest.param("", True, [], True, id="success"),
+        pytest.param("", True, [timeout_finding(message("users are not served"))], True, id="only-a-timeout"),
+        pytest.param("", True, [difference_finding(message("config/page is lost"))], False, id="object-lost"),
+        pytest.param("docker does not start", False, [], False, id="engine-does-not-start"),
+        pytest.param("apt fails", False, [], None, id="installation-fails"),
+        pytest.param("manager1 is not ready", True, [], None, id="node-not-ready"),
     ],
 )
 def test_downgrade_reports_whether_the_old_engines_read_the_state(
-    problem: str, runs: bool, changes: list[Reason], read: bool | None, monkeypatch: pytest.MonkeyPatch
+    problem: str,
+    dockerd_runs: bool,
+    changes: list[Reason],
+    state_was_read: bool | None,
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    answers = {"dockerd_pids": runs, "find_changes": changes}
-    for name, answer in answers.items():
-        monkeypatch.setattr(rollback, name, lambda *_, answer=answer: answer)
+    monkeypatch.setattr(rollback, "dockerd_pids", lambda *_: dockerd_runs)
+    monkeypatch.setattr(rollback, "find_changes", lambda *_: changes)
     monkeypatch.setattr(rollback.RollbackTester, "_downgrade", lambda _: problem)
     monkeypatch.setattr(rollback.RollbackTester, "_test_restore", lambda *_: [])
-    engine_by_node = {"manager1": "" if "apt" in problem else "old"}
+    engine_by_node = {"manager1": "" if "apt" in problem else "old"}  # "": the installation failed
     installer: Any = SimpleNamespace(cluster=cluster(machine("manager1")), engine_by_node=engine_by_node)
-    rollbacks = rollback.RollbackTester(installer, guard(), "old", [])
-    rollbacks.test_rollback(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
-    # The first result is the downgrade's, and the second the restore's.
-    assert [(each.works, each.read) for each in rollbacks.results] == [
-        (not problem and not changes, read),
-        (True, None),
-    ]
+    tester = rollback.RollbackTester(installer, fake_guard(), "old", [])
+    tester.test_rollback(1, SimpleNamespace(state=None))  # type: ignore[arg-type]
+    downgrade, restore = tester.results
+    assert downgrade.works == (not problem and not changes)
+    assert downgrade.read is state_was_read
+    assert restore.works
+    assert restore.read is None

@@ -25,43 +25,46 @@ VOLUMES = {
 }
 
 
-def result(directory, rule, *layers):
+def check_rule(directory, rule, *layers):
     """Return the results of `rule` for one Compose service, built by merging the mappings `layers` in order.
 
     Besides the service's own keys, a layer may set `to` (the target version), `nodes` (their versions), `daemon`
     (daemon.json), `info` (`docker info`), `network`, `architecture` and `state_bytes`.
     """
-    keys = {key: value for layer in layers for key, value in layer.items()}
+    settings = {key: value for layer in layers for key, value in layer.items()}
     file = directory / "compose.yaml"
-    file.write_text(json.dumps({"services": {"app": keys}, "volumes": VOLUMES}))
+    file.write_text(json.dumps({"services": {"app": settings}, "volumes": VOLUMES}))
     facts = read_stack(file, {})
     nodes = [
         {
             "Spec": {"Role": "manager", "Labels": {"n": str(number)}},
             "Description": {
                 "Engine": {"EngineVersion": version},
-                "Platform": {"Architecture": keys.get("architecture")},
+                "Platform": {"Architecture": settings.get("architecture")},
             },
         }
-        for number, version in enumerate(keys.get("nodes", ["26.1.5+dfsg1"] * 2))
+        for number, version in enumerate(settings.get("nodes", ["26.1.5+dfsg1"] * 2))
     ]
-    networks = [facts.networks[0] | keys.get("network", {}), *facts.networks[1:]]
-    facts = replace(facts, nodes=nodes, networks=networks, asked=keys.get("info"), state_bytes=keys.get("state_bytes"))
+    networks = [facts.networks[0] | settings.get("network", {}), *facts.networks[1:]]
+    facts = replace(
+        facts, nodes=nodes, networks=networks, asked=settings.get("info"), state_bytes=settings.get("state_bytes")
+    )
     only_rule = replace(RULES, rules={rule: RULES.rules[rule]})
-    return [each.result for each in check_risks(only_rule, keys["to"], [facts], keys.get("daemon")) if each.id == rule]
+    checks = check_risks(only_rule, settings["to"], [facts], settings.get("daemon"))
+    return [each.result for each in checks if each.id == rule]
 
 
-def parse(keys):
+def parse_mapping(settings):
     """Parse "key: value, ..." as a YAML mapping."""
-    return yaml.safe_load(f"{{{keys}}}")
+    return yaml.safe_load(f"{{{settings}}}")
 
 
 @pytest.mark.parametrize("rule", sorted({*RULES.rules, *CASES}))
 def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
     expected, trigger, *near_misses = CASES[rule]
-    assert result(tmp_path, rule, trigger) == [expected]
+    assert check_rule(tmp_path, rule, trigger) == [expected]
     assert near_misses
-    assert [each for each in near_misses if result(tmp_path, rule, trigger, each)] == []
+    assert [each for each in near_misses if check_rule(tmp_path, rule, trigger, each)] == []
 
 
 @pytest.mark.parametrize(
@@ -79,11 +82,12 @@ def test_rule_matches_its_trigger_and_no_near_miss(rule, tmp_path):
     ],
 )
 def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
-    assert result(tmp_path, rule, CASES[rule][1], parse(change)) == ["warning"]  # [1] is the rule's trigger
+    _, trigger, *_ = CASES[rule]
+    assert check_rule(tmp_path, rule, trigger, parse_mapping(change)) == ["warning"]
 
 
 @pytest.mark.parametrize(
-    ("rule", "keys", "expected"),
+    ("rule", "settings", "expected"),
     [
         ("graph-removed", "to: 24.0.0, daemon: {graph: ''}", "error"),
         ("cluster-store-removed", "to: 24.0.0, daemon: {cluster-store-opts: {}}", "error"),
@@ -99,8 +103,8 @@ def test_an_uncertain_match_is_a_warning(rule, change, tmp_path):
         ("interface-order", "to: 28.0.0, ports: ['80:80'], command: serve --interface eth0", "warning"),
     ],
 )
-def test_rule_matches_its_other_forms(rule, keys, expected, tmp_path):
-    assert result(tmp_path, rule, parse(keys)) == [expected]
+def test_rule_matches_its_other_forms(rule, settings, expected, tmp_path):
+    assert check_rule(tmp_path, rule, parse_mapping(settings)) == [expected]
 
 
 @pytest.mark.parametrize("target", ["23.0.6", "24.0.9", "25.0.5", "26.1.5", "27.5.1", "28.5.2", "29.9.0"])

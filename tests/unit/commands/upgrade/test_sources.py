@@ -1,4 +1,7 @@
-"""The preflight checks of `upgrade` give the same results from a swarm's backup, API responses and Compose file."""
+"""The preflight checks of `upgrade` give the same results from a swarm's backup, API responses and Compose file.
+
+All three were recorded from one swarm, in which the Compose file was deployed as the stack "shop".
+"""
 
 import json
 from collections.abc import Mapping
@@ -38,39 +41,40 @@ def test_a_backup_has_the_same_attributes_as_the_api(backup):
     from_backup = attributes(backup)
     assert from_backup == attributes(LIVE)
     assert from_backup["lan"]["config_from"]
-    assert ({*from_backup["shop_db"]}, {*from_backup["lan"]}) == ({*ATTRIBUTES["service"]}, {*ATTRIBUTES["network"]})
+    assert set(from_backup["shop_db"]) == set(ATTRIBUTES["service"])
+    assert set(from_backup["lan"]) == set(ATTRIBUTES["network"])
 
 
-def set_fields(value, object_type, path=""):
+def walk_set_fields(value, object_type, path=""):
     """Yield the path and value of every field that a rule can test and that is set."""
     if isinstance(value, list) and visible_fields(object_type):
         for index, each in enumerate(value):
-            yield from set_fields(each, object_type, f"{path}[{index}]")
+            yield from walk_set_fields(each, object_type, f"{path}[{index}]")
     elif isinstance(value, Mapping) and visible_fields(object_type):
         for name, field_type in visible_fields(object_type).items():
-            yield from set_fields(value.get(name), field_type, f"{path}.{name}")
+            yield from walk_set_fields(value.get(name), field_type, f"{path}.{name}")
     elif value:
         yield path, value
 
 
-def fields(facts):
+def fields_by_path(facts):
     """Return every set field of the services, networks and volumes, by "OBJECT.PATH"."""
     types = {"service": "ServiceSpec", "network": "Network", "volume": "Volume"}
     subjects = (each for each in swarm_subjects(facts, "1.44") if each.kind in types)
     return {
         key: value
         for each in subjects
-        for key, value in set_fields(each.documents["spec"], types[each.kind], each.name)
+        for key, value in walk_set_fields(each.documents["spec"], types[each.kind], each.name)
     }
 
 
 def test_a_backup_has_the_same_fields_as_the_api(backup):
-    assert fields(backup) == fields(LIVE)
-    assert fields(backup)["shop_idle.TaskTemplate.ContainerSpec.Healthcheck.StartInterval"] == 500_000_000
+    assert fields_by_path(backup) == fields_by_path(LIVE)
+    assert fields_by_path(backup)["shop_idle.TaskTemplate.ContainerSpec.Healthcheck.StartInterval"] == 500_000_000
 
 
 def test_a_compose_file_has_the_fields_that_docker_deployed():
-    stack, live = fields(read_stack(RECORDED / "compose.yaml", {})), fields(LIVE)
+    stack, live = fields_by_path(read_stack(RECORDED / "compose.yaml", {})), fields_by_path(LIVE)
     differing = {key.rpartition(".")[2] for key, value in stack.items() if live.get(f"shop_{key}") != value}
     # Docker adds the stack's prefix, ids, the tag `latest` and VXLAN ids, and omits the default restart policy.
     assert differing == {"Name", "Source", "Target", "Image", "Options", "Condition"}
@@ -90,11 +94,11 @@ def test_compose_file_differs_from_the_api_only_in_pinning_and_subnets():
     [("constraints", "shop_pinned"), ("updates", ": updating"), ("known", "options (VolumeOptions.Subpath)")],
 )
 def test_general_checks_read_a_backup_like_the_api(backup, check, text):
-    offline, live = (
-        {each.id: each.found for each in run_preflight_checks(facts, "19.03")}[check] for facts in (backup, LIVE)
-    )
-    assert offline == live
-    assert text in offline
+    def finding_text(facts):
+        return {each.id: each.found for each in run_preflight_checks(facts, "19.03")}[check]
+
+    assert finding_text(backup) == finding_text(LIVE)
+    assert text in finding_text(backup)
 
 
 def test_matches_name_the_objects_and_no_secret(backup):
@@ -111,4 +115,6 @@ def test_checks_that_need_task_templates_are_unknown_without_them(backup):
     specs = ({key: each["Spec"][key] for key in ("Name", "Mode")} for each in backup.services)
     facts = replace(backup, services=[{"Spec": each} for each in specs])
     results = {each.id: each.result for each in run_preflight_checks(facts, "24.0.0")}
-    assert [results[each] for each in ("replicas", "constraints", "known")] == ["warning", "unknown", "unknown"]
+    assert results["replicas"] == "warning"  # this check needs only the mode
+    assert results["constraints"] == "unknown"
+    assert results["known"] == "unknown"  # whether the target version knows every option

@@ -31,10 +31,13 @@ OBJECTS = (
     StoredObject(ObjectKind.SECRET, "x1", "tls", 4),
     StoredObject(ObjectKind.SERVICE, "s1", "web", 5, details={"image": "shop", "replicas": 2}),
 )
+NODES = [each for each in OBJECTS if each.kind is ObjectKind.NODE]
+# The row that `docker service ls` prints for the unchanged service.
 WEB = {"ID": "s1", "Name": "web", "Image": "shop", "Replicas": "2"}
 
 
 def set_identity(engine: FakeEngine, node: str, swarm: str = "c1") -> None:
+    """Set the node id and the swarm id that `docker info` reports."""
     engine.knows("info", json.dumps({"NodeID": node, "Cluster": {"ID": swarm, "Spec": {"Name": "default"}}}))
 
 
@@ -45,7 +48,7 @@ def compare_after(change: Callable[[FakeEngine], object], *unsettled: str) -> Re
     """
     engines = {name: FakeEngine(name) for name in ("manager1", "manager2")}
     members = []
-    for engine, node in zip(engines.values(), OBJECTS[1:3], strict=True):
+    for engine, node in zip(engines.values(), NODES, strict=True):
         set_identity(engine, node.id)
         engine.lists("node ls", {"ID": "n1", "Name": "alpha"}, {"ID": "n2", "Name": "beta"})
         engine.lists("secret ls", {"ID": "x1", "Name": "tls", "Version": "4"})
@@ -67,35 +70,61 @@ def healthy_lab(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def test_identical_objects_have_no_problem() -> None:
     restored = compare_after(lambda _: None)
-    assert (restored.problems, [(each.id, each.state) for each in restored.objects]) == (
-        [],
-        [(o.id, "same") for o in OBJECTS],
-    )
+    assert restored.problems == []
+    assert [(each.id, each.state) for each in restored.objects] == [(each.id, "same") for each in OBJECTS]
 
 
 @pytest.mark.parametrize(
-    ("listed", "row", "state", "problem"),
+    ("kind", "row", "state", "problem"),
     [
-        ("secret", {"ID": "x2", "Name": "tls"}, "lost", "secret tls was not restored with its ID x1 on beta"),
-        ("node", {"ID": "n2", "Name": "beta"}, "lost", "node alpha was not restored with its ID n1 on beta"),
-        ("secret", {"ID": "x1", "Name": "tls", "Version": "3"}, "changed", "with changes: version was 4 and is now 3"),
-        (
+        pytest.param(
+            "secret",
+            {"ID": "x2", "Name": "tls"},
+            "lost",
+            "secret tls was not restored with its ID x1 on beta",
+            id="secret-with-a-new-id",
+        ),
+        pytest.param(
+            "node",
+            {"ID": "n2", "Name": "beta"},
+            "lost",
+            "node alpha was not restored with its ID n1 on beta",
+            id="missing-node",
+        ),
+        pytest.param(
+            "secret",
+            {"ID": "x1", "Name": "tls", "Version": "3"},
+            "changed",
+            "with changes: version was 4 and is now 3",
+            id="older-secret",
+        ),
+        pytest.param(
             "service",
             WEB | {"Image": "old"},
             "changed",
             "service web was restored with changes: image was shop and is now old",
+            id="other-image",
         ),
-        ("service", WEB | {"Replicas": "1"}, "changed", "with changes: replicas was 2 and is now 1"),
+        pytest.param(
+            "service",
+            WEB | {"Replicas": "1"},
+            "changed",
+            "with changes: replicas was 2 and is now 1",
+            id="fewer-replicas",
+        ),
     ],
 )
-def test_difference_on_one_manager_is_reported(listed: str, row: dict[str, str], state: str, problem: str) -> None:
-    restored = compare_after(lambda engine: engine.lists(f"{listed} ls", row))
+def test_difference_on_one_manager_is_reported(kind: str, row: dict[str, str], state: str, problem: str) -> None:
+    restored = compare_after(lambda engine: engine.lists(f"{kind} ls", row))
     (line,) = restored.problems
     assert line.endswith(problem)
-    assert [(each.kind, each.state) for each in restored.objects if each.problem] == [(listed, state)]
+    assert [(each.kind, each.state) for each in restored.objects if each.problem] == [(kind, state)]
 
 
-@pytest.mark.parametrize(("unsettled", "problems", "notes"), [("s1", 0, 1), ("x1", 1, 0)])
+@pytest.mark.parametrize(
+    ("unsettled", "problems", "notes"),
+    [pytest.param("s1", 0, 1, id="the-changed-service"), pytest.param("x1", 1, 0, id="another-object")],
+)
 def test_difference_is_only_a_note_if_the_object_had_uncommitted_changes(
     unsettled: str, problems: int, notes: int
 ) -> None:
@@ -103,29 +132,29 @@ def test_difference_is_only_a_note_if_the_object_had_uncommitted_changes(
     assert (len(restored.problems), len(restored.notes)) == (problems, notes)
 
 
-# `behind` is the number of entries at the end of the log that are not committed.
-@pytest.mark.parametrize(("behind", "ids"), [(0, set()), (1, {"x1"})])
+@pytest.mark.parametrize(("uncommitted_entries", "ids"), [(0, set()), (1, {"x1"})])
 def test_objects_changed_after_the_last_raft_commit_are_listed_as_uncommitted(
-    behind: int, ids: set[str], tmp_path: Path
+    uncommitted_entries: int, ids: set[str], tmp_path: Path
 ) -> None:
     builder = BackupBuilder(days=36500)
     builder.change(SERVICE, encode_object("s1", "web", 3))
     builder.change(SECRET, encode_object("x1", "tls", 4))
-    files = read_backup(builder.put(tmp_path / "backup", committed=builder.last - behind))
-    assert uncommitted_object_ids(plan_restore(files, inspect_backups(files, datetime.now(UTC), ()), ()), ()) == ids
+    files = read_backup(builder.put(tmp_path / "backup", committed=builder.last - uncommitted_entries))
+    inspections = inspect_backups(files, datetime.now(UTC), ())
+    plan = plan_restore(files, inspections, ())
+    assert uncommitted_object_ids(plan, ()) == ids
 
 
 def test_different_swarm_or_node_id_is_reported() -> None:
-    assert compare_after(lambda engine: set_identity(engine, "n9", "c9")).problems == [
+    assert compare_after(lambda engine: set_identity(engine, node="n9", swarm="c9")).problems == [
         "beta has node ID n9 instead of n2",
         "cluster default was not restored with its ID c1 on beta",
     ]
 
 
 def test_a_manager_that_refuses_is_a_problem() -> None:
-    (line,) = compare_after(
-        lambda each: each.fails("Error response from daemon: This node is not a swarm manager.")
-    ).problems
+    refusal = "Error response from daemon: This node is not a swarm manager."
+    (line,) = compare_after(lambda engine: engine.fails(refusal)).problems
     assert line.startswith("beta is not an active manager: ")
 
 

@@ -24,9 +24,11 @@ from swarmdrill._internal.commands.verify.requirements import (
 from swarmdrill._internal.commands.verify.service_startup import STARTUP_TIMEOUT_SECONDS, ServiceStartup
 
 PLUGINS = {"Volume": ["local"], "Network": ["overlay"], "Log": ["json-file"]}
-# Each lab machine has the bind path /etc, 2 CPUs and 1 GiB of memory.
-LAB_RESOURCES = NodeResources(EngineTraits("linux", "x86_64", {}), PLUGINS, ["/etc"], 2, 1 << 30)
-EXITED, NO_COMMAND = "task: non-zero exit (1)", 'starting container failed: exec: "/serve": no such file or directory'
+LAB_RESOURCES = NodeResources(
+    EngineTraits("linux", "x86_64", {}), PLUGINS, bind_paths=["/etc"], cpus=2, memory_bytes=1 << 30
+)
+EXITED = "task: non-zero exit (1)"
+NO_COMMAND = 'starting container failed: exec: "/serve": no such file or directory'
 
 
 def node(name: str, role: str, address: str, availability: str = "active", **labels: str) -> StoredObject:
@@ -46,7 +48,7 @@ NODES = BackedUpNodes(
 )
 
 
-def lacks(task: dict[str, Any]) -> list[tuple[str, str]]:
+def list_unmet(task: dict[str, Any]) -> list[tuple[str, str]]:
     """Return the kind and subject of each requirement of a task template that the lab does not meet.
 
     The network "o" has the overlay driver, and "w" a plugin that the lab lacks.
@@ -57,31 +59,35 @@ def lacks(task: dict[str, Any]) -> list[tuple[str, str]]:
     return [(each.kind, each.what) for each in unmet]
 
 
-def mounted(**mount: object) -> dict[str, Any]:
+def with_mount(**mount: object) -> dict[str, Any]:
     """Return a task template with one mount."""
     return {"ContainerSpec": {"Mounts": [mount]}}
 
 
-def reserved(**resources: object) -> dict[str, Any]:
+def with_reservation(**resources: object) -> dict[str, Any]:
     """Return a task template that reserves `resources`."""
     return {"Resources": {"Reservations": resources}}
 
 
 @pytest.mark.parametrize(
-    ("kind", "fits", "does_not"),
+    ("kind", "supported", "unsupported"),
     [
-        ("bind-path", mounted(Type="bind", Source="/etc"), mounted(Type="bind", Source="/srv")),
+        ("bind-path", with_mount(Type="bind", Source="/etc"), with_mount(Type="bind", Source="/srv")),
         (
             "volume-plugin",
-            mounted(Type="volume", VolumeOptions={"DriverConfig": {"Name": "local"}}),
-            mounted(Type="volume", VolumeOptions={"DriverConfig": {"Name": "rexray"}}),
+            with_mount(Type="volume", VolumeOptions={"DriverConfig": {"Name": "local"}}),
+            with_mount(Type="volume", VolumeOptions={"DriverConfig": {"Name": "rexray"}}),
         ),
-        ("volume-plugin", mounted(Type="volume", Source="data"), mounted(Type="cluster", Source="data")),
+        ("volume-plugin", with_mount(Type="volume", Source="data"), with_mount(Type="cluster", Source="data")),
         ("network-plugin", {"Networks": [{"Target": "o"}]}, {"Networks": [{"Target": "w"}]}),
         ("log-driver", {"LogDriver": {"Name": "none"}}, {"LogDriver": {"Name": "loki"}}),
-        ("generic-resource", {}, reserved(GenericResources=[{"DiscreteResourceSpec": {"Kind": "gpu", "Value": 1}}])),
-        ("resources", reserved(NanoCPUs=2 * 10**9), reserved(NanoCPUs=3 * 10**9)),
-        ("resources", reserved(MemoryBytes=1 << 30), reserved(MemoryBytes=2 << 30)),
+        (
+            "generic-resource",
+            {},
+            with_reservation(GenericResources=[{"DiscreteResourceSpec": {"Kind": "gpu", "Value": 1}}]),
+        ),
+        ("resources", with_reservation(NanoCPUs=2 * 10**9), with_reservation(NanoCPUs=3 * 10**9)),
+        ("resources", with_reservation(MemoryBytes=1 << 30), with_reservation(MemoryBytes=2 << 30)),
         (
             "platform",
             {"Placement": {"Platforms": [{"OS": "linux", "Architecture": each} for each in ("arm64", "amd64")]}},
@@ -89,8 +95,11 @@ def reserved(**resources: object) -> dict[str, Any]:
         ),
     ],
 )
-def test_each_unmet_requirement_gets_its_own_kind(kind: str, fits: dict[str, Any], does_not: dict[str, Any]) -> None:
-    assert (lacks(fits), [each for each, _ in lacks(does_not)]) == ([], [kind])
+def test_each_unmet_requirement_gets_its_own_kind(
+    kind: str, supported: dict[str, Any], unsupported: dict[str, Any]
+) -> None:
+    assert list_unmet(supported) == []
+    assert [unmet_kind for unmet_kind, _ in list_unmet(unsupported)] == [kind]
 
 
 @pytest.mark.parametrize(
@@ -110,23 +119,26 @@ def test_each_unmet_requirement_gets_its_own_kind(kind: str, fits: dict[str, Any
     ],
 )
 def test_unmet_constraint_names_the_matching_nodes(constraints: list[str], kind: str, expected: str) -> None:
-    unmet = lacks({"Placement": {"Constraints": constraints}})
-    assert [(each, expected in what) for each, what in unmet] == ([(kind, True)] if kind else []), unmet
+    unmet = list_unmet({"Placement": {"Constraints": constraints}})
+    assert [unmet_kind for unmet_kind, _ in unmet] == ([kind] if kind else [])
+    assert all(expected in subject for _, subject in unmet), unmet
 
 
 def task(state: str, error: str = "", **others: str) -> dict[str, str]:
+    """Return a row of `docker service ps`: by default, for the new task t2 on the restored node."""
     defaults = {"ID": "t2", "ServiceID": "s1", "NodeID": "n1", "DesiredState": "Running"}
     return {**defaults, "CurrentState": state, "Error": error, **others}
 
 
-def idle(engine: FakeEngine, stand_ins: list[str], contained: tuple[str, ...] = ("t2",)) -> list[str]:
-    """Return the kinds of reason why services do not run. `contained` lists the tasks that have a container.
-
-    The only service is s1, and the only restored node is n1. Task t1 comes from the backup; other tasks are new.
-    """
-    engine.lists("ps", *({"ID": f"c-{each}", "Service": "web", "Task": each} for each in contained))
+def idle_reasons(
+    engine: FakeEngine, stand_ins: list[str], tasks_with_container: tuple[str, ...] = ("t2",)
+) -> list[str]:
+    """Return the kind of reason for each service that does not run. The only service is s1."""
+    engine.lists("ps", *({"ID": f"c-{each}", "Service": "web", "Task": each} for each in tasks_with_container))
     cluster = managers({"manager1": engine})
-    unmet = ServiceStartup({"s1": "web"}, stand_ins, ["n1"], ["t1"]).find_idle_services(cluster, cluster.managers[0])
+    # Task t1 comes from the backup; other tasks are new.
+    startup = ServiceStartup({"s1": "web"}, stand_ins, restored_node_ids=["n1"], stale_task_ids=["t1"])
+    unmet = startup.find_idle_services(cluster, cluster.managers[0])
     return [each.kind for each in unmet.values()]
 
 
@@ -135,18 +147,24 @@ def idle(engine: FakeEngine, stand_ins: list[str], contained: tuple[str, ...] = 
     # its timeout in case the task still starts.
     ("row", "stand_ins", "kinds", "waits"),
     [
-        (task("Running"), ["s1"], [], False),
-        (task("Failed", NO_COMMAND), ["s1"], ["stand-in"], False),
-        (task("Failed", EXITED), ["s1"], ["stand-in"], False),
-        (task("Starting"), ["s1"], ["stand-in"], True),
-        (task("Failed", NO_COMMAND), [], ["other"], False),
-        (task("Failed", EXITED), [], ["other"], True),
-        (task("Failed", "failed to initialize logging driver: refused"), ["s1"], ["log-driver"], False),
-        (task("Rejected", "network sandbox join failed"), ["s1"], ["other"], True),
+        pytest.param(task("Running"), ["s1"], [], False, id="running"),
+        pytest.param(task("Failed", NO_COMMAND), ["s1"], ["stand-in"], False, id="stand-in-lacks-the-command"),
+        pytest.param(task("Failed", EXITED), ["s1"], ["stand-in"], False, id="stand-in-exits"),
+        pytest.param(task("Starting"), ["s1"], ["stand-in"], True, id="stand-in-never-starts"),
+        pytest.param(task("Failed", NO_COMMAND), [], ["other"], False, id="own-image-lacks-the-command"),
+        pytest.param(task("Failed", EXITED), [], ["other"], True, id="own-image-exits"),
+        pytest.param(
+            task("Failed", "failed to initialize logging driver: refused"),
+            ["s1"],
+            ["log-driver"],
+            False,
+            id="log-driver-fails",
+        ),
+        pytest.param(task("Rejected", "network sandbox join failed"), ["s1"], ["other"], True, id="rejected"),
         # Task states from the backup say nothing about the lab's machines.
-        (task("Running", ID="t1"), [], ["other"], True),
-        (task("Failed", EXITED, ID="t1"), ["s1"], ["other"], True),
-        (task("Running", ID="t3", NodeID="worker"), [], ["other"], True),
+        pytest.param(task("Running", ID="t1"), [], ["other"], True, id="running-in-the-backup"),
+        pytest.param(task("Failed", EXITED, ID="t1"), ["s1"], ["other"], True, id="failed-in-the-backup"),
+        pytest.param(task("Running", ID="t3", NodeID="worker"), [], ["other"], True, id="on-an-absent-node"),
     ],
 )
 def test_task_errors_explain_the_remaining_idle_services(
@@ -154,24 +172,24 @@ def test_task_errors_explain_the_remaining_idle_services(
 ) -> None:
     engine = FakeEngine("manager1")
     engine.lists("service ps", row)
-    assert idle(engine, stand_ins) == kinds
+    assert idle_reasons(engine, stand_ins) == kinds
     assert (sum(fake_time.slept) > FAST_CLOCK.seconds(STARTUP_TIMEOUT_SECONDS) / 2) == waits
 
 
-@pytest.mark.parametrize(("id_", "contained", "kinds"), [("t2", (), ["other"]), ("t1", ("t1",), [])])
+@pytest.mark.parametrize(("id_", "tasks_with_container", "kinds"), [("t2", (), ["other"]), ("t1", ("t1",), [])])
 def test_task_counts_as_running_only_if_its_node_has_a_container_for_it(
-    id_: str, contained: tuple[str, ...], kinds: list[str], fake_time: FakeClock
+    id_: str, tasks_with_container: tuple[str, ...], kinds: list[str], fake_time: FakeClock
 ) -> None:
     engine = FakeEngine("manager1")
     engine.lists("service ps", task("Running", ID=id_))
-    assert idle(engine, [], contained) == kinds
+    assert idle_reasons(engine, [], tasks_with_container) == kinds
 
 
 def test_short_lived_task_does_not_count_as_running(fake_time: FakeClock) -> None:
     engine = FakeEngine("manager1")
     # The task is running in the first listing, and has exited in all later ones.
     engine.knows("service ps", lambda _: json.dumps(task("Failed", EXITED) if engine.asked[1:] else task("Running")))
-    assert idle(engine, ["s1"]) == ["stand-in"]
+    assert idle_reasons(engine, ["s1"]) == ["stand-in"]
 
 
 @pytest.mark.parametrize(
@@ -185,7 +203,7 @@ def test_unanswered_task_list_gives_no_result(stderr: str, error: type[Exception
     engine = FakeEngine("manager1")
     engine.fails(stderr)
     with pytest.raises(error):
-        idle(engine, [])
+        idle_reasons(engine, [])
 
 
 def service(image: str) -> StoredObject:
@@ -193,12 +211,13 @@ def service(image: str) -> StoredObject:
 
 
 def test_only_a_missing_image_is_replaced_by_a_stand_in_image() -> None:
-    engine, present = FakeEngine("manager1"), ("exact@sha256:1", "named")
+    engine = FakeEngine("manager1")
+    present = ("exact@sha256:1", "named")
     engine.knows("image inspect", lambda line: "id" if line.split()[-1] in present else (1, "No such image"))
     services = [*map(service, ("exact@sha256:1", "named@sha256:2", "gone@sha256:3", "sha256:4"))]
     images = load_images(managers({"manager1": engine}), services, [])
-    # In order: the images that match by digest, the names given to the stand-in, and missing ones that cannot be tags.
-    assert images == LabImages({"exact@sha256:1"}, {"gone"}, {"sha256:4"})
+    # An image id cannot be used as a tag, so it stays absent.
+    assert images == LabImages(matched_by_digest={"exact@sha256:1"}, stand_ins={"gone"}, absent={"sha256:4"})
     assert [argv[-1] for argv in engine.asked if argv[0] == "tag"] == ["gone"]
 
 
@@ -214,25 +233,28 @@ def test_stand_in_is_recognized_under_each_of_its_names() -> None:
     # `answer` is the reply to `docker service update`: its output, or its exit status and error.
     ("image", "images", "answer", "note"),
     [
-        ("shop", LabImages(stand_ins=["shop"]), "", ""),
-        ("shop@sha256:1", LabImages(matched_by_digest=["shop@sha256:1"]), "", ""),
-        (
+        pytest.param("shop", LabImages(stand_ins=["shop"]), "", "", id="no-digest"),
+        pytest.param("shop@sha256:1", LabImages(matched_by_digest=["shop@sha256:1"]), "", "", id="digest-matches"),
+        pytest.param(
             "shop@sha256:1",
             LabImages(stand_ins=["shop"]),
             "",
             "web is tested with the stand-in image instead of its pinned digest",
+            id="stand-in",
         ),
-        (
+        pytest.param(
             "shop@sha256:1",
             LabImages(),
             "",
             "web is tested without its pinned digest: the lab's shop may be a different build",
+            id="same-name",
         ),
-        (
+        pytest.param(
             "shop@sha256:1",
             LabImages(),
             (1, "rpc error: no"),
             "web is still pinned to a digest that no image in the lab has: no",
+            id="update-refused",
         ),
     ],
 )

@@ -10,23 +10,23 @@ from swarmdrill._internal.host.setup import steps
 from swarmdrill._internal.host.tools import ToolStatus, extract_version
 
 SOURCE_DIRECTORY = Path(__file__).parents[2] / "reports" / "allure" / "generator"
-# Below the state directory.
-TARGET_SUBDIRECTORY = "allure"
-STAMP_FILE = "stamp"
-_FILES = ("package.json", "package-lock.json")
+TARGET_SUBDIRECTORY = "allure"  # of the state directory
+STAMP_FILE = "stamp"  # holds the installed version and its `fingerprint`
+_EXECUTABLE = "node_modules/.bin/allure"
+_NPM_FILES = ("package.json", "package-lock.json")
 _INSTALL_SECONDS = 600
-_ANSWER_SECONDS = 60
+_VERSION_QUERY_SECONDS = 60
 
 
 def fingerprint(source: Path = SOURCE_DIRECTORY) -> str:
-    return hashlib.sha256(b"".join((source / name).read_bytes() for name in _FILES)).hexdigest()
+    return hashlib.sha256(b"".join((source / name).read_bytes() for name in _NPM_FILES)).hexdigest()
 
 
 def check_allure(source: Path = SOURCE_DIRECTORY, target: Path | None = None) -> ToolStatus:
     """Check that Allure is installed and up to date. Its version is read from a stamp file, as running it is slow."""
     target = target or locations.tool_path(TARGET_SUBDIRECTORY)
     stamp = target / STAMP_FILE
-    if not (target / "node_modules" / ".bin" / "allure").exists() or not stamp.exists():
+    if not (target / _EXECUTABLE).exists() or not stamp.exists():
         return ToolStatus(problem=message("the Allure generator is not installed"))
     version, _, installed_fingerprint = stamp.read_text(encoding="utf-8").partition(" ")
     if installed_fingerprint != fingerprint(source):
@@ -39,11 +39,11 @@ def install(source: Path = SOURCE_DIRECTORY, target: Path | None = None) -> None
     target = target or locations.tool_path(TARGET_SUBDIRECTORY)
     target.mkdir(parents=True, exist_ok=True)
     (target / STAMP_FILE).unlink(missing_ok=True)
-    for name in _FILES:
+    for name in _NPM_FILES:
         shutil.copyfile(source / name, target / name)
     # The reports need no install scripts, and skipping them removes a source of failures.
     options = ("--prefix", str(target), "--no-audit", "--no-fund", "--ignore-scripts")
     with steps.step("install the Allure generator"):
         steps.run(["npm", "ci", *options], timeout=_INSTALL_SECONDS)
-        output = steps.run([str(target / "node_modules" / ".bin" / "allure"), "--version"], timeout=_ANSWER_SECONDS)
+        output = steps.run([str(target / _EXECUTABLE), "--version"], timeout=_VERSION_QUERY_SECONDS)
     (target / STAMP_FILE).write_text(f"{extract_version(output) or 'unknown'} {fingerprint(source)}", encoding="utf-8")

@@ -17,7 +17,7 @@ _UPDATE_SECONDS = 600
 INSTALL_SECONDS = 1800
 # Recommended packages are skipped, because Vagrant's would install libvirt and QEMU on a containers-only host. The lock
 # timeout waits for another running apt, as the `apt` command does.
-_INSTALL = (
+_INSTALL_COMMAND = (
     *("env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "install", "--yes", "--no-install-recommends"),
     *("-o", "DPkg::Lock::Timeout=120"),
 )
@@ -59,13 +59,14 @@ def index_targets(columns: str) -> list[str]:
 
 def resolve_alternatives(packages: Sequence[str]) -> tuple[list[str], list[str]]:
     """Split `packages` (`a|b` for alternatives) into the names to install and the unavailable entries."""
-    resolved = {entry: next(filter(candidate_version, entry.split("|")), None) for entry in packages}
-    absent = [entry for entry in packages if resolved[entry] is None]
-    return list(dict.fromkeys(filter(None, resolved.values()))), absent
+    first_available = {entry: next(filter(candidate_version, entry.split("|")), None) for entry in packages}
+    names = [name for name in first_available.values() if name]
+    absent = [entry for entry in packages if first_available[entry] is None]
+    return list(dict.fromkeys(names)), absent  # without duplicates
 
 
 def install_command(packages: Sequence[str], sudo_prefix: Sequence[str] = (), options: Sequence[str] = ()) -> list[str]:
-    return [*sudo_prefix, *_INSTALL, *options, *packages]
+    return [*sudo_prefix, *_INSTALL_COMMAND, *options, *packages]
 
 
 def require_root_prefix(packages: Sequence[str]) -> tuple[str, ...]:
@@ -80,8 +81,8 @@ def require_root_prefix(packages: Sequence[str]) -> tuple[str, ...]:
         )
         raise steps.UserMustAct(problem)
     if (prefix := root_prefix()) is None:
-        update, command = shlex.join(("sudo", *UPDATE_COMMAND)), shlex.join(install_command(names, ("sudo",)))
-        raise root_needed_error(f"{update} && {command}")
+        commands = (("sudo", *UPDATE_COMMAND), install_command(names, ("sudo",)))
+        raise root_needed_error(" && ".join(map(shlex.join, commands)))
     return prefix
 
 

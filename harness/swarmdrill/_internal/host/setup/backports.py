@@ -38,10 +38,10 @@ class AptSource:
 def backports_source() -> AptSource:
     """Return the host's Debian source with the backports suite. Raises BackportsUnavailable if there is none."""
     for line in apt.index_targets("$(ORIGIN)/$(LABEL) $(CODENAME) $(RELEASE) $(SOURCESENTRY)"):
-        name, codename, release, entry = (*line.split(" "), "", "", "")[:4]  # missing columns become ""
+        origin_and_label, codename, release, entry, *_ = [*line.split(" "), "", "", ""]  # missing columns are empty
         # A suite's updates have the same origin and label, but a hyphen in the codename.
-        if name == "Debian/Debian" and codename and "-" not in codename:
-            file = Path(entry.rpartition(":")[0])
+        if origin_and_label == "Debian/Debian" and codename and "-" not in codename:
+            file = Path(entry.rpartition(":")[0])  # the entry is FILE:NUMBER
             suite = f"{codename}-backports"
             rewrite = _rewrite_stanza if file.suffix == ".sources" else _rewrite_line
             if text := rewrite(file.read_text(encoding="utf-8"), release, suite):
@@ -60,21 +60,22 @@ def install(packages: Sequence[str], minimum_version: Version, sudo_prefix: Sequ
         backports_only = ("-o", "Dir::Etc::SourceList=/dev/null", "-o", f"Dir::Etc::SourceParts={directory}/only")
         all_sources = ("-o", f"Dir::Etc::SourceParts={directory}/both", "-t", backports.suite)
         # Turn list cleanup off: apt would delete the system's lists, because no source here refers to them.
-        lists = (*_private_state_options(directory), "-o", "APT::Get::List-Cleanup=false")
+        state_options = (*_private_state_options(directory), "-o", "APT::Get::List-Cleanup=false")
         try:
             description = message("the package list of {suite}", suite=backports.suite)
-            apt.update(sudo_prefix, (*lists, *backports_only), description=description)
+            apt.update(sudo_prefix, (*state_options, *backports_only), description=description)
         except steps.StepFailed as problem:
             reason = message("{suite} is unavailable:\n  {problem}", suite=backports.suite, problem=problem)
             raise BackportsUnavailable(reason) from None
-        version = apt.candidate_version(packages[0], (*lists, *all_sources))
+        install_options = (*state_options, *all_sources)
+        version = apt.candidate_version(packages[0], install_options)
         if tools.parse_version(version) < minimum_version:
             reason = message(
                 "version available in {suite}: {version}", suite=backports.suite, version=version or message("none")
             )
             raise BackportsUnavailable(reason)
         with steps.step("install {packages:,} from {suite}", packages=packages, suite=backports.suite):
-            steps.run(apt.install_command(packages, sudo_prefix, (*lists, *all_sources)), timeout=apt.INSTALL_SECONDS)
+            steps.run(apt.install_command(packages, sudo_prefix, install_options), timeout=apt.INSTALL_SECONDS)
 
 
 def manual_install_command(packages: Sequence[str]) -> str:

@@ -15,8 +15,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.programs import Process
 from swarmdrill._internal.host.setup import steps
 
-# The environment variable that names a daemon's owner. The name dates from when dockerd was the only daemon; changing
-# it would orphan those that are running.
+# The environment variable that names the project that owns a daemon. Renaming it would orphan running daemons.
 OWNER_VARIABLE = "SWARMDRILL_ENGINE_OF"
 _POLL_SECONDS = 0.1
 _TERMINATE_SECONDS = 15
@@ -24,7 +23,7 @@ _TERMINATE_SECONDS = 15
 
 @dataclass(frozen=True)
 class Daemon:
-    """A daemon that belongs to `project_dir` (`locations.state_owner`). `state_dir` holds its log and PID file."""
+    """A daemon that belongs to the project in `project_dir`. `state_dir` holds its log and PID file."""
 
     program: str
     state_dir: Path
@@ -139,7 +138,7 @@ def start_time(pid: int) -> str:
     # The second field is the command's name in brackets, and may itself hold blanks and brackets.
     fields = stat.rpartition(")")[2].split()
     # The list starts at field 3, the state, where Z (zombie) and X (dead) mean that the process has exited.
-    return "" if fields[0] in "ZX" else fields[19]
+    return "" if fields[0] in "ZX" else fields[19]  # field 22
 
 
 def _owning_project(pid: int) -> str | None:

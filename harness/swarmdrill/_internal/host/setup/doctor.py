@@ -20,7 +20,7 @@ def requirements_table(required: Sequence[Requirement], statuses: Mapping[str, T
     rows: list[tuple[str, ...]] = [("", message("what"), message("on this machine"), message("purpose"))]
     for each in required:
         status = statuses[each.name]
-        mark = MARKS[status.ok] if status.ok or not each.optional else "-"
+        mark = "-" if each.optional and not status.ok else MARKS[status.ok]
         rows.append((mark, each.name, status.problem or status.version, each.purpose))
     lines = align_columns([*map(localized, row)] for row in rows)
     if not all_requirements_met(required, statuses):

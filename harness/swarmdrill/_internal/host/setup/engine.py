@@ -20,6 +20,11 @@ CONTAINERD_PID_FILE = Path("/run/docker/containerd/containerd.pid")
 PROC = Path("/proc")
 _STOP_SECONDS = 90
 _POLL_SECONDS = 0.2
+_JOIN_GROUP_ADVICE = message(
+    "this user cannot access Docker: join the docker group, then run `{setup}` again:\n  sudo usermod "
+    '-aG docker "$USER" && newgrp docker',
+    setup=suggest_command("setup"),
+)
 
 
 def pin_client() -> None:
@@ -116,8 +121,10 @@ def find_dockerd_pid() -> int | None:
 def _wait_for_engine(host: Host, seconds: float) -> ServiceAnswer:
     """Poll the engine for up to `seconds` and return its last answer. A started service may not be listening yet."""
     deadline = time.monotonic() + seconds
-    while (answer := query_engine(host)).error and not answer.is_access_denied and time.monotonic() < deadline:
+    answer = query_engine(host)
+    while answer.error and not answer.is_access_denied and time.monotonic() < deadline:
         time.sleep(_POLL_SECONDS)
+        answer = query_engine(host)
     return answer
 
 
@@ -129,13 +136,6 @@ def started_by_us(daemon: Daemon | None = None) -> bool:
 def stop(daemon: Daemon | None = None) -> bool:
     """Stop the dockerd that this checkout's setup started; return whether it ran. Raises StepFailed after 90 s."""
     return _daemon_or_default(daemon).stop(timeout=_STOP_SECONDS)
-
-
-_JOIN_GROUP_ADVICE = message(
-    "this user cannot access Docker: join the docker group, then run `{setup}` again:\n  sudo usermod "
-    '-aG docker "$USER" && newgrp docker',
-    setup=suggest_command("setup"),
-)
 
 
 def dockerd_daemon(program: str, state_dir: Path | None = None) -> Daemon:
@@ -178,7 +178,7 @@ def raise_inotify_limit() -> None:
     if (prefix := apt.root_prefix()) is None:
         raise steps.StepFailed(message("root is needed: {command}", command=manual_command))
     with steps.step("allow {number} inotify instances until the next reboot", number=inotify.RECOMMENDED_LIMIT):
-        if prefix:
+        if prefix:  # not root, so use sudo
             steps.run([*prefix, "sh", "-c", line], timeout=programs.CALL_TIMEOUT_SECONDS)
             return
         try:

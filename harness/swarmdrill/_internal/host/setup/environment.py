@@ -42,9 +42,9 @@ def check_venv(root: Path) -> ToolStatus:
     if stamp.read_text(encoding="utf-8") != fingerprint(root):
         return ToolStatus(problem=message(".venv does not match requirements.lock and pyproject.toml"))
     python = check_program(str(venv / "bin" / "python"))
-    series = format_version(parse_version(python.version)[:2])
+    minor_version = format_version(parse_version(python.version)[:2])
     # The interpreter is a link to the system's, which an upgrade can remove or change to another minor version.
-    if not python.ok or not (venv / "lib" / f"python{series}").is_dir():
+    if not python.ok or not (venv / "lib" / f"python{minor_version}").is_dir():
         return ToolStatus(problem=message(".venv was created with a Python that no longer exists"))
     return ToolStatus(f"Python {python.version}")
 

@@ -1,6 +1,6 @@
 """Run the setup: list the missing requirements, install them, and skip optional ones that are unavailable."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 from swarmdrill._internal.base.languages import localized
@@ -11,6 +11,8 @@ from swarmdrill._internal.host.setup import apt, backports, requirements
 from swarmdrill._internal.host.setup.requirements import Requirement
 from swarmdrill._internal.host.setup.steps import StepFailed, UserMustAct
 from swarmdrill._internal.host.tools import ToolStatus
+
+_NAMES_IN_SUMMARY = ("Python", "Vagrant", "Docker Engine", "libvirt", "QEMU", "report generator")
 
 
 def set_up(required: Sequence[Requirement], *, suggested_command: str = "") -> None:
@@ -24,13 +26,14 @@ def set_up(required: Sequence[Requirement], *, suggested_command: str = "") -> N
     for requirement in required:
         if statuses[requirement.name].ok:
             continue
-        if not requirement.optional and (why := requirement.unavailable_reason()):
+        if requirement.optional:
+            if reason := _skip_reason(requirement, skipped):
+                skipped[requirement.name] = reason
+                continue
+        elif why := requirement.unavailable_reason():
             problem = statuses[requirement.name].problem
             raise UserMustAct(message("This host is not supported: {problem}, and {why}.", problem=problem, why=why))
-        if requirement.optional and (reason := _skip_reason(requirement, skipped)):
-            skipped[requirement.name] = reason
-        else:
-            missing.append(requirement)
+        missing.append(requirement)
     if not missing:
         print(localized(_nothing_to_do_message(statuses, skipped)))
         return
@@ -84,8 +87,9 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
     prefix = _require_root_prefix(missing)
     apt.update(prefix)
     backported = [each for each in mandatory if _too_old_reason(each)]
-    if packages := [package for each in mandatory if each not in backported for package in each.packages]:
-        apt.install(packages, prefix)
+    ordinary_packages = _list_packages(each for each in mandatory if each not in backported)
+    if ordinary_packages:
+        apt.install(ordinary_packages, prefix)
     for each in backported:
         with _explaining_missing_backports(each):
             backports.install(each.packages, each.minimum_version, prefix)
@@ -107,36 +111,37 @@ def _install_packages(missing: Sequence[Requirement], skipped: dict[str, Message
 def _require_root_prefix(missing: Sequence[Requirement]) -> tuple[str, ...]:
     """Return the privilege prefix for installing the requirements. Raises UserMustAct with the command to run."""
     backported = [each for each in missing if not each.optional and apt.has_package_lists() and _too_old_reason(each)]
-    ordinary = [package for each in missing if each not in backported for package in each.packages]
+    ordinary_packages = _list_packages(each for each in missing if each not in backported)
     # Backports need a separate command: the ordinary one would install the version that is too old.
-    if backported and not ordinary and apt.root_prefix() is None:
+    if backported and not ordinary_packages and apt.root_prefix() is None:
         with _explaining_missing_backports(backported[0]):
             command = backports.manual_install_command(backported[0].packages)
         raise apt.root_needed_error(command)
-    return apt.require_root_prefix(ordinary or [package for each in backported for package in each.packages])
+    return apt.require_root_prefix(ordinary_packages or _list_packages(backported))
+
+
+def _list_packages(required: Iterable[Requirement]) -> list[str]:
+    return [package for each in required for package in each.packages]
 
 
 @contextmanager
 def _explaining_missing_backports(requirement: Requirement) -> Iterator[None]:
+    """Turn BackportsUnavailable into UserMustAct, with advice to install the requirement manually."""
     try:
         yield
     except backports.BackportsUnavailable as problem:
-        raise _unavailable_error(requirement, problem) from None
-
-
-def _unavailable_error(requirement: Requirement, problem: backports.BackportsUnavailable) -> UserMustAct:
-    reason = _too_old_reason(requirement)
-    if requirement.minimum_reason:
-        reason = message("{old} ({because})", old=reason, because=requirement.minimum_reason)
-    text = message(
-        "{name}: {old}; {problem}\n  install {name} {minimum} or later yourself, then run `{setup}` again",
-        name=requirement.name,
-        old=reason,
-        problem=problem,
-        minimum=tools.format_version(requirement.minimum_version),
-        setup=suggest_command("setup"),
-    )
-    return UserMustAct(text)
+        reason = _too_old_reason(requirement)
+        if requirement.minimum_reason:
+            reason = message("{old} ({because})", old=reason, because=requirement.minimum_reason)
+        text = message(
+            "{name}: {old}; {problem}\n  install {name} {minimum} or later yourself, then run `{setup}` again",
+            name=requirement.name,
+            old=reason,
+            problem=problem,
+            minimum=tools.format_version(requirement.minimum_version),
+            setup=suggest_command("setup"),
+        )
+        raise UserMustAct(text) from None
 
 
 def _try_to_install(requirement: Requirement, sudo_prefix: Sequence[str]) -> dict[str, Message]:
@@ -165,12 +170,9 @@ def _run_custom_installer(requirement: Requirement, skipped: dict[str, Message])
 
 
 def _nothing_to_do_message(statuses: Mapping[str, ToolStatus], skipped: Mapping[str, Message]) -> Message:
-    listed = {name: statuses[name] for name in _LISTED_REQUIREMENTS if name in statuses}
+    listed = {name: statuses[name] for name in _NAMES_IN_SUMMARY if name in statuses}
     versions = message("{tools:,}", tools=[f"{name} {status.version}" for name, status in listed.items() if status.ok])
     unavailable = [
         message("{name} is unavailable: {reason}", name=name, reason=reason) for name, reason in skipped.items()
     ]
     return message("nothing to set up: {each:;}", each=[versions, *unavailable])
-
-
-_LISTED_REQUIREMENTS = ("Python", "Vagrant", "Docker Engine", "libvirt", "QEMU", "report generator")

@@ -24,45 +24,61 @@ SFTP = {"sftp": {"host": "backup.example", "directories": ["/srv/restic"]}}
 S3 = {"s3": {"endpoint": "https://s3.example", "buckets": ["backups"]}}
 
 
-def parts_of(root, files, **keys):
-    """Write a backup with `files`, and return where a drill with `keys` puts each part.
+def describe_parts(root, files, **drill_keys):
+    """Write a backup with `files`, and return where a drill with `drill_keys` puts each part.
 
-    Each line is "source -> kind machine target". The production host prod-w corresponds to the lab's worker1.
+    Each line is "source -> kind machine target". The kind is a backup server (sftp or s3), or `keep` for a node's path
+    that survives the disaster. The production host prod-w corresponds to the lab's worker1.
     """
     for name in files:
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text("data")
     steps = [{"run": "true"}]
-    drill = Drill.model_validate({"version": 1, "stack": "c.yaml", "backup": steps, "restore": steps, **keys})
+    drill = Drill.model_validate({"version": 1, "stack": "c.yaml", "backup": steps, "restore": steps, **drill_keys})
     parts = find_parts(root, drill, {"manager1": "manager1", "prod-w": "worker1"})
     return [f"{each.source.relative_to(root)} -> {each.kind} {each.machine} {each.target}" for each in parts]
 
 
 @pytest.mark.parametrize(
-    ("files", "keys", "parts"),
+    ("files", "drill_keys", "parts"),
     [
-        (["config"], {"servers": SFTP}, [". -> sftp client /srv/restic"]),
-        (["s3/backups/x"], {"servers": S3}, [". -> s3 client backups"]),
-        (["config"], {"servers": S3, "keep": ["/staging"]}, [". -> s3 client backups"]),
-        (["prod-w/a"], {"keep": ["/backup"]}, ["prod-w -> keep worker1 /backup"]),
-        (["manager1/b.tar"], {"keep": ["/srv/b.tar"]}, ["manager1/b.tar -> keep manager1 /srv/b.tar"]),
-        (["manager1/srv/a/x"], {"keep": ["/srv/a", "/b"]}, ["manager1/srv/a -> keep manager1 /srv/a"]),
-        (
+        pytest.param(["config"], {"servers": SFTP}, [". -> sftp client /srv/restic"], id="sftp-only"),
+        pytest.param(["s3/backups/x"], {"servers": S3}, [". -> s3 client backups"], id="s3-only"),
+        pytest.param(
+            ["config"], {"servers": S3, "keep": ["/staging"]}, [". -> s3 client backups"], id="server-wins-over-keep"
+        ),
+        pytest.param(["prod-w/a"], {"keep": ["/backup"]}, ["prod-w -> keep worker1 /backup"], id="production-hostname"),
+        pytest.param(
+            ["manager1/b.tar"],
+            {"keep": ["/srv/b.tar"]},
+            ["manager1/b.tar -> keep manager1 /srv/b.tar"],
+            id="single-file",
+        ),
+        pytest.param(
+            ["manager1/srv/a/x"],
+            {"keep": ["/srv/a", "/b"]},
+            ["manager1/srv/a -> keep manager1 /srv/a"],
+            id="one-of-two-paths",
+        ),
+        pytest.param(
             ["sftp/srv/restic/x", "s3/backups/x"],
             {"servers": SFTP | S3},
             ["sftp/srv/restic -> sftp client /srv/restic", "s3/backups -> s3 client backups"],
+            id="two-servers",
         ),
-        ([], {"keep": ["/backup"]}, []),
+        pytest.param([], {"keep": ["/backup"]}, [], id="empty-backup"),
     ],
 )
-def test_backup_parts_are_placed_where_the_restore_steps_expect_them(tmp_path, files, keys, parts):
-    assert parts_of(tmp_path, files, **keys) == parts
+def test_backup_parts_are_placed_where_the_restore_steps_expect_them(tmp_path, files, drill_keys, parts):
+    assert describe_parts(tmp_path, files, **drill_keys) == parts
 
 
-@pytest.mark.parametrize(("keys", "error"), [({"keep": ["/b"]}, "none of these: manager1, prod-w"), ({}, "Add keep")])
-def test_other_layouts_are_refused(tmp_path, keys, error):
+@pytest.mark.parametrize(
+    ("drill_keys", "error"), [({"keep": ["/b"]}, "none of these: manager1, prod-w"), ({}, "Add keep")]
+)
+def test_other_layouts_are_refused(tmp_path, drill_keys, error):
     with pytest.raises(UsageProblem, match=error):
-        parts_of(tmp_path, ["swarm.tar"], **keys)
+        describe_parts(tmp_path, ["swarm.tar"], **drill_keys)
 
 
 def test_backup_size_does_not_follow_symbolic_links(tmp_path):
@@ -124,20 +140,23 @@ def test_production_addresses_are_routed_only_to_lab_machines():
 
 
 def test_shrinking_disk_interrupts_the_restore(tmp_path, monkeypatch):
-    disk, stopped = SimpleNamespace(free=3e9), []
+    disk = SimpleNamespace(free=3e9)
+    stop_calls = []
     monkeypatch.setattr(disk_space.shutil, "disk_usage", lambda _: disk)
     monkeypatch.setattr(disk_space, "_POLL_SECONDS", 0.01)
 
-    def restore(free, seconds):
-        with disk_space.watching_disk_space([tmp_path], lambda: stopped.append(True)):
-            disk.free = free
+    def restore(free_bytes, seconds):
+        """Simulate a restore that takes `seconds` and leaves `free_bytes` on the disk."""
+        with disk_space.watching_disk_space([tmp_path], lambda: stop_calls.append(True)):
+            disk.free = free_bytes
             time.sleep(seconds)
             return "finished"
 
-    # The reserve is 2 GB.
-    assert (restore(2.5e9, 0.05), stopped) == ("finished", [])
+    # At least 2 GB must stay free.
+    assert restore(free_bytes=2.5e9, seconds=0.05) == "finished"
+    assert stop_calls == []
     began = time.monotonic()
     with pytest.raises(LabBroken, match="Less than 2 GB"):
-        restore(1.9e9, 30)
-    assert stopped
+        restore(free_bytes=1.9e9, seconds=30)
+    assert stop_calls
     assert time.monotonic() - began < 10

@@ -15,7 +15,7 @@ from swarmdrill._internal.judge.observation import Baseline, MachineReport, Memb
 from swarmdrill._internal.judge.recording import Checkpoint, Recording, read_recordings
 
 # Private data from the backup. Tests detect a leak by searching for "4111".
-ROW = "alice's card 4111"
+PRIVATE = "alice's card 4111"
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def log(tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def shown():
+def published_events():
     """Yield the list of events that subscribers receive."""
     seen = []
     unsubscribe = trace.TRACE.subscribe(seen.append)
@@ -38,41 +38,44 @@ def shown():
 
 def emit_everything():
     """Emit a command, an observation, a wait and a failed step, each of which contains private data."""
-    trace.emit_command_finished("manager1", f"echo {ROW}", exit_status=1, stdout=ROW, stderr=ROW, duration=1)
-    trace.observe(message("engine log"), ROW)
-    trace.emit_waiting(message("{service} runs", service="shop_db"), quoted(ROW), 1)
+    trace.emit_command_finished(
+        "manager1", f"echo {PRIVATE}", exit_status=1, stdout=PRIVATE, stderr=PRIVATE, duration=1
+    )
+    trace.observe(message("engine log"), PRIVATE)
+    trace.emit_waiting(message("{service} runs", service="shop_db"), quoted(PRIVATE), 1)
     with trace.step("restore"):
-        trace.fail_step(message("{machine}: {lines:;}", machine="manager1", lines=[quoted(ROW), ROW]))
+        trace.fail_step(message("{machine}: {lines:;}", machine="manager1", lines=[quoted(PRIVATE), PRIVATE]))
 
 
-def test_events_are_complete_until_the_backup_enters_the_lab(log, shown):
+def test_events_are_complete_until_the_backup_enters_the_lab(log, published_events):
     emit_everything()
-    # Only the step's start never had the data.
-    assert [ROW in repr(each) for each in shown] == [True, True, True, False, True]
+    # The events are the command, the observation, the wait, and the step's start (which has no data) and end.
+    assert [PRIVATE in repr(each) for each in published_events] == [True, True, True, False, True]
 
 
-def test_output_goes_only_to_the_private_log(log, shown):
+def test_output_goes_only_to_the_private_log(log, published_events):
     log.start_diverting()
     emit_everything()
-    assert [type(each) for each in shown] == [events.Waiting, events.StepStarted, events.StepFinished]
-    assert "4111" not in repr([(each, each.message.record()) for each in shown])
-    assert shown[0].what == "shop_db runs"
-    assert shown[2].error.startswith("manager1: (see the private log)")
-    assert log.path.read_text().count(ROW) == 6
+    assert [type(each) for each in published_events] == [events.Waiting, events.StepStarted, events.StepFinished]
+    assert "4111" not in repr([(each, each.message.record()) for each in published_events])
+    waiting, _, step_finished = published_events
+    assert waiting.what == "shop_db runs"
+    assert step_finished.error.startswith("manager1: (see the private log)")
+    assert log.path.read_text().count(PRIVATE) == 6
     assert stat.S_IMODE(log.path.stat().st_mode) == 0o600
 
 
 def test_concealed_recording_has_no_private_text_and_can_still_be_replayed():
     observation = Observation(
-        {"manager1": MachineReport(True, True, "id1", error=ROW, nested=ROW)},
-        "manager1",
-        (Member("id1", ROW, "ready", "active", "reachable"),),
-        {"shop_db": Service("replicated", 1, error=f"task: non-zero exit (1): {ROW}")},
-        {ROW: ProbeResult(0, 1, {"manager1": f"another answer: {ROW}"})},
-        scheduling=message("{machine}: {line}", machine="manager1", line=ROW),
-        unread={"raft": quoted(ROW)},
+        {"manager1": MachineReport(manager=True, running=True, node_id="id1", error=PRIVATE, nested=PRIVATE)},
+        leader="manager1",
+        members=(Member("id1", PRIVATE, "ready", "active", "reachable"),),
+        services={"shop_db": Service("replicated", 1, error=f"task: non-zero exit (1): {PRIVATE}")},
+        probes={PRIVATE: ProbeResult(0, 1, {"manager1": f"another answer: {PRIVATE}"})},
+        scheduling=message("{machine}: {line}", machine="manager1", line=PRIVATE),
+        unread={"raft": quoted(PRIVATE)},
     )
-    health = LabHealth((MachineHealth("manager1", silent=ROW),), (DockerFailure(ROW),), (ROW,))
+    health = LabHealth((MachineHealth("manager1", silent=PRIVATE),), (DockerFailure(PRIVATE),), (PRIVATE,))
     recording = Recording((Checkpoint(message("restore"), Baseline(Observation({})), observation, ()),), health)
     text = Concealer(["manager1", "shop_db"]).conceal_record(recording).dump()
     assert "4111" not in text
@@ -83,7 +86,11 @@ def test_concealed_recording_has_no_private_text_and_can_still_be_replayed():
 
 @pytest.mark.parametrize(
     "error",
-    [LabBroken(message("{name}: {why}", name="manager1", why=ROW), ROW), UsageProblem(quoted(ROW)), KeyError(ROW)],
+    [
+        LabBroken(message("{name}: {why}", name="manager1", why=PRIVATE), PRIVATE),
+        UsageProblem(quoted(PRIVATE)),
+        KeyError(PRIVATE),
+    ],
 )
 def test_error_text_goes_to_the_private_log_and_not_into_the_outcome(log, monkeypatch, tmp_path, error):
     def fail(*_):
@@ -99,7 +106,7 @@ def test_error_text_goes_to_the_private_log_and_not_into_the_outcome(log, monkey
 
 def test_interruption_does_not_carry_the_error_that_it_interrupted(log, monkeypatch, tmp_path):
     def fail(*_):
-        raise KeyboardInterrupt from ValueError(ROW)
+        raise KeyboardInterrupt from ValueError(PRIVATE)
 
     monkeypatch.setattr(run.machines, "create_empty_machines", fail)
     with pytest.raises(KeyboardInterrupt) as raised:
@@ -108,12 +115,12 @@ def test_interruption_does_not_carry_the_error_that_it_interrupted(log, monkeypa
 
 
 @pytest.mark.parametrize(
-    ("output", "words"),
+    ("output", "paraphrase"),
     [
         ("Fatal: wrong password or no key found", "the password or key is wrong"),
         ("gzip: stdin: unexpected end of file", "the backup is damaged"),
         ('ERROR:  invalid input syntax for type integer: "alice"', ""),
     ],
 )
-def test_known_errors_are_paraphrased(output, words):
-    assert paraphrase_error(output) == words
+def test_known_errors_are_paraphrased(output, paraphrase):
+    assert paraphrase_error(output) == paraphrase

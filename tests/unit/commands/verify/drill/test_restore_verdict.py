@@ -28,20 +28,20 @@ from swarmdrill._internal.judge.recording import Checkpoint, Recording, read_rec
 from swarmdrill._internal.pipeline.execution.steps import CommandExit, StepRun
 from swarmdrill._internal.pipeline.request.drill_file import Step
 
-# A task in slot 1 that has run for 30 s. `Service` takes the mode and the number of tasks that are wanted.
-TASK = TaskRun("t1", "1", "manager1", 30)
-RUNNING, DOWN = Service("replicated", 1, running=(TASK,)), Service("replicated", 1)
-# A server must keep running. A batch job may exit.
-SERVER, BATCH = ExpectedService(), ExpectedService(may_exit=True)
+TASK = TaskRun(id="t1", slot="1", machine="manager1", seconds=30)
+RUNNING = Service("replicated", wanted=1, running=(TASK,))
+DOWN = Service("replicated", wanted=1)
+SERVER = ExpectedService()  # must keep running
+BATCH = ExpectedService(may_exit=True)
 NO_IMAGE = message("no image")
 
 
-def judge(service=RUNNING, expected=SERVER, volume=None, query=None, *, is_queried=False, limitations=(), **more):
+def judge(service=RUNNING, expected=SERVER, volume=None, query=None, *, is_queried=False, limitations=(), **overrides):
     """Judge a restored swarm with one service. Return the verdict, followed by the findings' causes.
 
     `service` is its observed state (None: missing), and `expected` what its stack file requires. `volume` and `query`
     are values of `VolumeContent` and `QueryOutcome`. `limitations` are things that the lab could not provide.
-    `more` replaces fields of `Expectations`.
+    `is_queried` is whether a query reads the volume. `overrides` replaces fields of `Expectations`.
     """
     expectations = Expectations(
         {"db": expected},
@@ -49,16 +49,16 @@ def judge(service=RUNNING, expected=SERVER, volume=None, query=None, *, is_queri
         (RestoredQuery("data.queries.0", "db", "manager1", QueryOutcome(query)),) if query else (),
     )
     now = Observation(
-        {"manager1": MachineReport(True, True)},
-        "manager1",
+        {"manager1": MachineReport(manager=True, running=True)},
+        leader="manager1",
         services={"db": service} if service else {},
         probes={},
         raft="",
         scheduling="",
-        expectations=replace(expectations, **more),
+        expectations=replace(expectations, **overrides),
     )
     checkpoint = Checkpoint("restore", Baseline(Observation({})), now, tuple(map(check_id, REAL_BACKUP_CHECKS)))
-    judgement = judge_restore(Recording((checkpoint,), LabHealth(())), [], limitations)
+    judgement = judge_restore(Recording((checkpoint,), LabHealth(())), step_findings=[], limitations=limitations)
     return " ".join([judgement.verdict, *(each.cause for each in judgement.findings)])
 
 
@@ -68,8 +68,8 @@ def judge(service=RUNNING, expected=SERVER, volume=None, query=None, *, is_queri
         ({"volume": "restored-files", "query": "met"}, "good"),
         ({"service": None}, "failed objects-lost"),
         ({"service": DOWN}, "failed not-serving"),
-        ({"service": Service("replicated", 0), "expected": BATCH}, "failed not-serving"),
-        ({"service": Service("replicated", 0), "expected": ExpectedService(has_replicas=False)}, "good"),
+        ({"service": Service("replicated", wanted=0), "expected": BATCH}, "failed not-serving"),
+        ({"service": Service("replicated", wanted=0), "expected": ExpectedService(has_replicas=False)}, "good"),
         ({"service": replace(RUNNING, wanted=2)}, "failed service-degraded"),
         ({"service": replace(RUNNING, wanted=2), "expected": ExpectedService(unplaceable=1)}, "good"),
         ({"service": replace(RUNNING, running=(replace(TASK, seconds=2),))}, "failed service-degraded"),
@@ -105,33 +105,41 @@ def test_verdict_follows_from_the_observation(situation, result):
 
 
 @pytest.mark.parametrize(
-    # `servers` are failures of the lab's backup servers. "4111" stands for private data, which must not be reported.
-    ("output", "limitations", "servers", "verdict"),
+    # "4111" stands for private data, which must not be reported.
+    ("output", "limitations", "server_failures", "verdict"),
     [
-        ("ERROR: row 4111", [], (), "failed"),
-        ("ERROR: row 4111", [NO_IMAGE], (), "unknown"),
-        ("4111 Fatal: wrong password or no key found", [NO_IMAGE], (), "failed"),
-        ("4111 Fatal: wrong $RESTIC_PASSWORD or no key found", [NO_IMAGE], (), "failed"),
-        ("4111 Fatal: no snapshot found", [NO_IMAGE], (), "failed"),
-        ("4111 ciphertext verification failed", [], ("the S3 server crashed",), "unknown"),
+        pytest.param("ERROR: row 4111", [], (), "failed", id="unknown-error"),
+        pytest.param("ERROR: row 4111", [NO_IMAGE], (), "unknown", id="unknown-error-in-a-limited-lab"),
+        pytest.param("4111 Fatal: wrong password or no key found", [NO_IMAGE], (), "failed", id="wrong-password"),
+        pytest.param(
+            "4111 Fatal: wrong $RESTIC_PASSWORD or no key found",
+            [NO_IMAGE],
+            (),
+            "failed",
+            id="wrong-password-with-variable",
+        ),
+        pytest.param("4111 Fatal: no snapshot found", [NO_IMAGE], (), "failed", id="no-snapshot"),
+        pytest.param(
+            "4111 ciphertext verification failed", [], ("the S3 server crashed",), "unknown", id="backup-server-crashed"
+        ),
     ],
 )
-def test_failed_step_counts_unless_the_lab_may_be_its_cause(output, limitations, servers, verdict):
+def test_failed_step_counts_unless_the_lab_may_be_its_cause(output, limitations, server_failures, verdict):
     run = StepRun("restore", "manager1", Step(run="./restore.sh"), CommandExit(1, NO_MESSAGE, output), 0, 1)
-    judgement = judge_restore(Recording((), LabHealth((), servers=servers)), [*check_steps([run])], limitations)
+    judgement = judge_restore(Recording((), LabHealth((), servers=server_failures)), [*check_steps([run])], limitations)
     assert judgement.verdict == verdict
     assert "4111" not in repr(judgement)
 
 
 def test_verdict_is_unknown_without_an_observation():
-    assert judge_restore(Recording(()), [], []).verdict == "unknown"
+    assert judge_restore(Recording(()), step_findings=[], limitations=[]).verdict == "unknown"
 
 
 @pytest.mark.parametrize("file", sorted(RECORDINGS.glob("*.json.gz")), ids=lambda each: each.name)
 def test_recorded_case_gets_its_expected_findings(file):
     case = read_cases()[file.name.removesuffix(".json.gz")]
     (recording,) = read_recordings(gzip.decompress(file.read_bytes()))
-    judgement = judge_restore(recording, [], [])
+    judgement = judge_restore(recording, step_findings=[], limitations=[])
     findings = [{"id": each.cause.value, "text": each.text} for each in judgement.findings]
     result = {"verdict": judgement.verdict, "findings": findings, "unknown_causes": judgement.unknown_causes}
     assert [*case.find_problems(result)] == []
@@ -140,5 +148,7 @@ def test_recorded_case_gets_its_expected_findings(file):
 @pytest.mark.parametrize(("down_node", "expected"), [("prod-worker", ["prod-worker"]), ("prod-a", [])])
 def test_backed_up_node_that_the_lab_lacks_is_named_unless_it_joined_again(down_node, expected):
     members = (Member("new", "prod-a", "ready", "active", "reachable"), Member("old", down_node, "down", "active", ""))
-    now = Observation({"manager1": MachineReport(True, True, node_id="new")}, "manager1", members=members)
+    now = Observation(
+        {"manager1": MachineReport(manager=True, running=True, node_id="new")}, "manager1", members=members
+    )
     assert list_absent_nodes(now) == expected

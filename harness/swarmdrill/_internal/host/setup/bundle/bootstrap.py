@@ -50,7 +50,7 @@ def main(file: str, work_directory: str, options: Sequence[str]) -> int:
         print(f"swarmdrill: {problem}", file=sys.stderr)
         return ExitStatus.BAD_REQUEST if isinstance(problem, UsageProblem) else ExitStatus.FAILED
     status = programs.run_interactively([environment / "bin" / "swarmdrill", "setup", f"--bundle={file}", *options])
-    if not status:
+    if status == ExitStatus.GOOD:
         hint = message(
             "in each new terminal, run this from the current directory: . {directory}/bin/activate", directory=VENV_NAME
         )

@@ -21,7 +21,7 @@ from swarmdrill._internal.base.messages import message
 
 FORMAT = 1
 INDEX_FILE = "bundle.json"
-WHEELS, DEBS, IMAGES, GENERATOR = "wheels", "debs", "images", "generator"
+WHEELS, DEBS, IMAGES, GENERATOR = "wheels", "debs", "images", "generator"  # directories in a bundle
 # The packages for upgrading nodes, laid out as in the state directory.
 ENGINES_DIRECTORY = "engines"
 _ALLOWED_NAME = re.compile(
@@ -59,7 +59,6 @@ def this_system() -> str:
 
 
 def running_python_version() -> str:
-    """Return the running Python's version, such as `3.11`."""
     return f"{sys.version_info.major}.{sys.version_info.minor}"
 
 
@@ -89,7 +88,8 @@ def pack(directory: Path, file: Path, version: str, images: Mapping[str, str]) -
     with zipfile.ZipFile(file, "w", strict_timestamps=False) as archive:
         archive.writestr(INDEX_FILE, json.dumps({"format": FORMAT, **asdict(index)}, indent=2))
         for name, path in paths.items():
-            archive.write(path, name, zipfile.ZIP_DEFLATED if path.suffix == ".tar" else zipfile.ZIP_STORED, 1)
+            compression = zipfile.ZIP_DEFLATED if path.suffix == ".tar" else zipfile.ZIP_STORED
+            archive.write(path, name, compression, compresslevel=1)
 
 
 def verify_bundle(file: Path) -> BundleIndex:

@@ -36,15 +36,12 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
         each for each in requirements.list_requirements("docker", docker_host) if each.name not in UNNEEDED_REQUIREMENTS
     ]
     is_same_system = index.system == contents.this_system()
-    # Include a mandatory requirement even if the bundle lacks its packages: `_install_debs` then tells the user.
-    from_debs = [
-        each
-        for each in online_requirements
-        if each.packages and (not each.optional or (is_same_system and _bundled_packages(each, index)))
-    ]
     adapted = []
     for each in online_requirements:
-        if each in from_debs:  # clear `packages`, which setup would download with apt
+        # A mandatory requirement is included even if the bundle lacks its packages: `_install_debs` then says so.
+        is_bundled = is_same_system and _bundled_packages(each, index)
+        if each.packages and (is_bundled or not each.optional):
+            # Clear `packages`, which setup would download with apt.
             adapted.append(replace(each, packages=(), custom_installer=partial(_install_debs, file, index, each)))
         elif each.custom_installer is allure_install.install:
             has_allure = any(name.startswith(contents.GENERATOR) for name in index.files)
@@ -65,14 +62,16 @@ def bundle_requirements(file: Path, index: BundleIndex, docker_host: str) -> lis
         adapted.append(Requirement(tag, message("provides the node image"), check, custom_installer=load))
     package_folders = {str(Path(name).parent) for name in index.files if name.startswith(contents.ENGINES_DIRECTORY)}
     for folder in sorted(package_folders):
-        check, unpack = partial(_check_unpacked, folder), partial(_unpack, file, folder)
+        unpack = partial(_unpack, file, folder)
+        check = partial(_check_unpacked, folder)
         adapted.append(Requirement(folder, message("provides the upgrade packages"), check, custom_installer=unpack))
     return adapted
 
 
 def _bundled_packages(requirement: Requirement, index: BundleIndex) -> Sequence[str]:
     """Return the names of the requirement's packages if the bundle has them all, else none. `a|b` means either."""
-    bundled = {Path(name).name.partition("_")[0] for name in index.files if name.startswith(contents.DEBS)}
+    debs = [Path(name) for name in index.files if name.startswith(contents.DEBS)]
+    bundled = {deb.name.partition("_")[0] for deb in debs}  # PACKAGE_VERSION_ARCHITECTURE.deb
     names = [next((name for name in entry.split("|") if name in bundled), "") for entry in requirement.packages]
     return names if all(names) else ()
 
