@@ -6,8 +6,10 @@ from pathlib import Path
 
 from fakes.logs.backup_builder import BackupBuilder
 
+# These programs use the real clock, so the backups' certificates must not expire.
+CERTIFICATE_DAYS = 36500
 # Runs the command line without the modules and functions that Python lacks on Windows.
-WINDOWS = """
+CLI_WITHOUT_POSIX = """
 import os, sys
 for name in ("fcntl", "grp", "pwd", "resource", "syslog", "termios", "tty", "pty", "_posixsubprocess"):
     sys.modules[name] = None
@@ -16,8 +18,9 @@ for name in ("O_DIRECTORY", "O_NOFOLLOW", "O_NONBLOCK", "O_CLOEXEC", "geteuid", 
 from swarmdrill._internal.cli.main import main
 sys.exit(main(sys.argv[1:]))
 """
-# An example from an earlier release's documentation, with the names of that release.
-LIBRARY = """
+# An example from an earlier release's documentation, with the names of that release. It prints whether every backup
+# is good, and whether all belong to one swarm.
+RELEASED_EXAMPLE = """
 import sys
 from datetime import UTC, datetime
 from pathlib import Path
@@ -28,19 +31,19 @@ print(all(each.is_good for each in found), together(list(zip(managers, found))).
 """
 
 
-def run(code: str, *arguments: object) -> "subprocess.CompletedProcess[str]":
+def run_python(code: str, *arguments: object) -> "subprocess.CompletedProcess[str]":
     return subprocess.run([sys.executable, "-c", code, *map(str, arguments)], capture_output=True, text=True)
 
 
 def test_inspect_and_diff_work_without_posix(tmp_path: Path) -> None:
-    one = BackupBuilder(days=36500).put(tmp_path / "one")
-    result = run(WINDOWS, "inspect", one)
+    backup = BackupBuilder(days=CERTIFICATE_DAYS).put(tmp_path / "one")
+    result = run_python(CLI_WITHOUT_POSIX, "inspect", backup)
     assert (result.returncode, result.stderr) == (0, "")
     assert "nothing prevents a restore" in result.stdout
-    assert run(WINDOWS, "diff", one, one).returncode == 0
+    assert run_python(CLI_WITHOUT_POSIX, "diff", backup, backup).returncode == 0
 
 
 def test_released_library_example_works(tmp_path: Path) -> None:
     for number in (1, 2):
-        BackupBuilder(f"n{number}", first="n1", days=36500).put(tmp_path / f"manager{number}")
-    assert run(LIBRARY, tmp_path).stdout == "True True\n"
+        BackupBuilder(f"n{number}", first="n1", days=CERTIFICATE_DAYS).put(tmp_path / f"manager{number}")
+    assert run_python(RELEASED_EXAMPLE, tmp_path).stdout == "True True\n"

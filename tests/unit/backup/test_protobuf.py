@@ -13,13 +13,20 @@ def test_fields_are_read_by_name_and_unknown_ones_ignored() -> None:
 
 
 def test_last_value_wins_and_missing_fields_are_zero() -> None:
+    # Field 1 is the term. Concatenating two messages repeats it.
     state = parse("raftpb.HardState", encode_message({1: 1}) + encode_message({1: 2}))
     assert (state.term, state.vote) == (2, 0)
 
 
-# A missing value, truncated bytes, field number 0, an unclosed group, and a varint that is too long.
 @pytest.mark.parametrize(
-    "malformed", [b"\x08", b"\x12\x05abc", b"\x00\x01", b"\x0b", b"\x08" + b"\xff" * 11], ids=bytes.hex
+    "malformed",
+    [
+        pytest.param(b"\x08", id="missing value"),
+        pytest.param(b"\x12\x05abc", id="truncated bytes"),
+        pytest.param(b"\x00\x01", id="field number 0"),
+        pytest.param(b"\x0b", id="unclosed group"),
+        pytest.param(b"\x08" + b"\xff" * 11, id="varint too long"),
+    ],
 )
 def test_malformed_bytes_are_rejected(malformed: bytes) -> None:
     with pytest.raises(InvalidProtobuf, match=r"not a valid walpb\.Record"):

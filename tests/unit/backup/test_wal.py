@@ -1,4 +1,4 @@
-"""Locating the records in a write-ahead log."""
+"""Locating the records in a write-ahead log. A frame is one record with its 8-byte length field and its padding."""
 
 import struct
 
@@ -8,13 +8,15 @@ import pytest
 from swarmdrill._internal.backup.wal import Frame, frame_at, frames
 
 
-def record(size: int) -> bytes:
+def encode_record(size: int) -> bytes:
     """Return a record as etcd writes it: the length field with the padding in its top byte, then the data."""
     padding = -size % 8
-    return struct.pack("<Q", size | ((0x80 | padding) << 56 if padding else 0)) + b"x" * size + b"\0" * padding
+    top_byte = 0x80 | padding if padding else 0
+    length_field = struct.pack("<Q", (top_byte << 56) | size)
+    return length_field + b"x" * size + b"\0" * padding
 
 
-LOG = record(16) + record(5) + record(200)
+LOG = encode_record(16) + encode_record(5) + encode_record(200)
 # A preallocated segment has zeros after its records.
 SEGMENT = LOG + bytes(64)
 
@@ -32,10 +34,10 @@ def test_empty_content_has_no_frames() -> None:
         frame_at(bytes(64), 0)
 
 
-@pytest.mark.parametrize(("place", "offset"), [(0, 0), (23, 0), (24, 24), (39, 24), (40, 40), (9999, 40)])
-def test_frame_includes_its_length_field_and_padding(place: int, offset: int) -> None:
-    """The byte at `place` belongs to the frame that starts at `offset`."""
-    assert frame_at(SEGMENT, place).offset == offset
+@pytest.mark.parametrize(("position", "frame_offset"), [(0, 0), (23, 0), (24, 24), (39, 24), (40, 40), (9999, 40)])
+def test_frame_includes_its_length_field_and_padding(position: int, frame_offset: int) -> None:
+    """The byte at `position` belongs to the frame at `frame_offset`. Beyond the end, the last frame is used."""
+    assert frame_at(SEGMENT, position).offset == frame_offset
 
 
 def test_last_frame_may_extend_beyond_the_content() -> None:
@@ -44,8 +46,8 @@ def test_last_frame_may_extend_beyond_the_content() -> None:
 
 @pytest.mark.parametrize("size", [1, 2, 7, 8, 9, 200])
 def test_middle_offset_of_a_frame_is_inside_its_data(size: int) -> None:
-    (frame,) = frames(record(size))
-    assert record(size)[frame.middle_offset : frame.middle_offset + 1] == b"x"
+    (frame,) = frames(encode_record(size))
+    assert encode_record(size)[frame.middle_offset : frame.middle_offset + 1] == b"x"
 
 
 def test_crc32c_matches_reference_values_and_can_be_extended() -> None:

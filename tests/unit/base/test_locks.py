@@ -17,7 +17,7 @@ from swarmdrill._internal.base.locks import LockPurpose
 from swarmdrill._internal.base.messages import message
 
 # A program that holds the lock on argv[1] until its stdin is closed.
-HOLD = """
+LOCK_HOLDER_PROGRAM = """
 import sys
 from pathlib import Path
 from threading import Event
@@ -39,20 +39,21 @@ def test_concurrent_queries_do_not_see_each_other_as_holders(tmp_path: Path) -> 
 
 
 def test_queries_never_block_a_lock(tmp_path: Path) -> None:
-    file, ended = tmp_path / "lab.lock", Event()
+    file = tmp_path / "lab.lock"
+    stop = Event()
 
-    def ask() -> None:
-        while not ended.is_set():
+    def query_until_stopped() -> None:
+        while not stop.is_set():
             locks.is_lock_held(file)
 
     with ThreadPoolExecutor(4) as pool:
-        queries = [pool.submit(ask) for _ in range(4)]
+        queries = [pool.submit(query_until_stopped) for _ in range(4)]
         try:
             for _ in range(1000):
                 with locks.hold_lock(file, message("it")):
                     pass
         finally:
-            ended.set()
+            stop.set()
     for each in queries:
         each.result()
 
@@ -75,7 +76,8 @@ def test_query_returns_the_purpose_of_a_held_lock(tmp_path: Path, purpose: LockP
 
 def test_lock_for_use_waits_for_a_removal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """This happens when a new lab reuses a dead lab's name while another process removes the leftovers."""
-    file, removal = tmp_path / "lab.lock", ExitStack()
+    file = tmp_path / "lab.lock"
+    removal = ExitStack()
     removal.enter_context(locks.hold_lock(file, message("it"), LockPurpose.REMOVAL))
     with pytest.raises(LabBroken, match="timed out waiting until it is removed"), locks.hold_lock(file, message("it")):
         pass
@@ -87,7 +89,7 @@ def test_lock_for_use_waits_for_a_removal(tmp_path: Path, monkeypatch: pytest.Mo
 
 def test_directory_lock_is_released_when_its_holder_dies(tmp_path: Path) -> None:
     with subprocess.Popen(
-        [sys.executable, "-c", HOLD, str(tmp_path)],
+        [sys.executable, "-c", LOCK_HOLDER_PROGRAM, str(tmp_path)],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,
@@ -111,8 +113,10 @@ def test_semaphore_limits_slots_and_reuses_a_freed_one(tmp_path: Path) -> None:
         return locks.wait_for_slot(tmp_path / "places", 2, message("a slot"), timeout=0)
 
     with slot():
+        # The second holder gets a slot, and the third does not.
         with slot(), pytest.raises(LabBroken, match="2 ahead in the queue"), slot():
             pytest.fail("three holders share two slots")
+        # The second holder has freed its slot.
         with slot():
             pass
     assert not list((tmp_path / "places").iterdir())
@@ -140,6 +144,6 @@ def test_semaphore_is_first_come_first_served(tmp_path: Path) -> None:
 
 
 def test_slot_of_a_dead_process_is_free(tmp_path: Path) -> None:
-    (tmp_path / "1.lock").touch()
+    (tmp_path / "1.lock").touch()  # a queue ticket that no process has locked
     with locks.wait_for_slot(tmp_path, 1, message("a slot"), timeout=0):
         pass

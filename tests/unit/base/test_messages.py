@@ -32,7 +32,7 @@ class Machine:
     name: str
 
 
-ONE, TWO, THREE = (Machine(f"manager{number}") for number in (1, 2, 3))
+MANAGER1, MANAGER2, MANAGER3 = (Machine(f"manager{number}") for number in (1, 2, 3))
 
 
 class Word(StrEnum):
@@ -43,13 +43,13 @@ class Word(StrEnum):
 SENTENCES = {
     "plain": (message("form the swarm"), "form the swarm"),
     "text": (message("create config {name}", name="a b"), "create config a b"),
-    "named": (message("kill the engine of {machine}", machine=ONE), "kill the engine of manager1"),
-    "one": (message("kill the engines of {machines}", machines=[ONE]), "kill the engines of manager1"),
+    "named": (message("kill the engine of {machine}", machine=MANAGER1), "kill the engine of manager1"),
+    "one": (message("kill the engines of {machines}", machines=[MANAGER1]), "kill the engines of manager1"),
     "list": (
-        message("kill the engines of {machines}", machines=(ONE, TWO, THREE)),
+        message("kill the engines of {machines}", machines=(MANAGER1, MANAGER2, MANAGER3)),
         "kill the engines of manager1, manager2 and manager3",
     ),
-    "commas": (message("reboot {machines:,}", machines=[ONE, TWO]), "reboot manager1, manager2"),
+    "commas": (message("reboot {machines:,}", machines=[MANAGER1, MANAGER2]), "reboot manager1, manager2"),
     "lines": (message("{each:lines}", each=["a", "b"]), "a\nb"),
     "empty list": (message("left: {names:,}", names=[]), "left: none"),
     "instead of a list": (message("left: {names:,}", names=message("nothing")), "left: nothing"),
@@ -57,10 +57,13 @@ SENTENCES = {
     "path": (message("{path} is gone", path=Path("/a/b")), "/a/b is gone"),
     "braces": (message("no {{ {name}", name="{x}"), "no { {x}"),
     "quoted": (quoted("Error: {x}"), "Error: {x}"),
-    "nested": (message("wait until {what}", what=message("{machine} leads", machine=TWO)), "wait until manager2 leads"),
-    "joined": (join_messages([message("{machine} leads", machine=ONE), "x"]), "manager1 leads; x"),
+    "nested": (
+        message("wait until {what}", what=message("{machine} leads", machine=MANAGER2)),
+        "wait until manager2 leads",
+    ),
+    "joined": (join_messages([message("{machine} leads", machine=MANAGER1), "x"]), "manager1 leads; x"),
     "error": (
-        message("no swarm: {problem}", problem=LabBroken(message("{m} is gone", m=ONE))),
+        message("no swarm: {problem}", problem=LabBroken(message("{m} is gone", m=MANAGER1))),
         "no swarm: manager1 is gone",
     ),
 }
@@ -69,30 +72,34 @@ SENTENCES = {
 class TestMessage:
     @pytest.mark.parametrize("name", SENTENCES)
     def test_text_is_the_key_filled_with_the_arguments(self, name: str) -> None:
-        message, sentence = SENTENCES[name]
-        assert message == sentence
-        assert fill_template(message.key, message.args) == sentence
+        original, sentence = SENTENCES[name]
+        assert original == sentence
+        assert fill_template(original.key, original.args) == sentence
 
     @pytest.mark.parametrize("name", SENTENCES)
     def test_round_trips_through_json(self, name: str) -> None:
-        message, sentence = SENTENCES[name]
-        again = from_record(json.loads(json.dumps(message.record())))
-        assert (again, again.key, again.args) == (sentence, message.key, message.args)
+        original, sentence = SENTENCES[name]
+        restored = from_record(json.loads(json.dumps(original.record())))
+        assert (restored, restored.key, restored.args) == (sentence, original.key, original.args)
 
-    @pytest.mark.parametrize("duplicate", [copy.copy, copy.deepcopy, lambda m: pickle.loads(pickle.dumps(m))])
+    @pytest.mark.parametrize(
+        "duplicate",
+        [copy.copy, copy.deepcopy, lambda m: pickle.loads(pickle.dumps(m))],
+        ids=["copy", "deepcopy", "pickle"],
+    )
     @pytest.mark.parametrize("name", SENTENCES)
     def test_copy_keeps_key_and_arguments(self, name: str, duplicate) -> None:
-        message = SENTENCES[name][0]
-        again = duplicate(message)
-        assert (again, again.key, again.args) == (message, message.key, message.args)
+        original, _ = SENTENCES[name]
+        restored = duplicate(original)
+        assert (restored, restored.key, restored.args) == (original, original.key, original.args)
 
     def test_arguments_keep_their_types(self) -> None:
-        sentence = message("{a} {b} {c} {d} {e}", a=1, b=0.5, c="x", d=[ONE, "y"], e=message("z"))
+        sentence = message("{a} {b} {c} {d} {e}", a=1, b=0.5, c="x", d=[MANAGER1, "y"], e=message("z"))
         assert sentence.args == {"a": 1, "b": 0.5, "c": "x", "d": ("manager1", "y"), "e": message("z")}
         assert isinstance(sentence.args["e"], Message)
 
     def test_list_argument_works_in_a_translation(self) -> None:
-        sentence = message("kill the engines of {machines:,}", machines=[ONE, TWO])
+        sentence = message("kill the engines of {machines:,}", machines=[MANAGER1, MANAGER2])
         assert fill_template("die Engines von {machines:,} beenden", sentence.args) == (
             "die Engines von manager1, manager2 beenden"
         )
@@ -105,7 +112,10 @@ class TestMessage:
     def test_a_plain_text_has_no_key_and_is_refused(self) -> None:
         with pytest.raises(TypeError, match=r"a plain text has no key: write message\('x is down'\)"):
             as_message("x is down")  # type: ignore[arg-type]
-        assert as_message(SENTENCES["list"][0]) is SENTENCES["list"][0]
+
+    def test_as_message_returns_a_message_unchanged(self) -> None:
+        original, _ = SENTENCES["list"]
+        assert as_message(original) is original
 
     def test_enum_member_becomes_a_message(self) -> None:
         assert as_message(Word.DOWN).record() == {"key": "down", "args": {}}
@@ -113,6 +123,8 @@ class TestMessage:
 
     def test_empty_message_is_false(self) -> None:
         assert not NO_MESSAGE
+
+    def test_joining_no_messages_gives_the_fallback(self) -> None:
         assert join_messages([], if_empty=message("nothing")) == "nothing"
 
 
@@ -123,7 +135,7 @@ class TestMistakes:
 
     def test_argument_without_a_placeholder_raises(self) -> None:
         with pytest.raises(ValueError, match=r"no placeholder for machines in 'kill \{machine\}'"):
-            message("kill {machine}", machine=ONE, machines=TWO)
+            message("kill {machine}", machine=MANAGER1, machines=MANAGER2)
 
     def test_unsupported_argument_type_raises(self) -> None:
         with pytest.raises(TypeError, match="unsupported message argument"):
@@ -135,7 +147,7 @@ class TestMistakes:
 
 class TestErrors:
     def test_own_error_is_shown_by_its_message(self) -> None:
-        problem = ConditionNotMet(message("{machine} is down", machine=ONE), "  manager2 says no leader")
+        problem = ConditionNotMet(message("{machine} is down", machine=MANAGER1), "  manager2 says no leader")
         assert str(problem) == "manager1 is down\n  manager2 says no leader"
         assert message_from_error(problem) == str(problem)
         assert summarize_error(problem).record() == {"key": "{machine} is down", "args": {"machine": "manager1"}}

@@ -15,7 +15,7 @@ TOKEN = f"SWMTKN-1-{'3f' * 25}-{'9k2' * 8}z"
 FIPS_TOKEN = f"SWMTKN-2-1-{'3f' * 25}-{'9k2' * 8}z"
 UNLOCK_KEY = f"SWMKEY-1-{'Zx9/+' * 8}Ab0"
 BODY = "MHcCAQEEIBv5" * 5
-KINDS = ("EC PRIVATE KEY", "RSA PRIVATE KEY", "PRIVATE KEY", "ENCRYPTED PRIVATE KEY", "OPENSSH PRIVATE KEY")
+PRIVATE_KEY_TYPES = ("EC PRIVATE KEY", "RSA PRIVATE KEY", "PRIVATE KEY", "ENCRYPTED PRIVATE KEY", "OPENSSH PRIVATE KEY")
 
 
 def pem(kind: str = "EC PRIVATE KEY", body: str = BODY) -> str:
@@ -24,11 +24,12 @@ def pem(kind: str = "EC PRIVATE KEY", body: str = BODY) -> str:
 
 
 # The format of swarmkit's swarm-node.key, with headers inside the armour.
-WITH_HEADERS = pem().replace("KEY-----\n", "KEY-----\nkek-version: 0\nraft-dek: CiBhYmM\n\n", 1)
+PEM_WITH_HEADERS = pem().replace("KEY-----\n", "KEY-----\nkek-version: 0\nraft-dek: CiBhYmM\n\n", 1)
+# Fragments of the tokens, the unlock key, the private key's body and its raft-dek header.
 SECRET_PARTS = ("9k2", "Zx9", "MHcC", "AQEE", "CiBhYmM")
 
 
-def leaks(text: str) -> list[str]:
+def leaked_parts(text: str) -> list[str]:
     """Return the parts of the test's secrets that occur in the text."""
     return [part for part in SECRET_PARTS if part in text]
 
@@ -44,8 +45,8 @@ class TestSecrets:
             pytest.param(json.dumps({"Manager": TOKEN, "Worker": FIPS_TOKEN}), id="in JSON"),
             pytest.param(UNLOCK_KEY, id="unlock key"),
             pytest.param(f"{UNLOCK_KEY}==", id="unlock key with padding"),
-            *(pytest.param(pem(kind), id=kind) for kind in KINDS),
-            pytest.param(WITH_HEADERS, id="headers of swarmkit"),
+            *(pytest.param(pem(kind), id=kind) for kind in PRIVATE_KEY_TYPES),
+            pytest.param(PEM_WITH_HEADERS, id="headers of swarmkit"),
             pytest.param(pem().replace("\n", "\r\n"), id="lines of Windows"),
             pytest.param(pem()[:100], id="truncated in the body"),
             pytest.param(pem().removesuffix("-----"), id="truncated in the last line"),
@@ -54,10 +55,13 @@ class TestSecrets:
             pytest.param("\n".join(f"manager1 | {line}" for line in pem().splitlines()), id="each line prefixed"),
             pytest.param(pem().replace("\n", " "), id="on one line"),
             *(
-                pytest.param(f"{secret[:at]}{broken}{secret[at:]}", id=f"{secret[:6]} broken at {at} by {broken!r}")
+                pytest.param(
+                    f"{secret[:position]}{line_break}{secret[position:]}",
+                    id=f"{secret[:6]} broken at {position} by {line_break!r}",
+                )
                 for secret in (TOKEN, FIPS_TOKEN, UNLOCK_KEY)
-                for at in (15, 40, len(secret) - 3)
-                for broken in ("\n", "\r\n    ", "\\n")
+                for position in (15, 40, len(secret) - 3)
+                for line_break in ("\n", "\r\n    ", "\\n")
             ),
             pytest.param(UNLOCK_KEY.replace("/", "\\/"), id="key as PHP's JSON has it"),
             pytest.param(urllib.parse.quote(UNLOCK_KEY, safe=""), id="key in a URL"),
@@ -70,27 +74,29 @@ class TestSecrets:
         ],
     )
     def test_secret_is_redacted(self, text: str) -> None:
-        assert leaks(text), "nothing was planted"
+        assert leaked_parts(text), "nothing was planted"
         cleaned = redact(f"before {text} ")
-        assert leaks(cleaned) == []
+        assert leaked_parts(cleaned) == []
         assert cleaned.startswith("before ")
         assert "[redacted]" in cleaned
 
     @pytest.mark.parametrize("before", ["", "a", "ab", "key: "])
-    @pytest.mark.parametrize("secret", [pem(), WITH_HEADERS, TOKEN, UNLOCK_KEY], ids=lambda secret: secret[:12])
+    @pytest.mark.parametrize("secret", [pem(), PEM_WITH_HEADERS, TOKEN, UNLOCK_KEY], ids=lambda secret: secret[:12])
     @pytest.mark.parametrize("wrap", ["", "\n", "\\n"])
     def test_base64_of_a_secret_is_redacted(self, secret: str, before: str, wrap: str) -> None:
+        """`before` shifts the secret within base64's groups of three bytes. `wrap` separates the encoded lines."""
         encoded = base64.b64encode((before + secret).encode()).decode()
         if wrap:
             encoded = wrap.join(textwrap.wrap(encoded, 64))
         assert redact(f"Data: {encoded}, more") == "Data: [base64 of a secret, redacted], more"
         assert redact(f"/path/{encoded} more").endswith("[base64 of a secret, redacted] more")
 
-    @pytest.mark.parametrize("broken", [" ", "\n    ", "\\n"])
-    def test_the_gossip_keys_in_an_engines_log_are_replaced(self, broken: str) -> None:
-        line = f"BindPort:0 Keys:[[61 74 197] [166 109{broken}216] [88 238 6]] PacketBufferSize:1400"
+    @pytest.mark.parametrize("line_break", [" ", "\n    ", "\\n"])
+    def test_the_gossip_keys_in_an_engines_log_are_replaced(self, line_break: str) -> None:
+        line = f"BindPort:0 Keys:[[61 74 197] [166 109{line_break}216] [88 238 6]] PacketBufferSize:1400"
         assert redact(line) == "BindPort:0 Keys:[redacted] PacketBufferSize:1400"
-        assert redact(line[:26]) == "BindPort:0 Keys:[redacted]"
+        truncated_in_first_key = line[:26]
+        assert redact(truncated_in_first_key) == "BindPort:0 Keys:[redacted]"
         assert redact("BindPort:0 Keys:[] PacketBufferSize:1400") == "BindPort:0 Keys:[] PacketBufferSize:1400"
 
     def test_text_after_the_gossip_keys_is_kept(self) -> None:
@@ -113,7 +119,7 @@ class TestSecrets:
             [pem("EC PRIVATE KEY"), "first", pem("RSA PRIVATE KEY"), "second", TOKEN, TOKEN, pem(), "last"]
         )
         cleaned = redact(text)
-        assert leaks(cleaned) == []
+        assert leaked_parts(cleaned) == []
         assert cleaned.count("[redacted]") == 5
         assert all(word in cleaned for word in ("first", "second", "last"))
 
@@ -160,23 +166,23 @@ class TestHarmless:
 
 class TestRedactFiles:
     def test_only_text_files_with_secrets_are_rewritten(self, tmp_path: Path) -> None:
-        dirty = {
+        with_secrets = {
             "events.jsonl": json.dumps({"text": TOKEN}) + "\n" + json.dumps({"text": pem()}) + "\n",
             "deep/er/a-attachment.txt": f"x\n{pem()}\ny\n",
             "html/index.html": f"<p>{UNLOCK_KEY}</p>",
             "transcript.log": TOKEN,
         }
-        clean = {"a.json": '{"fine": true}', "empty.txt": "", "crlf.txt": "a\r\nb"}
-        for name, text in {**dirty, **clean}.items():
+        without_secrets = {"a.json": '{"fine": true}', "empty.txt": "", "crlf.txt": "a\r\nb"}
+        for name, text in {**with_secrets, **without_secrets}.items():
             (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
             (tmp_path / name).write_bytes(text.encode())
         picture = tmp_path / "picture.png"
         picture.write_bytes(b"\x89PNG" + TOKEN.encode())
 
-        assert redact_files(sorted(tmp_path.rglob("*"))) == sorted(tmp_path / name for name in dirty)
-        for name in dirty:
-            assert leaks((tmp_path / name).read_text()) == [], name
-        for name, text in clean.items():
+        assert redact_files(sorted(tmp_path.rglob("*"))) == sorted(tmp_path / name for name in with_secrets)
+        for name in with_secrets:
+            assert leaked_parts((tmp_path / name).read_text()) == [], name
+        for name, text in without_secrets.items():
             assert (tmp_path / name).read_bytes() == text.encode()
         assert TOKEN.encode() in picture.read_bytes(), "binary files are not changed"
         assert [json.loads(line) for line in (tmp_path / "events.jsonl").read_text().splitlines()] == [
@@ -199,4 +205,4 @@ class TestRedactFiles:
         assert redact_files(sorted(tmp_path.rglob("*"))) == [file]
         result = json.loads(file.read_text())
         assert result["status"] == "failed"
-        assert leaks(result["message"]) == []
+        assert leaked_parts(result["message"]) == []

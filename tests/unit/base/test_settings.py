@@ -11,12 +11,12 @@ from fakes import ROOT
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.settings import OPTIONS, Option, Pause, Settings, ini_lookup
 from swarmdrill._internal.cli import main
-from swarmdrill._internal.cli.scenarios.arguments import _settings_as_options as handed_to_pytest
+from swarmdrill._internal.cli.scenarios.arguments import _settings_as_options
 
-BY_NAME = {option.name: option for option in OPTIONS}
+OPTIONS_BY_NAME = {option.name: option for option in OPTIONS}
 SOURCES = ("flag", "environment", "ini")
-# A value per source for each setting, chosen so that the test can tell which source won.
-VALUES = {
+# Each setting's value as a flag, in the environment and in the ini file, chosen to show which source won.
+VALUES_BY_SOURCE = {
     "provider": ("docker", "docker", "docker"),
     "engine": ("1.0", "2.0", "3.0"),
     "docker_host": ("unix:///a.sock", "tcp://b.example:2375", "ssh://me@c.example"),
@@ -38,6 +38,7 @@ VALUES = {
     "profile": ("README.md", "LICENSE", "Makefile"),
     "shard": ("1/2", "2/2", "3/16"),
 }
+# Each row has a setting, an invalid value, and the advice that the error must give.
 INVALID_VALUES = [
     ("provider", "hyperv", "choose one of docker"),
     *(
@@ -80,7 +81,7 @@ INVALID_VALUES = [
     ("timeout_scale", "inf", "it must be between 0.1 and 100"),
     ("timeout_scale", "fast", "expected a number; it must be between 0.1 and 100"),
 ]
-YES_NO = [option.name for option in OPTIONS if option.is_flag]
+BOOLEAN_OPTIONS = [option.name for option in OPTIONS if option.is_flag]
 
 
 @pytest.fixture(autouse=True)
@@ -97,23 +98,25 @@ def read(monkeypatch: pytest.MonkeyPatch) -> Callable[..., Settings]:
         for option in OPTIONS:
             monkeypatch.delenv(option.environment_variable, raising=False)
         for name, value in sources.get("environment", {}).items():
-            monkeypatch.setenv(BY_NAME[name].environment_variable, str(value))
-        ini = {BY_NAME[name].ini_key: str(value) for name, value in sources.get("ini", {}).items()}
+            monkeypatch.setenv(OPTIONS_BY_NAME[name].environment_variable, str(value))
+        ini = {OPTIONS_BY_NAME[name].ini_key: str(value) for name, value in sources.get("ini", {}).items()}
         return Settings.read(sources.get("flag", {}), ini.get)
 
     return read
 
 
-def spelling(option: Option, source: str) -> str:
+def name_in_source(option: Option, source: str) -> str:
     """Return the option's name in `source`: its flag, environment variable or ini key."""
     return {"flag": option.flag, "environment": option.environment_variable, "ini": option.ini_key}[source]
 
 
-def as_typed(settings: Settings, name: str) -> str:
+def as_user_text(settings: Settings, name: str) -> str:
     """Return a setting's value as a user would type it."""
     value = getattr(settings, name)
     if name == "client":
-        return "no" if value is None else ",".join(value) or "yes"
+        if value is None:
+            return "no"
+        return ",".join(value) if value else "yes"
     if value is None:
         return {"shard": "all", "pause": "never"}.get(name, "none")
     if isinstance(value, Path):
@@ -123,35 +126,36 @@ def as_typed(settings: Settings, name: str) -> str:
 
 class TestPrecedence:
     def test_flag_variable_and_ini_key_derive_from_the_name(self) -> None:
-        option = BY_NAME["timeout_scale"]
+        option = OPTIONS_BY_NAME["timeout_scale"]
         spelled = (option.flag, option.environment_variable, option.ini_key)
         assert spelled == ("--timeout-scale", "SWARMDRILL_TIMEOUT_SCALE", "swarmdrill_timeout_scale")
 
     def test_every_option_has_test_values(self) -> None:
-        assert VALUES.keys() | set(YES_NO) == BY_NAME.keys()
+        assert VALUES_BY_SOURCE.keys() | set(BOOLEAN_OPTIONS) == OPTIONS_BY_NAME.keys()
 
-    @pytest.mark.parametrize("name", VALUES)
+    @pytest.mark.parametrize("name", VALUES_BY_SOURCE)
     def test_flag_then_environment_then_ini_then_default(self, read: Callable[..., Settings], name: str) -> None:
-        flag, environment, ini = VALUES[name]
+        flag, environment, ini = VALUES_BY_SOURCE[name]
         sources = {"flag": {name: flag}, "environment": {name: environment}, "ini": {name: ini}}
-        for source, value in zip(SOURCES, VALUES[name], strict=True):
-            assert str(as_typed(read(**sources), name)) == value
+        # Each source wins until it is removed.
+        for source, value in zip(SOURCES, VALUES_BY_SOURCE[name], strict=True):
+            assert str(as_user_text(read(**sources), name)) == value
             del sources[source]
         # Only `state_dir` has no fixed default.
-        assert str(as_typed(read(), name)) == (BY_NAME[name].default or ".swarmdrill")
+        assert str(as_user_text(read(), name)) == (OPTIONS_BY_NAME[name].default or ".swarmdrill")
 
-    @pytest.mark.parametrize("name", VALUES)
+    @pytest.mark.parametrize("name", VALUES_BY_SOURCE)
     def test_settings_round_trip_through_pytest_options(self, read: Callable[..., Settings], name: str) -> None:
         """`swarmdrill drill` reads the settings, and pytest reads them again."""
-        for value in VALUES[name]:
+        for value in VALUES_BY_SOURCE[name]:
             settings = read(flag={name: value})
-            options = (option.removeprefix("--swarmdrill-").split("=", 1) for option in handed_to_pytest(settings))
+            options = (option.removeprefix("--swarmdrill-").split("=", 1) for option in _settings_as_options(settings))
             assert read(flag={option.replace("-", "_"): text for option, text in options}) == settings
 
     def test_pause_defaults_to_30_minutes(self, read: Callable[..., Settings]) -> None:
         assert read(flag={"pause": "failed"}).pause == Pause(30)
 
-    @pytest.mark.parametrize("name", YES_NO)
+    @pytest.mark.parametrize("name", BOOLEAN_OPTIONS)
     def test_boolean_settings_follow_the_same_precedence(self, read: Callable[..., Settings], name: str) -> None:
         assert getattr(read(flag={name: True}, environment={name: "no"}, ini={name: "no"}), name) is True
         assert getattr(read(environment={name: "no"}, ini={name: "yes"}), name) is False
@@ -185,11 +189,12 @@ class TestPrecedence:
         for name, text in files.items():
             (tmp_path / name).write_text(text)
             for directory in (tmp_path, below):
-                _, read, ini_values, *_ = determine_setup(
+                _, chosen_file, ini_values, *_ = determine_setup(
                     inifile=None, args=[], rootdir_cmd_arg=None, invocation_dir=directory, override_ini=None
                 )
-                assert read == tmp_path / name
-                expected = getattr(ini_values["swarmdrill_managers"], "value", ini_values["swarmdrill_managers"])
+                assert chosen_file == tmp_path / name
+                ini_value = ini_values["swarmdrill_managers"]
+                expected = getattr(ini_value, "value", ini_value)  # newer versions of pytest wrap the value
                 assert ini_lookup(directory)("swarmdrill_managers") == expected
                 assert ini_lookup(directory)("swarmdrill_workers") is None
         (tmp_path / "pytest.toml").write_text("")
@@ -212,18 +217,18 @@ class TestRefusals:
     def test_the_message_names_origin_value_and_remedy(
         self, read: Callable[..., Settings], source: str, name: str, value: str, remedy: str
     ) -> None:
-        with pytest.raises(UsageProblem) as refused:
+        with pytest.raises(UsageProblem) as raised:
             read(**{source: {name: value}})
-        message = str(refused.value)
-        assert message.startswith(f"{spelling(BY_NAME[name], source)} {value!r}: ")
+        message = str(raised.value)
+        assert message.startswith(f"{name_in_source(OPTIONS_BY_NAME[name], source)} {value!r}: ")
         assert remedy in message
 
     @pytest.mark.parametrize("source", ["environment", "ini"])
-    @pytest.mark.parametrize("name", YES_NO)
+    @pytest.mark.parametrize("name", BOOLEAN_OPTIONS)
     def test_invalid_boolean_is_rejected(self, read: Callable[..., Settings], source: str, name: str) -> None:
-        with pytest.raises(UsageProblem, match="expected yes or no") as refused:
+        with pytest.raises(UsageProblem, match="expected yes or no") as raised:
             read(**{source: {name: "perhaps"}})
-        assert str(refused.value).startswith(spelling(BY_NAME[name], source))
+        assert str(raised.value).startswith(name_in_source(OPTIONS_BY_NAME[name], source))
 
     @pytest.mark.parametrize(
         ("name", "value"),

@@ -65,8 +65,8 @@ def test_interval_ends_are_exact_if_none_or_all_succeed() -> None:
 
 
 def test_more_confidence_is_wider_and_more_trials_are_narrower() -> None:
-    def width(*arguments: float) -> float:
-        low, high = wilson_interval(*arguments)  # type: ignore[arg-type]
+    def width(successes: int, trials: int, confidence: float = 0.95) -> float:
+        low, high = wilson_interval(successes, trials, confidence)
         return high - low
 
     assert width(5, 10, 0.99) > width(5, 10, 0.95) > width(5, 10, 0.5)
@@ -76,8 +76,11 @@ def test_more_confidence_is_wider_and_more_trials_are_narrower() -> None:
 def test_interval_coverage_is_close_to_the_confidence() -> None:
     rng = random.Random(1)
     for share in (0.05, 0.35, 0.5):
-        intervals = [wilson_interval(sum(rng.random() < share for _ in range(20)), 20) for _ in range(1000)]
-        assert 0.9 < sum(low <= share <= high for low, high in intervals) / 1000 <= 1
+        # Simulate 1000 experiments of 20 trials each, and count the intervals that contain the true share.
+        success_counts = [sum(rng.random() < share for _ in range(20)) for _ in range(1000)]
+        intervals = [wilson_interval(successes, trials=20) for successes in success_counts]
+        coverage = sum(low <= share <= high for low, high in intervals) / len(intervals)
+        assert 0.9 < coverage <= 1
 
 
 @pytest.mark.parametrize(("successes", "trials", "confidence"), [(-1, 2, 0.9), (3, 2, 0.9), (1, 2, 0), (1, 2, 1)])
@@ -119,7 +122,7 @@ def test_missing_factor_gets_a_placeholder_value() -> None:
 def test_factor_with_many_values_is_truncated() -> None:
     trials = [Trial("xy"[number % 2], {"index": f"{number:02}"}) for number in range(20)]
     table = count_outcomes("a", trials).table_lines()
-    assert len(table) == MAX_FACTOR_VALUES + 2
+    assert len(table) == MAX_FACTOR_VALUES + 2  # with the heading and the final remark
     assert table[-1] == f"  and {20 - MAX_FACTOR_VALUES} other values"
 
 

@@ -1,6 +1,7 @@
 """The event stream: nesting of steps, their statuses, and redaction.
 
-An event's `step` is the id of the step that encloses it, or 0 outside any step.
+An event's `step` is the id of the step that encloses it, or 0 outside any step. A phase is a step that gets its
+own line in the terminal.
 """
 
 import dataclasses
@@ -36,7 +37,7 @@ from swarmdrill._internal.base.events import (
 from swarmdrill._internal.base.messages import message, quoted
 
 SECRETS = (f"SWMTKN-1-{'a1' * 25}-{'b2' * 12}", f"SWMKEY-1-{'Zx9' * 14}A")
-WITH_SECRETS = " and ".join(SECRETS)
+TEXT_WITH_SECRETS = " and ".join(SECRETS)
 
 
 @pytest.fixture
@@ -102,12 +103,10 @@ class TestThreads:
         with trace.step("everywhere"), ThreadPoolExecutor(4) as pool:
             for done in [pool.submit(copy_context().run, work, f"manager{i}") for i in range(4)]:
                 done.result()
-        everywhere, *thread_steps = of_type(StepStarted, events)
-        assert {step.step for step in thread_steps} == {everywhere.id}
-        by_title = {step.title: step.id for step in thread_steps}
-        assert {o.title: o.step for o in of_type(Observation, events)} == {
-            title.removeprefix("on "): id_ for title, id_ in by_title.items()
-        }
+        parent, *thread_steps = of_type(StepStarted, events)
+        assert {step.step for step in thread_steps} == {parent.id}
+        step_ids_by_machine = {step.title.removeprefix("on "): step.id for step in thread_steps}
+        assert {event.title: event.step for event in of_type(Observation, events)} == step_ids_by_machine
 
     def test_thread_without_the_context_belongs_to_no_step(self, events: list[Event]) -> None:
         with trace.step("outer"):
@@ -117,19 +116,20 @@ class TestThreads:
         assert of_type(Observation, events)[0].step == 0
 
     def test_a_subscriber_gets_one_event_at_a_time(self, events: list[Event]) -> None:
-        inside, most = 0, 0
+        active_calls, most_at_once = 0, 0
 
         def subscriber(_: Event) -> None:
-            nonlocal inside, most
-            inside += 1
-            most = max(most, inside)
+            nonlocal active_calls, most_at_once
+            active_calls += 1
+            most_at_once = max(most_at_once, active_calls)
             threading.Event().wait(0.002)
-            inside -= 1
+            active_calls -= 1
 
         trace.TRACE.subscribe(subscriber)
         with ThreadPoolExecutor(4) as pool:
             list(pool.map(lambda i: trace.observe(quoted(str(i)), ""), range(12)))
-        assert (most, len(events)) == (1, 12)
+        assert most_at_once == 1
+        assert len(events) == 12
 
 
 class TestSubscribers:
@@ -187,34 +187,44 @@ class TestStatus:
         assert trace.first_error_line(problem).startswith(line)
 
 
-def failing_step() -> None:
-    with suppress(LabBroken), trace.step(WITH_SECRETS):
-        raise LabBroken(quoted(WITH_SECRETS))
+def emit_failing_step() -> None:
+    with suppress(LabBroken), trace.step(TEXT_WITH_SECRETS):
+        raise LabBroken(quoted(TEXT_WITH_SECRETS))
 
 
-def command() -> None:
+def emit_command() -> None:
     trace.emit_command_finished(
-        "m", WITH_SECRETS, exit_status=1, stdout=WITH_SECRETS, stderr=WITH_SECRETS, duration=1, why=quoted(WITH_SECRETS)
+        "m",
+        TEXT_WITH_SECRETS,
+        exit_status=1,
+        stdout=TEXT_WITH_SECRETS,
+        stderr=TEXT_WITH_SECRETS,
+        duration=1,
+        why=quoted(TEXT_WITH_SECRETS),
     )
 
 
 # A sample of a Raft log, with secrets in an object's name. `Looked` is the event for a sample of a machine.
-LOG = SeenLog(1, 1, (), {WITH_SECRETS: ""})
+LOG_SAMPLE = SeenLog(last_index=1, commit=1, terms=(), objects={TEXT_WITH_SECRETS: ""})
 # An emitter for each event type, with secrets in every free-text field.
 EMITTERS: dict[type[Event], Callable[[], None]] = {
-    ScenarioStarted: lambda: trace.emit_scenario_started("a", None, quoted(WITH_SECRETS)),
-    ScenarioFinished: lambda: trace.emit_scenario_finished("a", None, quoted(WITH_SECRETS), status="failed"),
+    ScenarioStarted: lambda: trace.emit_scenario_started("a", None, quoted(TEXT_WITH_SECRETS)),
+    ScenarioFinished: lambda: trace.emit_scenario_finished("a", None, quoted(TEXT_WITH_SECRETS), status="failed"),
     LooksBegan: lambda: trace.TRACE.emit(LooksBegan(at=0, step=0, machines=("m",))),
-    Looked: lambda: trace.emit_sample(Looked(at=0, step=0, machine="m", runs=True, log=LOG, copies=(LOG,))),
-    StepStarted: failing_step,
-    StepFinished: failing_step,
-    CommandFinished: command,
-    Observation: lambda: trace.observe(quoted(WITH_SECRETS), WITH_SECRETS, machine="m"),
-    Waiting: lambda: trace.emit_waiting(quoted(WITH_SECRETS), quoted(WITH_SECRETS), 1),
-    Timed: lambda: trace.emit_timing(quoted(WITH_SECRETS), [Span(quoted(WITH_SECRETS), 0, 1)]),
-    TrialObserved: lambda: trace.trial(quoted(WITH_SECRETS), {quoted(WITH_SECRETS): WITH_SECRETS}, WITH_SECRETS),
+    Looked: lambda: trace.emit_sample(
+        Looked(at=0, step=0, machine="m", runs=True, log=LOG_SAMPLE, copies=(LOG_SAMPLE,))
+    ),
+    StepStarted: emit_failing_step,
+    StepFinished: emit_failing_step,
+    CommandFinished: emit_command,
+    Observation: lambda: trace.observe(quoted(TEXT_WITH_SECRETS), TEXT_WITH_SECRETS, machine="m"),
+    Waiting: lambda: trace.emit_waiting(quoted(TEXT_WITH_SECRETS), quoted(TEXT_WITH_SECRETS), 1),
+    Timed: lambda: trace.emit_timing(quoted(TEXT_WITH_SECRETS), [Span(quoted(TEXT_WITH_SECRETS), 0, 1)]),
+    TrialObserved: lambda: trace.trial(
+        quoted(TEXT_WITH_SECRETS), {quoted(TEXT_WITH_SECRETS): TEXT_WITH_SECRETS}, TEXT_WITH_SECRETS
+    ),
     VerdictGiven: lambda: trace.emit_verdict(
-        ("D1",), expected=quoted(WITH_SECRETS), observed=quoted(WITH_SECRETS), outcome=Outcome.HELD
+        ("D1",), expected=quoted(TEXT_WITH_SECRETS), observed=quoted(TEXT_WITH_SECRETS), outcome=Outcome.HELD
     ),
 }
 # Identifiers, never free text: machine names come from the plan, claims from claims.toml, names from the test files,
@@ -238,8 +248,9 @@ class TestRedaction:
         EMITTERS[kind]()
         (event,) = of_type(kind, events)
         assert leaking_fields(event) == []
-        texts = {f.name: getattr(event, f.name) for f in dataclasses.fields(event) if f.type == "str" or f.type is str}
-        for name, text in texts.items():
+        text_fields = [field.name for field in dataclasses.fields(event) if field.type in ("str", str)]
+        for name in text_fields:
+            text = getattr(event, name)
             assert name in IDENTIFIERS or text.count("[redacted]") == len(SECRETS), f"{name}: {text}"
 
     def test_no_factor_of_a_trial_shows_a_secret(self, events: list[Event]) -> None:

@@ -1,6 +1,9 @@
 """Every reader of a user's text file accepts what editors save, and refuses the rest in one line."""
 
 from argparse import Namespace
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 import yaml
@@ -19,24 +22,36 @@ from swarmdrill._internal.pipeline.request.compose_file import read_compose
 from swarmdrill._internal.pipeline.request.drill_file import Targets, read_drill
 from swarmdrill._internal.reports.fleet.batch import read_profile
 
+
+class Reader(NamedTuple):
+    """A function that reads one value from a kind of file, a valid text of that kind, and the value in that text."""
+
+    read: Callable[[Path], object]
+    valid_text: str
+    expected: object
+
+
+# The restore step inherits `stdin` from the backup step, and 0042 must not become a number.
 DRILL = "version: 1\nstack: file\nbackup: [&step {run: x, stdin: 0042}]\nrestore: [{<<: *step, run: y}]\n"
-# For each kind of file: a function that reads one value from it, a valid text, and the value that it must return.
 READERS = {
-    "policy": (lambda file: read_policy(file).max_age_hours, "max_age_hours = 26\n", 26),
-    "hosts": (
+    "policy": Reader(lambda file: read_policy(file).max_age_hours, "max_age_hours = 26\n", expected=26),
+    "hosts": Reader(
         lambda file: load_remote_hosts(file, [])[0].ssh,
         "[hosts.a]\nssh = \"-i 'key' a\"\n",
-        ("-i", "key", "a"),
+        expected=("-i", "key", "a"),
     ),
-    "profile": (read_profile, 'jobs = ["shop"]\n', ("shop",)),
-    "status": (read_statuses, '{"schema": 1,\n"statuses": []}', ()),
-    "key": (
+    "profile": Reader(read_profile, 'jobs = ["shop"]\n', expected=("shop",)),
+    "status": Reader(read_statuses, '{"schema": 1,\n"statuses": []}', expected=()),
+    # `UNLOCK_KEY` is the text that Docker prints, and `UNLOCK` its decoded bytes.
+    "key": Reader(
         lambda file: unlock.parse_keys(unlock.read_key_text(Namespace(unlock_key_file=file))),
         f"{UNLOCK_KEY}\n",
-        (UNLOCK,),
+        expected=(UNLOCK,),
     ),
-    "compose": (lambda file: read_compose(file, {}).ports()[0].first, "services:\n  a: {ports: ['81:80']}\n", 81),
-    "drill": (lambda file: read_drill(file).drill.restore[0].stdin, DRILL, "0042"),
+    "compose": Reader(
+        lambda file: read_compose(file, {}).ports()[0].first, "services:\n  a: {ports: ['81:80']}\n", expected=81
+    ),
+    "drill": Reader(lambda file: read_drill(file).drill.restore[0].stdin, DRILL, expected="0042"),
 }
 # Nine levels of nine aliases each, which expand to 9**9 values.
 ALIAS_BOMB = "a0: &a0 x\n" + "".join(f"a{n + 1}: &a{n + 1} [{f'*a{n}, ' * 9}]\n" for n in range(9))
@@ -54,14 +69,23 @@ def write_file(tmp_path):
 
 
 @pytest.mark.parametrize("kind", READERS)
-def test_readers_accept_common_encodings_and_limit_the_size(write_file, kind):
-    read, text, expected = READERS[kind]
+def test_readers_accept_common_encodings_with_crlf(write_file, kind):
+    reader = READERS[kind]
     for encoding in ("utf-8", "utf-8-sig", "utf-16"):
-        assert read(write_file(text.replace("\n", "\r\n"), encoding)) == expected
+        assert reader.read(write_file(reader.valid_text.replace("\n", "\r\n"), encoding)) == reader.expected
+
+
+@pytest.mark.parametrize("kind", READERS)
+def test_readers_name_the_line_with_an_invalid_encoding(write_file, kind):
     with pytest.raises(UsageProblem, match="file:2: invalid text encoding"):
-        read(write_file("\n# café\n", "latin-1"))
+        READERS[kind].read(write_file("\n# café\n", "latin-1"))
+
+
+@pytest.mark.parametrize("kind", READERS)
+def test_readers_limit_the_size(write_file, kind):
+    reader = READERS[kind]
     with pytest.raises(UsageProblem, match="size limit"):
-        read(write_file(text + " " * MAX_BYTES))
+        reader.read(write_file(reader.valid_text + " " * MAX_BYTES))
 
 
 @pytest.mark.parametrize(
@@ -89,7 +113,7 @@ def test_readers_accept_common_encodings_and_limit_the_size(write_file, kind):
 )
 def test_bad_input_is_refused(write_file, kind, text, error):
     with pytest.raises(UsageProblem, match=error):
-        READERS[kind][0](write_file(text))
+        READERS[kind].read(write_file(text))
 
 
 @pytest.mark.parametrize("form", ['"{}"', "KEY={}", "{}\u200b"])

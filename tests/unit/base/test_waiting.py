@@ -1,6 +1,6 @@
 """Polling a condition until it answers `Done` or `Never`, or times out: results, errors and pauses, on a fake clock.
 
-The fake clock starts at 1000 s.
+The fake clock (`fake_time`) starts at 1000 s, and lists each sleep's duration in `slept`.
 """
 
 import time
@@ -35,10 +35,10 @@ def events() -> Iterator[list[Event]]:
     unsubscribe()
 
 
-def answers(*sequence: Answer[str]) -> Callable[[], Answer[str]]:
+def scripted_condition(*sequence: Answer[str]) -> Callable[[], Answer[str]]:
     """Return a condition that gives these answers in order, and then repeats the last one."""
-    left = list(sequence)
-    return lambda: left.pop(0) if len(left) > 1 else left[0]
+    remaining = list(sequence)
+    return lambda: remaining.pop(0) if len(remaining) > 1 else remaining[0]
 
 
 def test_wait_does_not_sleep_if_the_first_poll_is_done(fake_time: FakeClock, events: list[Event]) -> None:
@@ -49,7 +49,7 @@ def test_wait_does_not_sleep_if_the_first_poll_is_done(fake_time: FakeClock, eve
 
 
 def test_each_not_yet_result_emits_its_reason(fake_time: FakeClock, events: list[Event]) -> None:
-    condition = answers(NotYet(message("no leader")), NotYet(message("two leaders")), Done("manager2"))
+    condition = scripted_condition(NotYet(message("no leader")), NotYet(message("two leaders")), Done("manager2"))
     assert wait_until(message("a leader"), condition, timeout=60) == "manager2"
     assert [(event.what, event.why) for event in events if isinstance(event, Waiting)] == [
         ("a leader", "no leader"),
@@ -64,15 +64,15 @@ def test_done_with_none_ends_the_wait(fake_time: FakeClock) -> None:
 
 
 def test_never_result_fails_the_wait_at_once_with_reason_and_details(fake_time: FakeClock) -> None:
-    condition = answers(
+    condition = scripted_condition(
         NotYet(message("starting")),
         NotYet(message("pulling")),
         Never(message("task failed: no such image")),
         Done("too late"),
     )
-    with pytest.raises(ConditionNotMet) as ended:
+    with pytest.raises(ConditionNotMet) as raised:
         wait_until(message("the task runs"), condition, timeout=60, get_details=lambda: "  manager1 says rejected")
-    assert str(ended.value) == (
+    assert str(raised.value) == (
         "stopped waiting until the task runs after 0.1 s, because it can no longer happen: task failed: no such image\n"
         "  manager1 says rejected"
     )
@@ -86,14 +86,14 @@ def test_timeout_reports_the_last_reason_and_details(fake_time: FakeClock) -> No
         call_times.append(fake_time.now)
         return "  manager1 says no leader\n  manager2 says no leader"
 
-    with pytest.raises(ConditionNotMet) as ended:
+    with pytest.raises(ConditionNotMet) as raised:
         wait_until(
             message("a leader"),
-            answers(NotYet(message("starting")), NotYet(message("no quorum"))),
+            scripted_condition(NotYet(message("starting")), NotYet(message("no quorum"))),
             timeout=3,
             get_details=get_details,
         )
-    assert str(ended.value) == (
+    assert str(raised.value) == (
         "timed out waiting until a leader (3.0 s); last seen: no quorum\n  manager1 says no leader\n  manager2 says "
         "no leader"
     )
@@ -131,10 +131,10 @@ def test_every_pause_is_announced(fake_time: FakeClock, events: list[Event]) -> 
 
 
 def test_condition_is_polled_once_more_at_the_timeout(fake_time: FakeClock) -> None:
-    def late() -> Answer[str]:
+    def changes_after_2_seconds() -> Answer[str]:
         return Done("just in time") if fake_time.now >= 1002 else NotYet(message("too early"))
 
-    assert wait_until(message("x"), late, timeout=2) == "just in time"
+    assert wait_until(message("x"), changes_after_2_seconds, timeout=2) == "just in time"
 
 
 def test_slow_condition_is_not_polled_after_the_timeout(fake_time: FakeClock) -> None:
@@ -186,17 +186,17 @@ class TestRequireStable:
         with pytest.raises(ConditionNotMet, match=r"^no longer true after 1\.0 s: none there; last seen: one there$"):
             require_stable(
                 message("none there"),
-                answers(Done(message("x")), Done(message("x")), other, Done(message("x"))),
+                scripted_condition(Done(message("x")), Done(message("x")), other, Done(message("x"))),
                 seconds=2,
             )
         assert len(fake_time.slept) == 2
 
     def test_failure_at_the_final_poll_counts(self, fake_time: FakeClock) -> None:
-        def late() -> Answer[str]:
+        def changes_after_2_seconds() -> Answer[str]:
             return NotYet(message("one there")) if fake_time.now >= 1002 else Done(message("x"))
 
         with pytest.raises(ConditionNotMet, match=r"after 2\.0 s"):
-            require_stable(message("none there"), late, seconds=2)
+            require_stable(message("none there"), changes_after_2_seconds, seconds=2)
 
     def test_slow_poll_does_not_replace_the_final_one(self, fake_time: FakeClock) -> None:
         poll_times = []

@@ -1,6 +1,7 @@
 """Stored messages and claims keep working after their text is reworded.
 
-`rewordings` maps old texts to current ones. "every machine vouches for itself" is such an old text.
+`rewordings` maps old texts to current ones. "every machine vouches for itself" is such an old text. A claim
+is a statement about Docker that a scenario tests.
 """
 
 import pytest
@@ -52,11 +53,15 @@ def test_a_trial_survives_a_rewording_but_not_a_change_of_its_claim():
     """The stored run (trial) has an older wording of claim D6. It still counts, unless D6 now says something else."""
     stored = read_run(store.COMMITTED_RUNS / "20261225T214015Z-docker-26.1.5-c26427.json")
     record = next(each for each in stored.scenarios if each.name == "restore-one[leader]")
-    text = all_claims()["D6"].text
-    assert next(each.text for each in record.verdicts if each.claim == "D6") not in ("", text)
+    current_text = all_claims()["D6"].text
+    stored_text = next(each.text for each in record.verdicts if each.claim == "D6")
+    assert stored_text not in ("", current_text)
 
-    def status_if_claim_reads(claim):
-        return CurrentSources({"restore-one": record.source}, {}, {"D6": claim}).classify(stored.run, record)
+    def status_if_claim_reads(claim_text):
+        sources = CurrentSources(
+            digests={"restore-one": record.source}, digests_by_commit={}, claim_texts={"D6": claim_text}
+        )
+        return sources.classify(stored.run, record)
 
-    assert status_if_claim_reads(text) is EvidenceStatus.TODAY  # still current
+    assert status_if_claim_reads(current_text) is EvidenceStatus.TODAY  # still current
     assert status_if_claim_reads("Restoring one manager is enough.") is EvidenceStatus.OUTDATED

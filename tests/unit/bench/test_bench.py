@@ -17,41 +17,52 @@ from bench.sides import Checkout
 from swarmdrill._internal.base.errors import LabBroken, UsageProblem
 from swarmdrill._internal.base.messages import quoted
 
-SECONDS = {"up": 9.0, "reset": 4.0, "command": 0.004, "flow": 55.0, "shell": 55.0, "setup": 1.0}
+SECONDS_BY_ACTION = {"up": 9.0, "reset": 4.0, "command": 0.004, "flow": 55.0, "shell": 55.0, "setup": 1.0}
 
 
 class FakeSide:
-    """A fake checkout that records each action. Durations are multiplied by `times`, and the action named in `broken`
-    fails.
-    """
+    """A fake checkout that records each action, multiplies durations by `slowdown`, and fails `failing_action`."""
 
-    def __init__(self, name: str, calls: list[tuple[str, str]], times: float = 1.0, broken: str = "") -> None:
-        self.name, self._calls, self._times, self._broken = name, calls, times, broken
+    def __init__(
+        self, name: str, calls: list[tuple[str, str]], slowdown: float = 1.0, failing_action: str = ""
+    ) -> None:
+        self.name = name
+        self._calls = calls
+        self._slowdown = slowdown
+        self._failing_action = failing_action
 
     def ask(self, what: str) -> Mapping[str, float]:
         self._calls.append((self.name, what))
-        if what == self._broken:
+        if what == self._failing_action:
             raise LabBroken(quoted(f"{self.name}: {what} failed"))
-        return {what: self._times * SECONDS[what]} if what in SECONDS else {}
+        return {what: self._slowdown * SECONDS_BY_ACTION[what]} if what in SECONDS_BY_ACTION else {}
 
 
 @pytest.fixture
 def calls() -> list[tuple[str, str]]:
+    """The (checkout name, action) pairs that the program requested, in order."""
     return []
 
 
 @pytest.fixture
 def run(monkeypatch: pytest.MonkeyPatch, calls: list[tuple[str, str]]) -> Any:
-    """A function that runs the program with fake checkouts. `times` slows down HEAD."""
+    """A function that runs the program with fake checkouts. `slowdown` slows down HEAD."""
 
-    def run(*arguments: str, times: float = 1.0, broken: str = "") -> int:
+    def run(*arguments: str, slowdown: float = 1.0, failing_action: str = "") -> int:
         @contextmanager
         def sides(checkouts: Sequence[Checkout]) -> Any:
-            yield [FakeSide(each.name, calls, times if each.name == "HEAD" else 1.0, broken) for each in checkouts]
+            yield [
+                FakeSide(each.name, calls, slowdown if each.name == "HEAD" else 1.0, failing_action)
+                for each in checkouts
+            ]
 
         monkeypatch.setattr(program, "start_runners", sides)
-        monkeypatch.setattr(program, "check_out_base", lambda base: Checkout(base, page.ROOT, base, "flat"))
-        monkeypatch.setattr(program, "current_checkout", lambda: Checkout("HEAD", page.ROOT, "abcdef0", "today"))
+        monkeypatch.setattr(
+            program, "check_out_base", lambda base: Checkout(base, page.ROOT, commit=base, layout="flat")
+        )
+        monkeypatch.setattr(
+            program, "current_checkout", lambda: Checkout("HEAD", page.ROOT, commit="abcdef0", layout="today")
+        )
         return program.main(arguments)
 
     return run
@@ -65,8 +76,8 @@ def test_checkout_order_alternates_between_rounds(run: Any, calls: list[tuple[st
 
 def test_one_checkouts_lab_is_removed_before_the_other_boots(run: Any, calls: list[tuple[str, str]]) -> None:
     run("--base=decbe5f", "--rounds=3")
-    turns = [what for _, what in calls if what in ("up", "down")]
-    assert turns == ["up", "down"] * 6
+    boots_and_removals = [what for _, what in calls if what in ("up", "down")]
+    assert boots_and_removals == ["up", "down"] * 6
 
 
 def test_only_the_current_checkout_runs_the_shell_script(run: Any, calls: list[tuple[str, str]]) -> None:
@@ -75,16 +86,16 @@ def test_only_the_current_checkout_runs_the_shell_script(run: Any, calls: list[t
 
 
 # The limit is 1.05 times the base commit's duration.
-@pytest.mark.parametrize(("times", "status"), [(1.04, 0), (1.06, 1)])
+@pytest.mark.parametrize(("slowdown", "status"), [(1.04, 0), (1.06, 1)])
 def test_slowdown_above_the_limit_fails(
-    run: Any, times: float, status: int, capsys: pytest.CaptureFixture[str]
+    run: Any, slowdown: float, status: int, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    assert run("--base=decbe5f", "--rounds=1", times=times) == status
+    assert run("--base=decbe5f", "--rounds=1", slowdown=slowdown) == status
     assert ("above its limit: " in capsys.readouterr().out) == bool(status)
 
 
 def test_broken_lab_exits_with_status_3(run: Any, capsys: pytest.CaptureFixture[str]) -> None:
-    assert run("--rounds=1", broken="flow") == 3
+    assert run("--rounds=1", failing_action="flow") == 3
     assert capsys.readouterr().err == "make bench: HEAD: flow failed\n"
 
 
@@ -94,7 +105,7 @@ def test_unknown_base_commit_is_a_bad_request(
     def refuse(base: str) -> Checkout:
         raise UsageProblem(quoted(f"BASE '{base}': there is no such commit in this repository"))
 
-    run("--rounds=1")
+    run("--rounds=1")  # installs the fakes
     monkeypatch.setattr(program, "check_out_base", refuse)
     assert program.main(["--base=nonsense"]) == 2
     assert "'nonsense': there is no such commit" in capsys.readouterr().err
@@ -103,18 +114,21 @@ def test_unknown_base_commit_is_a_bad_request(
 class TestPage:
     """Stored runs and their tables in docs/performance.md."""
 
-    def bench(self, *sides: str) -> page.BenchRun:
+    def stored_run(self, *sides: str) -> page.BenchRun:
         """Return a stored run of two rounds that measured these commits."""
         host = page.HostRecord(system="Debian 12", cores=2, memory_gib=24.0, kernel="6.1", engine="20.10.24")
         seconds = {name: {"up": (9.0, 10.0), "command": (0.004,)} for name in sides}
-        return page.BenchRun(1, "2026-11-25T09:00Z", sides, 2, host, seconds)
+        return page.BenchRun(schema=1, started="2026-11-25T09:00Z", sides=sides, rounds=2, host=host, seconds=seconds)
 
     def test_page_matches_the_stored_runs(self) -> None:
         """A difference means that the page or a stored value was edited by hand."""
         assert page.is_up_to_date()
 
     def test_only_the_figures_of_one_commit_are_shown(self) -> None:
-        runs = {page.FLOW: self.bench("decbe5f", "abcdef0"), page.Table("demo", "--demo"): self.bench("1234567")}
+        runs = {
+            page.FLOW: self.stored_run("decbe5f", "abcdef0"),
+            page.Table("demo", "--demo"): self.stored_run("1234567"),
+        }
         shown, unmeasured = page.render(runs, "abcdef0").split("## Not measured at this commit")
         assert "`make bench N=2` on 2 cores" in shown
         assert "decbe5f" not in shown
@@ -122,17 +136,18 @@ class TestPage:
         assert "| `make bench` |" in page.render(runs, "1234567")
 
     def test_figure_of_two_benchmarks_is_shown_once(self) -> None:
-        runs = dict.fromkeys((page.FLOW, page.Table("demo", "--demo")), self.bench("abcdef0"))
+        same_run = self.stored_run("abcdef0")
+        runs = {page.FLOW: same_run, page.Table("demo", "--demo"): same_run}
         assert page.render(runs, "abcdef0").count("9.5 s (9.0 to 10.0") == 1
 
     def test_outdated_table_is_detected(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        monkeypatch.setattr(page, "read_stored_run", lambda _: self.bench("decbe5f", "1234567"))
+        monkeypatch.setattr(page, "read_stored_run", lambda _: self.stored_run("decbe5f", "1234567"))
         assert not page.is_up_to_date()
 
     def test_run_with_uncommitted_changes_is_not_stored(self) -> None:
         with pytest.raises(UsageProblem, match="has to be committed first"):
-            page.write(self.bench("abcdef0-dirty"))
+            page.write(self.stored_run("abcdef0-dirty"))
 
     def test_stored_run_round_trips(self) -> None:
-        bench = self.bench("decbe5f", "abcdef0")
+        bench = self.stored_run("decbe5f", "abcdef0")
         assert page.STORED.validate_json(page.STORED.dump_json(bench)) == bench

@@ -1,4 +1,4 @@
-"""The benchmark table: medians, ratios and exceeded limits."""
+"""The benchmark table: medians, ratios and exceeded limits. "decbe5f" is the base commit that HEAD is compared to."""
 
 import pytest
 
@@ -11,22 +11,22 @@ BASE = {"up": [10.0, 11.0, 9.0], "command": [0.004, 0.004, 0.004], "flow": [60.0
 
 
 def head(**changed: list[float]) -> dict[str, list[float]]:
-    """Return measurements for HEAD: the base commit's, with the given ones replaced."""
+    """Return measurements for HEAD: the base commit's, plus a shell script's, with `changed` applied."""
     return {**BASE, "shell": [58.0, 50.0, 55.0], **changed}
 
 
-def exceeded_limits_for(now: dict[str, list[float]]) -> list[str]:
-    """Return the limits that HEAD's measurements (`now`) exceed, compared with the base commit's."""
-    return figures.exceeded_limits({"decbe5f": BASE, "HEAD": now}, ["decbe5f", "HEAD"])
+def exceeded_limits_for(head_measurements: dict[str, list[float]]) -> list[str]:
+    """Return the limits that HEAD's measurements exceed, compared with the base commit's."""
+    return figures.exceeded_limits({"decbe5f": BASE, "HEAD": head_measurements}, ["decbe5f", "HEAD"])
 
 
 def test_table_shows_medians_ranges_and_per_round_ratios() -> None:
-    found = figures.table({"decbe5f": BASE, "HEAD": head(up=[10.5, 11.0, 9.9])}, ["decbe5f", "HEAD"])
-    assert "| measurement | decbe5f | HEAD | ratio | limit |" in found
-    row = next(line for line in found.splitlines() if "vagrant up" in line)
+    table = figures.table({"decbe5f": BASE, "HEAD": head(up=[10.5, 11.0, 9.9])}, ["decbe5f", "HEAD"])
+    assert "| measurement | decbe5f | HEAD | ratio | limit |" in table
+    row = next(line for line in table.splitlines() if "vagrant up" in line)
     assert "| 10.0 s (9.0 to 11.0, n = 3) | 10.5 s (9.9 to 11.0, n = 3) | 1.05 (1.00 to 1.10) |" in row
     assert row.endswith("| 1.05 times the base |")
-    assert "| 4.0 ms (4.0 to 4.0, n = 3) |" in found
+    assert "| 4.0 ms (4.0 to 4.0, n = 3) |" in table
 
 
 def test_unchanged_speed_exceeds_no_limit() -> None:
@@ -34,7 +34,7 @@ def test_unchanged_speed_exceeds_no_limit() -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "values", "words"),
+    ("name", "values", "expected_text"),
     [
         ("up", [10.6, 10.6, 10.6], "1.06 times, at most 1.05"),
         ("command", [0.0043] * 3, "one command on a machine: 1.07 times"),
@@ -42,29 +42,30 @@ def test_unchanged_speed_exceeds_no_limit() -> None:
         ("long log, memory", [300.0] * 3, "300 MB, at most 256 MB"),
     ],
 )
-def test_exceeded_limit_is_reported(name: str, values: list[float], words: str) -> None:
-    assert any(words in reason for reason in exceeded_limits_for(head(**{name: values}))), exceeded_limits_for(
-        head(**{name: values})
-    )
+def test_exceeded_limit_is_reported(name: str, values: list[float], expected_text: str) -> None:
+    exceeded = exceeded_limits_for(head(**{name: values}))
+    assert any(expected_text in reason for reason in exceeded), exceeded
 
 
 def test_quickstart_limit_is_relative_to_its_longer_scenario():
     assert exceeded_limits_for(head(quickstart=[1240.0], **{"longer scenario": [1000.0]})) == []
-    assert (
-        '1.26 times "the longer of' in exceeded_limits_for(head(quickstart=[126.0], **{"longer scenario": [100.0]}))[0]
-    )
+    exceeded = exceeded_limits_for(head(quickstart=[126.0], **{"longer scenario": [100.0]}))
+    assert '1.26 times "the longer of' in exceeded[0]
 
 
 @pytest.mark.parametrize(("wall", "cpu", "limits"), [(124, 74, []), (126, 74, ["1.25"]), (124, 76, ["1.50"])])
 def test_certify_has_limits_for_wall_time_and_processor_time(wall, cpu, limits):
+    """The limits are 1.25 times a plain script's wall time (here 100 s), and 1.50 times its processor time (50 s)."""
     script = {"cold backup, script": [100.0], "cold backup, script, cpu": [50.0]}
     exceeded = exceeded_limits_for(head(**script, **{"cold backup": [wall], "cold backup, cpu": [cpu]}))
-    assert [each.rpartition(" ")[2] for each in exceeded] == limits
+    # Each message ends with the limit that was exceeded.
+    assert [reason.split()[-1] for reason in exceeded] == limits
 
 
 def test_processor_time_excludes_idle_waiting_and_stolen_time():
+    # The columns are user, nice, system, idle, iowait, irq, softirq, steal, guest and guest_nice.
     proc_stat = "cpu  100 200 300 9000 9000 400 500 9000 0 0\ncpu0 1 2 3 4 5 6 7 8 0 0\n"
-    assert busy_ticks(proc_stat) == 1500
+    assert busy_ticks(proc_stat) == 100 + 200 + 300 + 400 + 500
 
 
 def test_one_slow_round_exceeds_no_limit() -> None:
@@ -72,18 +73,17 @@ def test_one_slow_round_exceeds_no_limit() -> None:
 
 
 def test_no_ratio_is_shown_or_checked_without_a_base() -> None:
-    found = figures.table({"HEAD": head()}, ["HEAD"])
-    assert "ratio" not in found
+    table = figures.table({"HEAD": head()}, ["HEAD"])
+    assert "ratio" not in table
     assert figures.exceeded_limits({"HEAD": head(up=[1000.0] * 3)}, ["HEAD"]) == []
 
 
 def test_figure_missing_from_the_base_has_empty_cells() -> None:
-    row = next(
-        each
-        for each in figures.rows({"b": BASE, "HEAD": head(entry=[0.03])}, ["b", "HEAD"])
-        if "entry point" in each.cells[0]
-    )
-    assert row.cells[1:4] == ("", "30.0 ms (n = 1)", "")
+    rows = figures.rows({"b": BASE, "HEAD": head(entry=[0.03])}, ["b", "HEAD"])
+    row = next(each for each in rows if "entry point" in each.cells[0])
+    base_cell, head_cell, ratio_cell = row.cells[1:4]
+    assert head_cell == "30.0 ms (n = 1)"
+    assert base_cell == ratio_cell == ""
 
 
 def test_figure_names_are_unique_and_references_exist() -> None:

@@ -4,8 +4,8 @@ A trial is one run of one scenario. A campaign runs trials until it has stored a
 A column is the profile's requirement for one provider and engine: `trials` of each scenario, `verdicts` on each claim,
 and `varying` verdicts on each claim whose outcome varies.
 
-A trial's `source` is its scenario's digest: "new" is current and "old" is outdated. `lacks` is the expected number of
-missing trials.
+A trial's `source` is its scenario's digest: "new" is current and "old" is outdated. `record` builds one trial, and
+`make_run` a stored run of several trials.
 """
 
 import subprocess
@@ -30,21 +30,21 @@ from swarmdrill._internal.reports.results.records import StoredRun, Verdict
 from swarmdrill._internal.reports.results.scenario_durations import shipped_durations
 from swarmdrill._internal.reports.results.source_digests import current_digests
 
-DIGESTS = CurrentSources({"drill-a": "new", "drill-b": "new"}, {})
+DIGESTS = CurrentSources(digests={"drill-a": "new", "drill-b": "new"}, digests_by_commit={})
 # The duration of one trial, in seconds.
-SCENARIOS = {"drill-a": 60.0, "drill-b[leader]": 30.0}
+SECONDS_BY_SCENARIO = {"drill-a": 60.0, "drill-b[leader]": 30.0}
 COLUMN = Column("docker", "26.1.5", trials=3, varying=20)
 # A real claim whose outcome is expected to vary.
-VARIES = "R11"
+VARYING_CLAIM = "R11"
 
 
-def stored(*runs: StoredRun) -> tuple[LedgerEntry, ...]:
+def ledger_of(*runs: StoredRun) -> tuple[LedgerEntry, ...]:
     """Return the ledger entries of these runs, classified against the test's scenario digests."""
     return classify_runs(runs, DIGESTS)
 
 
 def missing_trials(entries: tuple[LedgerEntry, ...], column: Column = COLUMN) -> dict[str, int]:
-    return {each.name: each.trials for each in find_missing_trials(column, SCENARIOS, entries, all_claims())}
+    return {each.name: each.trials for each in find_missing_trials(column, SECONDS_BY_SCENARIO, entries, all_claims())}
 
 
 def test_all_trials_are_missing_without_stored_runs() -> None:
@@ -52,81 +52,99 @@ def test_all_trials_are_missing_without_stored_runs() -> None:
 
 
 def test_current_trials_count_whatever_their_verdict() -> None:
-    given_verdicts = [make_verdict("D1", HELD), make_verdict("D1", REFUTED)]
-    runs = [
-        make_run(record(each, name="drill-a", source="new", status=status), id=run_id(number))
-        for number, (each, status) in enumerate(zip(given_verdicts, ("passed", "failed"), strict=True))
-    ]
-    assert missing_trials(stored(*runs)) == {"drill-b[leader]": 3, "drill-a": 1}
+    passed = record(make_verdict("D1", HELD), name="drill-a", source="new", status="passed")
+    failed = record(make_verdict("D1", REFUTED), name="drill-a", source="new", status="failed")
+    entries = ledger_of(make_run(passed, id=run_id(0)), make_run(failed, id=run_id(1)))
+    assert missing_trials(entries) == {"drill-b[leader]": 3, "drill-a": 1}
 
 
-@pytest.mark.parametrize("given", [{"source": "old"}, {"source": "new", "status": "broken"},
-                                   {"source": "new", "status": "skipped"},
-                                   {"source": "new", "procedure": "hot"}])  # fmt: skip
-def test_outdated_broken_skipped_and_other_procedures_trials_do_not_count(given: dict[str, str]) -> None:
-    assert missing_trials(stored(make_run(record(name="drill-a", **given))))["drill-a"] == 3
+@pytest.mark.parametrize(
+    "trial_fields",
+    [
+        pytest.param({"source": "old"}, id="outdated"),
+        pytest.param({"source": "new", "status": "broken"}, id="broken"),
+        pytest.param({"source": "new", "status": "skipped"}, id="skipped"),
+        pytest.param({"source": "new", "procedure": "hot"}, id="another procedure"),
+    ],
+)
+def test_outdated_broken_skipped_and_other_procedures_trials_do_not_count(trial_fields: dict[str, str]) -> None:
+    assert missing_trials(ledger_of(make_run(record(name="drill-a", **trial_fields))))["drill-a"] == 3
 
 
 def test_trials_on_another_engine_do_not_count() -> None:
-    assert missing_trials(stored(make_run(record(name="drill-a", source="new"), engine="28.5.2")))["drill-a"] == 3
+    assert missing_trials(ledger_of(make_run(record(name="drill-a", source="new"), engine="28.5.2")))["drill-a"] == 3
 
 
 def test_varying_claim_needs_more_trials() -> None:
-    entries = stored(make_run(record(make_verdict(VARIES, HELD), name="drill-a", source="new", claims=(VARIES,))))
+    entries = ledger_of(
+        make_run(record(make_verdict(VARYING_CLAIM, HELD), name="drill-a", source="new", claims=(VARYING_CLAIM,)))
+    )
     assert missing_trials(entries) == {"drill-a": 19, "drill-b[leader]": 3}
 
 
 @pytest.mark.parametrize(
-    ("second", "lacks"),
+    ("second", "expected_missing"),
     [
-        (make_verdict(VARIES, UNKNOWN), (10, 10)),
-        (make_verdict(VARIES, REFUTED), (9, 9)),
+        (make_verdict(VARYING_CLAIM, UNKNOWN), (10, 10)),
+        (make_verdict(VARYING_CLAIM, REFUTED), (9, 9)),
         (make_verdict("D1", HELD), (19, 2)),
     ],
     ids=["an unknown verdict is no trial", "either outcome is one", "a scenario that never judges it has no share"],
 )
-def test_the_scenarios_of_a_claim_share_its_trials(second: Verdict, lacks: tuple[int, int]) -> None:
+def test_the_scenarios_of_a_claim_share_its_trials(second: Verdict, expected_missing: tuple[int, int]) -> None:
     """The claim needs 20 verdicts, and drill-a has given one. `second` is the verdict of drill-b's one trial."""
-    given_verdicts = {"drill-a": make_verdict(VARIES, HELD), "drill-b[leader]": second}
-    entries = stored(
-        make_run(*(record(each, name=name, source="new", claims=(VARIES,)) for name, each in given_verdicts.items()))
+    given_verdicts = {"drill-a": make_verdict(VARYING_CLAIM, HELD), "drill-b[leader]": second}
+    entries = ledger_of(
+        make_run(
+            *(record(each, name=name, source="new", claims=(VARYING_CLAIM,)) for name, each in given_verdicts.items())
+        )
     )
-    assert missing_trials(entries) == dict(zip(SCENARIOS, lacks, strict=True))
+    assert missing_trials(entries) == dict(zip(SECONDS_BY_SCENARIO, expected_missing, strict=True))
 
 
 @pytest.mark.parametrize(
-    ("second", "lacks"),
-    [("D1", {"drill-a": 1, "drill-b[leader]": 1}), (VARIES, {"drill-b[leader]": 19, "drill-a": 2})],
+    ("second", "expected_missing"),
+    [("D1", {"drill-a": 1, "drill-b[leader]": 1}), (VARYING_CLAIM, {"drill-b[leader]": 19, "drill-a": 2})],
     ids=["two scenarios share a claim", "each has its own, and one varies"],
 )
-def test_each_claim_needs_its_number_of_verdicts(second: str, lacks: dict[str, int]) -> None:
-    judged = {"drill-a": "D1", "drill-b[leader]": second}
-    trials = (record(make_verdict(id_, HELD), name=name, source="new", claims=(id_,)) for name, id_ in judged.items())
-    assert (
-        missing_trials(stored(make_run(*trials)), Column("docker", "26.1.5", trials=1, verdicts=3, varying=20)) == lacks
+def test_each_claim_needs_its_number_of_verdicts(second: str, expected_missing: dict[str, int]) -> None:
+    """Each scenario has given one verdict: drill-a on D1, and drill-b on the claim `second`."""
+    claim_by_scenario = {"drill-a": "D1", "drill-b[leader]": second}
+    trials = (
+        record(make_verdict(id_, HELD), name=name, source="new", claims=(id_,))
+        for name, id_ in claim_by_scenario.items()
     )
+    column = Column("docker", "26.1.5", trials=1, verdicts=3, varying=20)
+    assert missing_trials(ledger_of(make_run(*trials)), column) == expected_missing
 
 
 def test_a_claim_with_enough_verdicts_needs_no_further_trial_of_any_scenario() -> None:
     names = ("drill-a", "drill-a", "drill-b[leader]")
     trials = (record(make_verdict("D1", HELD), name=name, source="new", claims=("D1",)) for name in names)
-    assert missing_trials(stored(make_run(*trials)), Column("docker", "26.1.5", trials=1, verdicts=3)) == {}
+    assert missing_trials(ledger_of(make_run(*trials)), Column("docker", "26.1.5", trials=1, verdicts=3)) == {}
 
 
-@pytest.mark.parametrize(("done", "lacks"), [(1, {"drill-a": 2}), (3, {})])
-def test_scenario_that_switches_engines_needs_verdicts_only_for_that_pair(done: int, lacks: dict[str, int]) -> None:
+@pytest.mark.parametrize(("stored_trials", "expected_missing"), [(1, {"drill-a": 2}), (3, {})])
+def test_scenario_that_switches_engines_needs_verdicts_only_for_that_pair(
+    stored_trials: int, expected_missing: dict[str, int]
+) -> None:
     trial = record(make_verdict("D1", HELD), name="drill-a", source="new", claims=("D1",), engine="20.10.24 to 26.1.5")
     column = Column("docker", "26.1.5", trials=1, verdicts=3, only=("drill-a",))
-    assert missing_trials(stored(make_run(*[trial] * done)), column) == lacks
+    assert missing_trials(ledger_of(make_run(*[trial] * stored_trials)), column) == expected_missing
 
 
 def test_claim_that_no_trial_judges_requires_no_extra_trials() -> None:
-    trials = [record(make_verdict("D1", HELD), name=name, source="new", claims=(VARIES,)) for name in SCENARIOS] * 3
-    assert missing_trials(stored(make_run(*trials))) == {}
+    trials = [
+        record(make_verdict("D1", HELD), name=name, source="new", claims=(VARYING_CLAIM,))
+        for name in SECONDS_BY_SCENARIO
+    ] * 3
+    assert missing_trials(ledger_of(make_run(*trials))) == {}
 
 
 def test_outdated_trials_reveal_a_scenarios_varying_claims() -> None:
-    entries = stored(make_run(record(make_verdict(VARIES, HELD), name="drill-a", source="old", claims=(VARIES,))))
+    entries = ledger_of(
+        make_run(record(make_verdict(VARYING_CLAIM, HELD), name="drill-a", source="old", claims=(VARYING_CLAIM,)))
+    )
     assert missing_trials(entries)["drill-a"] == 20
 
 
@@ -137,39 +155,44 @@ def test_column_can_be_limited_to_some_scenarios() -> None:
 
 def test_parallel_trials_do_not_count_for_a_column_that_must_run_alone() -> None:
     alone = Column("docker", "26.1.5", trials=3, alone=True)
-    entries = stored(
-        *(make_run(record(name="drill-a", source="new"), id=run_id(number), parallel=number) for number in (1, 4))
-    )
+    trial = record(name="drill-a", source="new")
+    entries = ledger_of(make_run(trial, id=run_id(1), parallel=1), make_run(trial, id=run_id(4), parallel=4))
     assert missing_trials(entries, alone)["drill-a"] == 2
     assert missing_trials(entries)["drill-a"] == 1
 
 
 def test_failed_trial_without_a_verdict_counts() -> None:
-    assert missing_trials(stored(make_run(record(name="drill-a", source="new", status="failed"))))["drill-a"] == 2
+    assert missing_trials(ledger_of(make_run(record(name="drill-a", source="new", status="failed"))))["drill-a"] == 2
 
 
 @pytest.mark.parametrize(
     # The session's time limit, the trials that it takes (one letter each), and their total seconds.
-    ("seconds", "trials", "planned"),
+    ("seconds", "trials", "planned_seconds"),
     [(10, "a", 60), (99, "a", 60), (100, "ab", 100), (199, "abc", 140), (240, "abcab", 240), (9999, "abcaba", 300)],
 )
-def test_session_takes_the_trials_that_fit_but_at_least_one(seconds: int, trials: str, planned: int) -> None:
-    found = plan_session(
+def test_session_takes_the_trials_that_fit_but_at_least_one(seconds: int, trials: str, planned_seconds: int) -> None:
+    plan = plan_session(
         [MissingTrials("a", 3, 60.0), MissingTrials("b", 2, 40.0), MissingTrials("c", 1, 40.0)], seconds
     )
-    assert found == SessionPlan(Counter(trials), planned)
+    assert plan == SessionPlan(Counter(trials), planned_seconds)
 
 
 @pytest.mark.session
 def test_pytest_selects_the_planned_number_of_trials_per_scenario() -> None:
-    chosen = SessionPlan({"full-flow": 1, "restore-some[3 of 5]": 3, "restore-some[4 of 5]": 2}, 0.0)
-    command = [sys.executable, "-m", "pytest", "scenarios", "--collect-only", "--quiet", *selection_arguments(chosen)]
+    plan = SessionPlan({"full-flow": 1, "restore-some[3 of 5]": 3, "restore-some[4 of 5]": 2}, 0.0)
+    command = [sys.executable, "-m", "pytest", "scenarios", "--collect-only", "--quiet", *selection_arguments(plan)]
     listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True).stdout
-    assert [listed.count(each) for each in ("::test_full_flow[", "[3 of 5-", "[4 of 5-", "::")] == [1, 3, 2, 6]
+    assert listed.count("::test_full_flow[") == 1
+    assert listed.count("[3 of 5-") == 3
+    assert listed.count("[4 of 5-") == 2
+    assert listed.count("::") == 6, "nothing else is selected"
 
 
 def test_speedup_comes_from_the_newest_comparable_runs() -> None:
-    """Use the median of the last three such runs (here run 4), or the number of clusters if there is none."""
+    """The speedup from running clusters in parallel is the median of the last three comparable runs (here run 4).
+
+    Without a comparable run, it is the number of clusters.
+    """
 
     def run(number: int, seconds: float, *, trials: int = 8, parallel: int = 2) -> StoredRun:
         return make_run(*[record(name="drill-a")] * trials, id=run_id(number), seconds=seconds, parallel=parallel)
@@ -177,19 +200,18 @@ def test_speedup_comes_from_the_newest_comparable_runs() -> None:
     broken = make_run(*[record(name="drill-a", status="broken")] * 8, id=run_id(7), seconds=1.0, parallel=2)
     # Not comparable: broken trials, fewer than four trials per cluster, and another number of clusters.
     incomparable = broken, run(8, 1.0, trials=7), run(9, 1.0, trials=12, parallel=3)
-    assert speedup("docker", 2, SCENARIOS, stored(*incomparable)) == 2
-    entries = stored(run(1, 1.0), run(2, 1.0), run(3, 960.0), run(4, 320.0), run(5, 240.0), *incomparable)
-    assert speedup("docker", 2, SCENARIOS, entries) == 8 * 60 / 320  # run 4: eight 60 s trials in 320 s
-    assert speedup("libvirt", 2, SCENARIOS, entries) == 2
+    assert speedup("docker", 2, SECONDS_BY_SCENARIO, ledger_of(*incomparable)) == 2
+    entries = ledger_of(run(1, 1.0), run(2, 1.0), run(3, 960.0), run(4, 320.0), run(5, 240.0), *incomparable)
+    assert speedup("docker", 2, SECONDS_BY_SCENARIO, entries) == 8 * 60 / 320  # run 4: eight 60 s trials in 320 s
+    assert speedup("libvirt", 2, SECONDS_BY_SCENARIO, entries) == 2
 
 
 def test_profile_names_only_existing_scenarios_and_engines() -> None:
     for column in profile.columns():
         assert column.engine in releases.builtin_releases()
         assert set(map(scenario_id_of, column.only)) <= current_digests().keys()
-        assert {name for name in column.only if name != scenario_id_of(name)} <= shipped_durations(
-            column.provider
-        ).keys()
+        parametrized_names = {name for name in column.only if name != scenario_id_of(name)}
+        assert parametrized_names <= shipped_durations(column.provider).keys()
 
 
 @pytest.mark.parametrize(

@@ -14,14 +14,19 @@ STORED = [LedgerEntry(RUN, (EvidenceStatus.TODAY, EvidenceStatus.TODAY, Evidence
 
 
 def test_largest_requirement_applies_and_broken_or_outdated_trials_do_not_count() -> None:
-    columns = [Column("docker", "26.1.5", 10), Column("docker", "26.1.5", 3), Column("docker", "26.1.5", 5, alone=True)]
+    columns = [
+        Column("docker", "26.1.5", trials=10),
+        Column("docker", "26.1.5", trials=3),
+        Column("docker", "26.1.5", trials=5, alone=True),
+    ]
+    # The last cell is for the `alone` requirement: the stored run was parallel, so none of its trials count there.
     assert shortfall(STORED, ["x"], columns).endswith("| `x[a]` | 1 of 10 | 0 of 5 |")
 
 
 def test_scenario_without_trials_is_listed_as_missing() -> None:
-    text = shortfall(STORED, ["x", "y"], [Column("docker", "26.1.5", 2, only=("x[b]", "y"))])
+    text = shortfall(STORED, ["x", "y"], [Column("docker", "26.1.5", trials=2, only=("x[b]", "y"))])
     assert text.endswith("|---|\n| `x[b]` | 0 of 2 |\n| `y` | 0 of 2 |")
 
 
 def test_enough_trials_need_no_table() -> None:
-    assert shortfall(STORED, ["x"], [Column("docker", "26.1.5", 1)]).startswith("Each scenario has")
+    assert shortfall(STORED, ["x"], [Column("docker", "26.1.5", trials=1)]).startswith("Each scenario has")

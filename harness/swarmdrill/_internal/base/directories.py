@@ -19,7 +19,6 @@ from swarmdrill._internal.base.messages import message
 
 MOUNTS_FILE = Path("/proc/self/mounts")
 _OPEN_FLAGS = os.O_DIRECTORY | os.O_NOFOLLOW | os.O_CLOEXEC
-# The marker file that identifies a state directory, and its content.
 STATE_MARKER_FILE = "SWARMDRILL.TAG"
 _MARKER_TEXT = "swarmdrill keeps its state in this directory; `swarmdrill clean` removes it.\n"
 GIT_IGNORE = ".gitignore"
@@ -47,9 +46,8 @@ def prepare_state_directory(directory: Path) -> None:
             )
         (directory / STATE_MARKER_FILE).write_text(_MARKER_TEXT, encoding="ascii")
     except OSError as problem:
-        raise UsageProblem(
-            message("cannot use {directory} as the work directory: {problem}", directory=directory, problem=problem)
-        ) from None
+        error = message("cannot use {directory} as the work directory: {problem}", directory=directory, problem=problem)
+        raise UsageProblem(error) from None
 
 
 def hide_from_git(state_dir: Path) -> None:
@@ -59,7 +57,7 @@ def hide_from_git(state_dir: Path) -> None:
 
 
 def is_hidden_from_git(state_dir: Path) -> bool:
-    """Whether the state directory has the .gitignore that `hide_from_git` writes."""
+    """Return whether the state directory has the .gitignore that `hide_from_git` writes."""
     file = state_dir / GIT_IGNORE
     return file.is_file() and file.read_text(errors="replace") == _IGNORE_TEXT
 
@@ -70,15 +68,15 @@ def list_entries(directory: Path) -> list[Path]:
 
 
 def is_state_directory(directory: Path) -> bool:
-    """Whether this is a state directory, judging by its name or its marker file.
+    """Return whether this is a state directory, judging by its name or its marker file.
 
     The name `.swarmdrill` is enough, because a CI system or tox may have created it. An empty marker is accepted: its
     writer was interrupted, or a user created it.
     """
     marker = directory / STATE_MARKER_FILE
-    return directory.name == locations.STATE_DIRECTORY_NAME or (
-        marker.is_file() and not marker.is_symlink() and _MARKER_TEXT.startswith(marker.read_text(errors="replace"))
-    )
+    if directory.name == locations.STATE_DIRECTORY_NAME:
+        return True
+    return marker.is_file() and not marker.is_symlink() and _MARKER_TEXT.startswith(marker.read_text(errors="replace"))
 
 
 def ensure_owned_directory(path: Path, mode: int) -> None:
@@ -86,7 +84,8 @@ def ensure_owned_directory(path: Path, mode: int) -> None:
     with suppress(FileExistsError):
         path.mkdir(mode=mode)
     status = path.lstat()
-    if status.st_uid != os.geteuid() or not stat.S_ISDIR(status.st_mode) or status.st_mode & 0o022:
+    is_writable_by_others = status.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
+    if status.st_uid != os.geteuid() or not stat.S_ISDIR(status.st_mode) or is_writable_by_others:
         raise LabBroken(message("{path} was created by another user: remove it", path=path))
 
 
@@ -99,8 +98,8 @@ def open_directory(path: Path) -> Iterator[int]:
     descriptor = os.open("/", os.O_PATH | _OPEN_FLAGS)
     try:
         for depth, part in enumerate(path.parts[1:], start=2):
-            is_last = depth == len(path.parts)
-            child = _open_below(descriptor, part, Path(*path.parts[:depth]), os.O_RDONLY if is_last else os.O_PATH)
+            mode = os.O_RDONLY if depth == len(path.parts) else os.O_PATH  # parents need not be readable
+            child = _open_child(descriptor, part, Path(*path.parts[:depth]), mode)
             os.close(descriptor)
             descriptor = child
         yield descriptor
@@ -111,14 +110,14 @@ def open_directory(path: Path) -> Iterator[int]:
 @contextmanager
 def open_subdirectory(parent_fd: int, path: Path) -> Iterator[int]:
     """Open the subdirectory `path` of the descriptor `parent_fd`, and yield it. Raises OSError for a symlink."""
-    descriptor = _open_below(parent_fd, path.name, path, os.O_RDONLY)
+    descriptor = _open_child(parent_fd, path.name, path, os.O_RDONLY)
     try:
         yield descriptor
     finally:
         os.close(descriptor)
 
 
-def _open_below(parent_fd: int, name: str, path: Path, mode: int) -> int:
+def _open_child(parent_fd: int, name: str, path: Path, mode: int) -> int:
     try:
         return os.open(name, mode | _OPEN_FLAGS, dir_fd=parent_fd)
     except OSError as problem:
@@ -155,7 +154,7 @@ def remove_if_owned(path: Path) -> None:
 
 def contains_mount(path: Path) -> bool:
     mounts = MOUNTS_FILE.read_bytes().splitlines()
-    # The kernel writes spaces and backslashes in these paths as octal escapes, such as \040.
+    # The kernel writes spaces and backslashes in these paths as octal escapes, such as \040. Turn them back into bytes.
     mount_points = (line.split()[1].decode("unicode_escape").encode("latin-1") for line in mounts)
     return any(point == os.fsencode(path) or point.startswith(os.fsencode(path) + b"/") for point in mount_points)
 
@@ -170,12 +169,12 @@ def name_of_user(uid: int) -> str:
 
 def write_atomically(path: Path, text: str) -> None:
     """Write a file so that a concurrent reader or writer never sees part of it."""
-    unfinished = path.with_name(f"{path.name}.{os.getpid()}.tmp")
+    temporary = path.with_name(f"{path.name}.{os.getpid()}.tmp")
     try:
-        unfinished.write_text(text, encoding="utf-8")
-        unfinished.replace(path)
+        temporary.write_text(text, encoding="utf-8")
+        temporary.replace(path)
     finally:
-        unfinished.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
 
 
 @contextmanager

@@ -2,7 +2,7 @@
 
 import re
 
-_UNITS = {
+_SECONDS_PER_UNIT = {
     name: seconds
     for names, seconds in (
         ("ms", 0.001),
@@ -14,15 +14,16 @@ _UNITS = {
     )
     for name in names.split()
 }
-_PART = re.compile(r"([0-9]{1,8}(?:\.[0-9]+)?)\s*([a-z]+)\s*")
+_NUMBER_AND_UNIT = re.compile(r"([0-9]{1,8}(?:\.[0-9]+)?)\s*([a-z]+)\s*")
 
 
 def parse_seconds(text: str) -> float | None:
-    """Return the seconds in `90s`, `2 min`, `1.5h` or `1d 12h`; None for anything else. Units must descend."""
-    parts = _PART.findall(text)
-    if not parts or _PART.sub("", text).strip() or any(unit not in _UNITS for _, unit in parts):
+    """Return the seconds in `90s`, `2 min`, `1.5h` or `1d 12h` (larger units first); None for anything else."""
+    parts = _NUMBER_AND_UNIT.findall(text)
+    leftover = _NUMBER_AND_UNIT.sub("", text).strip()
+    if not parts or leftover or any(unit not in _SECONDS_PER_UNIT for _, unit in parts):
         return None
-    units = [_UNITS[unit] for _, unit in parts]
-    if units != sorted(set(units), reverse=True):
+    unit_sizes = [_SECONDS_PER_UNIT[unit] for _, unit in parts]
+    if unit_sizes != sorted(set(unit_sizes), reverse=True):
         return None
-    return sum(float(number) * _UNITS[unit] for number, unit in parts)
+    return sum(float(number) * _SECONDS_PER_UNIT[unit] for number, unit in parts)

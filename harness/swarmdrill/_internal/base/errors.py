@@ -1,5 +1,6 @@
-"""Define the exit statuses and exceptions: a refuted claim (a statement about Docker that a scenario tests), an unmet
-condition, a broken lab (the machines that the scenario runs on) and bad usage.
+"""Define the exit statuses and exceptions.
+
+A claim is a statement about Docker that a scenario tests. A lab is the machines that the scenario runs on.
 """
 
 import sysconfig
@@ -66,7 +67,7 @@ class ConditionNotMet(SwarmdrillError, AssertionError):
 
     @property
     def momentary(self) -> bool:
-        """Whether the error rests on a single sample that may be transient, and so proves nothing."""
+        """True if the error rests on a single sample that may be transient, and so proves nothing."""
         return False
 
 
@@ -95,7 +96,7 @@ _LIBRARY_DIRECTORIES = tuple(Path(sysconfig.get_path(name)) for name in ("stdlib
 
 
 def is_unmet_expectation(error: BaseException) -> bool:
-    """Whether the error is an unmet expectation of a scenario, rather than a fault of the harness.
+    """Return whether the error is an unmet expectation of a scenario, rather than a fault of the harness.
 
     A plain `assert` counts only in test code. In a library or in this package, it is a fault of the harness.
     """
@@ -105,11 +106,10 @@ def is_unmet_expectation(error: BaseException) -> bool:
 
 
 def is_raised_by_test(error: BaseException) -> bool:
-    """Whether the error was raised by test code, possibly through pytest, rather than by a library or this package."""
+    """Return whether test code raised the error, possibly through pytest, rather than a library or this package."""
     file = find_raising_file(error)
-    return file is not None and not any(
-        file.is_relative_to(folder) for folder in (locations.PACKAGE_DIRECTORY, *_LIBRARY_DIRECTORIES)
-    )
+    non_test_directories = (locations.PACKAGE_DIRECTORY, *_LIBRARY_DIRECTORIES)
+    return file is not None and not any(file.is_relative_to(directory) for directory in non_test_directories)
 
 
 def find_raising_file(error: BaseException) -> Path | None:

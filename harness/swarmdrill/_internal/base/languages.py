@@ -23,7 +23,7 @@ LANGUAGE_VARIABLE = "SWARMDRILL_LANG"
 # List separators by format spec; "" is for a list within a sentence.
 _LIST_STYLES: Mapping[str, ListStyle] = {
     "en": ENGLISH_LIST_STYLE,
-    "ja": ListStyle({"": "、", ",": "、", ";": "。", "or": "、または ", "lines": "\n"}, "、", "なし"),
+    "ja": ListStyle({"": "、", ",": "、", ";": "。", "or": "、または ", "lines": "\n"}, "、", empty_text="なし"),
 }
 
 
@@ -58,19 +58,15 @@ def using_language(language: str) -> Iterator[None]:
 
 def resolve_language(language: str | None) -> str:
     """Validate and return `language`, or the current output language if it is None. Raises UsageProblem."""
-    if language is None:
-        if (requested := os.environ.get(LANGUAGE_VARIABLE)) and requested not in LANGUAGES:
-            why = message(
-                "{variable}={named}: choose {languages:,}",
-                variable=LANGUAGE_VARIABLE,
-                named=requested,
-                languages=LANGUAGES,
-            )
-            raise UsageProblem(why)
-        return current_language()
-    if language not in LANGUAGES:
+    if language is not None and language not in LANGUAGES:
         raise UsageProblem(message("--lang {language}: choose {languages:,}", language=language, languages=LANGUAGES))
-    return language
+    requested = os.environ.get(LANGUAGE_VARIABLE)
+    if language is None and requested and requested not in LANGUAGES:
+        error = message(
+            "{variable}={named}: choose {languages:,}", variable=LANGUAGE_VARIABLE, named=requested, languages=LANGUAGES
+        )
+        raise UsageProblem(error)
+    return language or current_language()
 
 
 def translated(message: Message | str, language: str) -> str:

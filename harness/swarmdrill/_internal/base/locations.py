@@ -12,10 +12,8 @@ PACKAGE_DIRECTORY = INTERNAL_DIRECTORY.parent
 STATE_VARIABLE = "SWARMDRILL_STATE_DIR"
 STATE_DIRECTORY_NAME = ".swarmdrill"
 CLAIMS_VARIABLE = "SWARMDRILL_CLAIMS"
-# Names the trainee in a training class.
-SEAT_VARIABLE = "SWARMDRILL_SEAT"
-# The value of a file setting that means "no file".
-NO_FILE = "none"
+SEAT_VARIABLE = "SWARMDRILL_SEAT"  # names the trainee in a training class
+NO_FILE = "none"  # the value that turns a file setting off
 
 
 def _find_checkout() -> Path | None:
@@ -56,7 +54,7 @@ def state_directory() -> Path:
 def default_state_directory() -> Path:
     """Return the project's `.swarmdrill` if it has one or is the checkout, else the user's state directory.
 
-    A user who has no directory to write to, such as a service account, also gets the project's.
+    A user without a writable state directory, such as a service account, also gets the project's `.swarmdrill`.
     """
     local = project_directory() / STATE_DIRECTORY_NAME
     if os.path.isdir(local) or project_directory() == CHECKOUT:  # noqa: PTH112  (pathlib raises without permission)
@@ -72,10 +70,11 @@ def user_state_directories() -> list[Path]:
     """
     directories = [CHECKOUT / STATE_DIRECTORY_NAME] if CHECKOUT is not None and _is_own_directory(CHECKOUT) else []
     # The XDG Base Directory Specification says to ignore a relative path.
-    configured, home = Path(os.environ.get("XDG_STATE_HOME", "")), expand_home("~")
-    if configured.is_absolute():
-        if _can_write_below(configured):
-            directories.append(configured / "swarmdrill")
+    xdg_state_home = Path(os.environ.get("XDG_STATE_HOME", ""))
+    home = expand_home("~")
+    if xdg_state_home.is_absolute():
+        if _can_write_below(xdg_state_home):
+            directories.append(xdg_state_home / "swarmdrill")
     elif home.is_absolute() and _is_own_directory(home) and _can_write_below(home / ".local" / "state"):
         directories.append(home / ".local" / "state" / "swarmdrill")
     return directories
@@ -86,7 +85,7 @@ def _is_own_directory(path: Path) -> bool:
 
 
 def _can_write_below(path: Path) -> bool:
-    """Whether the directory is writable, or can be created."""
+    """Return whether the directory is writable, or can be created."""
     existing = next(each for each in (path, *path.parents) if os.access(each, os.F_OK))
     return existing.is_dir() and os.access(existing, os.W_OK)
 
@@ -96,7 +95,7 @@ def _is_user_state_directory(directory: Path) -> bool:
 
 
 def search_directories(state_dir: Path) -> list[Path]:
-    """Return where to look for tools and keys: `state_dir`, and then the user's if it is the default one."""
+    """Return where to look for tools and keys: `state_dir` and, if that is the default, the user's directories."""
     is_default = state_dir.resolve() == default_state_directory().resolve()
     return [state_dir, *(user_state_directories() if is_default else ())]
 
@@ -110,7 +109,7 @@ def tool_path(relative_path: str) -> Path:
 def state_owner() -> Path:
     """Return the directory that marks a daemon started by `swarmdrill setup` as belonging to this project.
 
-    Projects that share a state directory get the same one, so they share those daemons.
+    Projects that share a state directory get the same result, so they share those daemons.
     """
     state = state_directory()
     if not _is_user_state_directory(state):
@@ -122,7 +121,8 @@ def state_owner() -> Path:
 
 def project_state_file(state_dir: Path, name: str) -> Path:
     """Return the path of a file that only this project uses, even in a state directory that projects share."""
-    file, project = state_dir / name, project_directory()
+    file = state_dir / name
+    project = project_directory()
     if not _is_user_state_directory(state_dir) or state_dir.resolve() == (project / STATE_DIRECTORY_NAME).resolve():
         return file
     return file.with_stem(f"{file.stem}-{hashlib.sha256(bytes(project)).hexdigest()[:8]}")

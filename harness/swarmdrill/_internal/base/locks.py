@@ -69,7 +69,7 @@ def wait_for_removal(what: Message, is_being_removed: Callable[[], bool]) -> Non
 
 
 def is_lock_held(path: Path) -> bool:
-    """Whether a live process holds the lock file. An unreadable file counts as held."""
+    """Return whether a live process holds the lock file. An unreadable file counts as held."""
     return read_lock_purpose(path) is not None
 
 

@@ -91,8 +91,8 @@ def quoted(text: str) -> Message:
 
 
 def from_stored_text(text: str) -> Message:
-    """Turn stored text back into a message. Text without placeholders is its own key, so it is translated."""
-    return quoted(text) if isinstance(text, Message) or {"{", "}"} & set(text) else Message(str(text), {})
+    """Turn stored text back into a message. Text without braces is its own key, so it is translated."""
+    return quoted(text) if isinstance(text, Message) or "{" in text or "}" in text else Message(str(text), {})
 
 
 def as_message(text: Message | StrEnum) -> Message:
@@ -112,7 +112,7 @@ def as_message(text: Message | StrEnum) -> Message:
 def join_messages(messages: Iterable[Argument], *, if_empty: Message | None = None) -> Message:
     """Join messages or names with semicolons; return `if_empty`, if given, when there are none."""
     items = tuple(messages)
-    return message("{each:;}", each=items) if items or if_empty is None else if_empty
+    return if_empty if not items and if_empty is not None else message("{each:;}", each=items)
 
 
 def message_from_error(error: BaseException) -> Message:
@@ -128,7 +128,8 @@ def summarize_error(error: BaseException) -> Message:
     summary = getattr(error, "message", None)
     if isinstance(summary, Message) and summary and "\n" not in summary:
         return summary
-    return quoted((str(error).strip().splitlines() or [type(error).__name__])[0])
+    lines = str(error).strip().splitlines()
+    return quoted(lines[0] if lines else type(error).__name__)
 
 
 def from_record(record: Mapping[str, Any]) -> Message:
@@ -154,15 +155,15 @@ class _MessageFormatter(string.Formatter):
 
     def format_field(self, value: Any, format_spec: str) -> str:
         if isinstance(value, tuple):
-            items = [self.format_field(one, "") for one in value]
-            if not items:
-                return self._list_style.empty_text
-            if format_spec:
-                return self._list_style.separators[format_spec].join(items)
-            *leading, last = items
             style = self._list_style
+            items = [self.format_field(item, "") for item in value]
+            if not items:
+                return style.empty_text
+            if format_spec:
+                return style.separators[format_spec].join(items)
+            *leading, last = items
             return f"{style.separators[''].join(leading)}{style.last_separator}{last}" if leading else last
-        if isinstance(value, str) and format_spec in self._list_style.separators:
+        if isinstance(value, str) and format_spec in self._list_style.separators:  # text in place of a list
             return str(value)
         return format(value, format_spec)
 
@@ -182,7 +183,7 @@ def _to_value(argument: Argument) -> Value:
     if isinstance(argument, os.PathLike):
         return os.fspath(argument)
     if isinstance(argument, Iterable):
-        return tuple(_to_value(one) for one in argument)
+        return tuple(_to_value(item) for item in argument)
     if isinstance(argument, Named):
         return str(argument.name)
     raise TypeError(f"unsupported message argument: {argument!r}")
@@ -193,21 +194,20 @@ def _redacted(value: Value) -> Value:
         return value.redacted()
     if isinstance(value, str):
         return redact(value)
-    return tuple(_redacted(one) for one in value) if isinstance(value, tuple) else value
+    return tuple(_redacted(item) for item in value) if isinstance(value, tuple) else value
 
 
 def _to_json(value: Value) -> Any:
     if isinstance(value, Message):
         return value.record()
-    return [_to_json(one) for one in value] if isinstance(value, tuple) else value
+    return [_to_json(item) for item in value] if isinstance(value, tuple) else value
 
 
 def _from_json(value: Any) -> Value:
     if isinstance(value, Mapping):
         return from_record(value)
-    restored: Value = tuple(_from_json(one) for one in value) if isinstance(value, list) else value
+    restored: Value = tuple(_from_json(item) for item in value) if isinstance(value, list) else value
     return restored
 
 
-# The empty message, e.g. the error of a step that succeeded.
-NO_MESSAGE = Message("", {})
+NO_MESSAGE = Message("", {})  # for example, the error of a step that succeeded

@@ -20,9 +20,8 @@ if TYPE_CHECKING:
 PROCEDURES, PROVIDERS, FAULTS = "swarmdrill.procedures", "swarmdrill.providers", "swarmdrill.faults"
 
 # The names below are shared by the command line and the pytest plugin, which do not import each other.
-# Two pytest plugins: the reporter, and the controller of remote workers.
-REPORTING, REMOTE_CONTROLLER = "swarmdrill-reporting", "swarmdrill-elsewhere"
-# Keys of a worker's input: its host's name, and the file that it writes its collected tests to.
+REPORTING, REMOTE_CONTROLLER = "swarmdrill-reporting", "swarmdrill-elsewhere"  # names of pytest plugins
+# Keys of a pytest-xdist worker's input: its host's name, and the file that it writes its collected tests to.
 HOST, COLLECTED = "swarmdrill_host", "swarmdrill_collected"
 
 
@@ -33,7 +32,7 @@ def find_entry_points(group: str) -> Mapping[str, "EntryPoint"]:
 
 @cache
 def _scan_entry_points(group: str, _search_path: tuple[str, ...]) -> Mapping[str, "EntryPoint"]:
-    """Read the metadata of every installed package, which is too slow to repeat for each use of a provider."""
+    """Read the metadata of every installed package, which is slow. `_search_path` only serves as a cache key."""
     from importlib.metadata import entry_points  # noqa: PLC0415  (rarely needed, and it loads `email`)
 
     by_name: dict[str, EntryPoint] = {}
@@ -57,9 +56,8 @@ def load_entry_point(group: str, name: str) -> object:
     entry_points = find_entry_points(group)
     if name not in entry_points:
         names = sorted(entry_points)
-        raise UsageProblem(
-            message("{group}: {name} not found; available: {names:,}", group=group, name=name, names=names)
-        )
+        error = message("{group}: {name} not found; available: {names:,}", group=group, name=name, names=names)
+        raise UsageProblem(error)
     try:
         return entry_points[name].load()
     except (ImportError, AttributeError) as problem:

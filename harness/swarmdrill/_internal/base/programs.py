@@ -15,17 +15,16 @@ from swarmdrill._internal.base.messages import Message, message, quoted
 from swarmdrill._internal.base.settings import suggest_command
 
 
-def _timeout_scale() -> float:
+def _read_timeout_scale() -> float:
     try:
         return min(max(1.0, float(os.environ.get("SWARMDRILL_TIMEOUT_SCALE", "1"))), 100.0)
-    except ValueError:  # the settings report it
+    except ValueError:  # `Settings.read` reports an invalid value later
         return 1.0
 
 
 # Scales the timeouts of local programs. Read from the environment, because some run before settings are loaded.
-HOST_TIMEOUT_SCALE = _timeout_scale()
+HOST_TIMEOUT_SCALE = _read_timeout_scale()
 CALL_TIMEOUT_SECONDS = round(60 * HOST_TIMEOUT_SCALE)
-# A program that runs in the background.
 Process = subprocess.Popen[bytes]
 # Raised by libraries that run programs themselves, such as python-vagrant.
 ProgramFailed = subprocess.CalledProcessError
@@ -64,11 +63,11 @@ def run_in_fork(work: Callable[[], None]) -> Callable[[], int | None]:
     process = multiprocessing.get_context("fork").Process(target=work)
     process.start()
 
-    def status() -> int | None:
+    def wait() -> int | None:
         process.join()
         return process.exitcode
 
-    return status
+    return wait
 
 
 def run_interactively(command: Command) -> int:
@@ -84,26 +83,26 @@ def run_interactively(command: Command) -> int:
 def run_in_foreground(command: Command) -> int:
     """Run a program with this process's streams, and return its exit status.
 
-    Ctrl-C reaches it from the terminal, and SIGTERM is passed on. Either raises KeyboardInterrupt once it has ended.
+    The program gets Ctrl-C from the terminal and SIGTERM from here. Either raises KeyboardInterrupt after it exits.
     """
-    signals: list[int] = []
+    received_signals: list[int] = []
     process: Process | None = None
 
     def on_signal(number: int, _: object) -> None:
-        signals.append(number)
+        received_signals.append(number)
         if process and number == signal.SIGTERM:
             process.terminate()
 
     previous_handlers = {number: signal.signal(number, on_signal) for number in (signal.SIGINT, signal.SIGTERM)}
     try:
         process = subprocess.Popen(command)
-        if signals:  # a signal arrived while the process was starting
+        if received_signals:  # a signal arrived while the process was starting
             process.terminate()
         status = process.wait()
     finally:
         for number, handler in previous_handlers.items():
             signal.signal(number, handler)
-    if signals:
+    if received_signals:
         raise KeyboardInterrupt
     return status
 

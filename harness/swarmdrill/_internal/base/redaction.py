@@ -10,32 +10,32 @@ from pathlib import Path
 # bytes: 43 characters), and the PEM armour of RFC 7468 with the headers swarmkit adds to it. Each is matched literally,
 # or with JSON, HTML or URL escapes.
 _DASH = r"(?:-|&#45;|&#[xX]2[dD];|%2[dD]|\\u002[dD])"
-_DIGIT = "[0-9a-z]"
+_BASE36 = "[0-9a-z]"
 _KEY_CHAR = r"(?:[0-9A-Za-z+/]|\\+/|%2[bBfF]|&#4[37];|&#[xX]2[bBfF];|\\u002[bBfF])"
 _BLANK = r"(?: |%20|\+|&#32;)"
 # A line break, literal or JSON-escaped, with the indentation that follows it.
 _LINE_BREAK = r"(?:\s*(?:\r?\n|\\+r\\+n|\\+n)[ \t]*)"
 
 
-def _line_wrapped_pattern(character: str, times: int) -> str:
+def _wrappable_run(character: str, times: int) -> str:
     """Return a pattern for exactly `times` repetitions of `character`, with line breaks allowed between them."""
     return rf"(?:{character}{_LINE_BREAK}?){{{times - 1}}}{character}"
 
 
 _JOIN_TOKEN_PREFIX = rf"SWMTKN{_DASH}\d+(?:{_DASH}[01])?{_DASH}"
-_UNLOCK_KEY = rf"SWMKEY{_DASH}\d+{_DASH}"
+_UNLOCK_KEY_PREFIX = rf"SWMKEY{_DASH}\d+{_DASH}"
 # Tokens and unlock keys have two patterns each: for the full length, even if wrapped, and for any length on one line.
 _PATTERNS: tuple[tuple[re.Pattern[str], str], ...] = (
     (
         re.compile(
-            rf"{_JOIN_TOKEN_PREFIX}{_line_wrapped_pattern(_DIGIT, 50)}"
-            rf"{_LINE_BREAK}?{_DASH}{_LINE_BREAK}?{_line_wrapped_pattern(_DIGIT, 25)}"
+            rf"{_JOIN_TOKEN_PREFIX}{_wrappable_run(_BASE36, 50)}"
+            rf"{_LINE_BREAK}?{_DASH}{_LINE_BREAK}?{_wrappable_run(_BASE36, 25)}"
         ),
         "SWMTKN-[redacted]",
     ),
-    (re.compile(rf"{_JOIN_TOKEN_PREFIX}{_DIGIT}+{_DASH}{_DIGIT}+"), "SWMTKN-[redacted]"),
-    (re.compile(rf"{_UNLOCK_KEY}{_line_wrapped_pattern(_KEY_CHAR, 43)}(?:=|%3[dD]|&#61;)*"), "SWMKEY-[redacted]"),
-    (re.compile(rf"{_UNLOCK_KEY}{_KEY_CHAR}+=*"), "SWMKEY-[redacted]"),
+    (re.compile(rf"{_JOIN_TOKEN_PREFIX}{_BASE36}+{_DASH}{_BASE36}+"), "SWMTKN-[redacted]"),
+    (re.compile(rf"{_UNLOCK_KEY_PREFIX}{_wrappable_run(_KEY_CHAR, 43)}(?:=|%3[dD]|&#61;)*"), "SWMKEY-[redacted]"),
+    (re.compile(rf"{_UNLOCK_KEY_PREFIX}{_KEY_CHAR}+=*"), "SWMKEY-[redacted]"),
     (
         re.compile(
             rf"{_DASH}{{5}}BEGIN{_BLANK}((?:[A-Z]+{_BLANK})*PRIVATE{_BLANK}KEY){_DASH}{{5}}"
@@ -50,15 +50,15 @@ _PATTERNS: tuple[tuple[re.Pattern[str], str], ...] = (
 # rSA"). After a user's backup is restored, these are the keys of the user's own swarm.
 _GOSSIP_KEYS = re.compile(r"Keys:\[\[(?:(?!\]\])(?:[\d\[\]\s]|\\+[rn]))*(?:\]\])?")
 _OVERLAY_KEY = re.compile(r"Key: 0x[0-9a-f]+")
-# The base64 of each secret's prefix, after 0, 1 or 2 other bytes. The slice drops the characters at both ends, which
-# also encode bits of the neighbouring bytes.
-_HIDDEN_IN_BASE64 = tuple(
+# The base64 of each secret's prefix, after 0, 1 or 2 other bytes. The slice drops the characters at both ends that
+# also encode bits of the neighbouring bytes: at the start, ceil(8 * skipped / 6), since a character has 6 bits.
+_BASE64_PREFIXES = tuple(
     base64.b64encode(bytes(skipped) + secret).decode().rstrip("=")[(8 * skipped + 5) // 6 : -1]
     for secret in (b"-----BEGIN ", b"SWMTKN-1-", b"SWMKEY-1-")
     for skipped in range(3)
 )
 _BASE64 = re.compile(rf"[A-Za-z0-9+/]{{16,}}(?:{_LINE_BREAK}[A-Za-z0-9+/]+)*={{0,2}}")
-_SECRET_WITHIN = re.compile(rb"SWMTKN-\d|SWMKEY-\d|PRIVATE KEY-----")
+_DECODED_SECRET = re.compile(rb"SWMTKN-\d|SWMKEY-\d|PRIVATE KEY-----")
 _JSON_STRING = re.compile(r'"([^"\\]*(?:\\.[^"\\]*)*)"')
 _TEXT_SUFFIXES = {".json", ".jsonl", ".txt", ".log", ".html", ".md", ".xml", ".properties", ".attach", ".csv", ".yaml"}
 
@@ -69,7 +69,7 @@ def redact(text: str) -> str:
     if "SWM" in text or "PRIVATE" in text:
         for pattern, marker in _PATTERNS:
             text = pattern.sub(marker, text)
-    if any(hidden in text for hidden in _HIDDEN_IN_BASE64):
+    if any(prefix in text for prefix in _BASE64_PREFIXES):
         text = _BASE64.sub(_redact_base64_match, text)
     return text
 
@@ -85,7 +85,7 @@ def _redact_base64_match(match: re.Match[str]) -> str:
     for start in range(4):
         usable = encoded[start:]
         usable = usable[: len(usable) // 4 * 4]
-        if _SECRET_WITHIN.search(base64.b64decode(usable)):
+        if _DECODED_SECRET.search(base64.b64decode(usable)):
             return "[base64 of a secret, redacted]"
     return match[0]
 

@@ -12,6 +12,7 @@ from swarmdrill._internal.base.documents.text_file import load_toml
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, from_record, message
 from swarmdrill._internal.base.redaction import redact
+from swarmdrill._internal.base.text import collapse_whitespace
 
 T = TypeVar("T")
 
@@ -35,7 +36,7 @@ def _validate_text(value: object, validate: Callable[[object], str]) -> str:
     return value if isinstance(value, Message) and value == text else text
 
 
-def _redacted(text: str) -> str:
+def _redact_text(text: str) -> str:
     plain = redact(str(text))
     if not isinstance(text, Message):
         return plain
@@ -47,7 +48,7 @@ def _redacted(text: str) -> str:
 # Arbitrary text from a program or a user, stored without loss.
 Text = Annotated[str, WrapValidator(_validate_text)]
 # The same text for display: tokens and keys are redacted.
-RedactedText = Annotated[Text, AfterValidator(_redacted)]
+RedactedText = Annotated[Text, AfterValidator(_redact_text)]
 
 
 def read_toml(path: Path, adapter: TypeAdapter[T]) -> T:
@@ -73,7 +74,7 @@ def describe_validation_error(error: ValidationError) -> str:
         case _:
             what = f"{first['msg']}, not {_short_repr(first['input'])}"
     remainder = f"; and {len(others)} more" if others else ""
-    return " ".join(f"{where}: {what}{remainder}".removeprefix(": ").split())
+    return collapse_whitespace(f"{where}: {what}{remainder}".removeprefix(": "))
 
 
 def _short_repr(value: object) -> str:
@@ -95,8 +96,8 @@ def sanitize_json(value: Any) -> Any:
 def extract_messages(value: Any) -> list[Any]:
     """Return the template and arguments of every Message in `value` as JSON, so another process can translate them."""
     if isinstance(value, Message):
-        sentence = _redacted(value)
-        return [sanitize_json(sentence.record())] if isinstance(sentence, Message) else []
+        redacted = _redact_text(value)  # plain text if the Message could not be redacted safely
+        return [sanitize_json(redacted.record())] if isinstance(redacted, Message) else []
     if is_dataclass(value):
         return extract_messages([getattr(value, each.name) for each in fields(value)])
     if isinstance(value, Mapping):
@@ -108,11 +109,11 @@ def restore_messages(plain: Any, records: Sequence[Any]) -> Any:
     """Replace the strings in `plain` by the matching messages from `extract_messages`."""
     by_text = {str(each): each for each in map(from_record, records)}
 
-    def restored(value: Any) -> Any:
+    def restore(value: Any) -> Any:
         if isinstance(value, Mapping):
-            return {restored(key): restored(item) for key, item in value.items()}
+            return {restore(key): restore(item) for key, item in value.items()}
         if isinstance(value, list | tuple):
-            return [*map(restored, value)]
+            return [*map(restore, value)]
         return by_text.get(value, value)
 
-    return restored(plain)
+    return restore(plain)

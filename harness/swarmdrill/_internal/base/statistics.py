@@ -38,17 +38,17 @@ def wilson_interval(successes: int, trials: int, confidence: float = 0.95) -> tu
     centre = (share + z * z / (2 * trials)) / scale
     margin = z * sqrt(share * (1 - share) / trials + z * z / (4 * trials * trials)) / scale
     # Return exactly 0 or 1 if none or all succeeded; rounding would leave something like 1e-17.
-    return (centre - margin if successes else 0.0), (centre + margin if successes < trials else 1.0)
+    low = centre - margin if successes else 0.0
+    high = centre + margin if successes < trials else 1.0
+    return low, high
 
 
 def fisher_p_value(successes: int, trials: int, other_successes: int, other_trials: int) -> float:
     """Return the p-value of Fisher's exact test for equal proportions, two-sided as in R's fisher.test."""
     total = successes + other_successes
-    # table_weights[k] is proportional to the probability that k of all successes fall into the first group.
-    table_weights = [
-        comb(trials, in_first_group) * comb(other_trials, total - in_first_group) for in_first_group in range(total + 1)
-    ]
-    return sum(each for each in table_weights if each <= table_weights[successes]) / sum(table_weights)
+    # weights[k] is proportional to the probability that k of all successes fall into the first group.
+    weights = [comb(trials, k) * comb(other_trials, total - k) for k in range(total + 1)]
+    return sum(weight for weight in weights if weight <= weights[successes]) / sum(weights)
 
 
 def exact_p_value(successes: int, shares: Sequence[float]) -> float:
@@ -62,10 +62,9 @@ def exact_p_value(successes: int, shares: Sequence[float]) -> float:
     # probabilities[k] is the probability of k successes in the trials so far.
     probabilities = [1.0]
     for share in shares:
-        probabilities = [
-            one_fewer * share + same * (1 - share)
-            for one_fewer, same in zip([0.0, *probabilities], [*probabilities, 0.0], strict=True)
-        ]
+        if_success = [0.0, *(each * share for each in probabilities)]  # a success moves k up by one
+        if_failure = [*(each * (1 - share) for each in probabilities), 0.0]
+        probabilities = [success + failure for success, failure in zip(if_success, if_failure, strict=True)]
     # The tolerance keeps equal probabilities equal despite rounding.
     return min(1.0, sum(each for each in probabilities if each <= probabilities[successes] * (1 + 1e-7)))
 
@@ -139,20 +138,20 @@ class Distribution:
         if len(self.counts) < 2:
             return []
         headings = [_truncate_heading(_display_text(outcome)) for outcome in self.counts]
-        width = max((display_width(name) for name in self._row_labels()), default=0)
+        label_width = max((display_width(name) for name in self._row_labels()), default=0)
         lines = []
         for factor, table in self.tables.items():
             if len(table) == 1:
                 name, only_value = from_stored_text(factor), from_stored_text(next(iter(table)))
                 lines.append(localized(message("{factor}: always {value}", factor=name, value=only_value)))
                 continue
-            lines.append(f"{pad_to_width(_display_text(factor), width)}  {'  '.join(headings)}")
+            lines.append(f"{pad_to_width(_display_text(factor), label_width)}  {'  '.join(headings)}")
             for value, counts in list(table.items())[:MAX_FACTOR_VALUES]:
                 cells = (
                     f"{counts.get(outcome, 0):>{display_width(heading)}}"
                     for outcome, heading in zip(self.counts, headings, strict=True)
                 )
-                lines.append(f"  {pad_to_width(_display_text(value), width - 2)}  {'  '.join(cells)}")
+                lines.append(f"  {pad_to_width(_display_text(value), label_width - 2)}  {'  '.join(cells)}")
             if len(table) > MAX_FACTOR_VALUES:
                 lines.append(localized(message("  and {number} other values", number=len(table) - MAX_FACTOR_VALUES)))
         return lines

@@ -13,10 +13,8 @@ def align_columns(rows: Iterable[Sequence[str]]) -> list[str]:
     """Return the rows as lines of a table, with two spaces between its columns."""
     rows = list(rows)
     widths = [max(display_width(row[column]) for row in rows) for column in range(len(rows[0]) - 1)]
-    return [
-        "  ".join([*(pad_to_width(cell, width) for cell, width in zip(row, widths, strict=False)), row[-1]]).rstrip()
-        for row in rows
-    ]
+    padded_rows = ([*map(pad_to_width, row, widths), row[-1]] for row in rows)  # the last column is not padded
+    return ["  ".join(cells).rstrip() for cells in padded_rows]
 
 
 def display_width(text: str) -> int:
@@ -30,7 +28,7 @@ def pad_to_width(text: str, width: int) -> str:
 
 def truncate_to_width(text: str, width: int) -> str:
     end_columns = accumulate(map(display_width, text))
-    return text[: sum(end <= width for end in end_columns)]
+    return "".join(letter for letter, end in zip(text, end_columns, strict=True) if end <= width)
 
 
 def wrap_to_width(text: str, width: int) -> list[str]:

@@ -40,11 +40,11 @@ class Trace:
         if EVENTS_SUPPRESSED.get():
             return
         with self._lock, ExitStack() as deliveries:
-            shown = self.filter(event) if self.filter else event
-            if shown is not None:
+            filtered = self.filter(event) if self.filter else event
+            if filtered is not None:
                 # ExitStack runs its callbacks in reverse order, and runs them all even if one raises.
                 for subscriber in self._subscribers[::-1]:
-                    deliveries.callback(subscriber, shown)
+                    deliveries.callback(subscriber, filtered)
 
     def next_id(self) -> int:
         with self._lock:
@@ -125,7 +125,8 @@ def using_phase_hook(hook: PhaseHook, callback: Callable[[], None]) -> AbstractC
 def titled_step(title: Message, *, is_phase: bool = False) -> Iterator[None]:
     """Run the block as a step or phase whose title is an existing Message."""
     title = _redacted(title)
-    parent, id_ = _current_step.get(), TRACE.next_id()
+    parent = _current_step.get()
+    id_ = TRACE.next_id()
     started = time.time()
     TRACE.emit(events.StepStarted(at=started, step=parent, id=id_, title=title, phase=is_phase))
     token = _current_step.set(id_)
@@ -167,7 +168,8 @@ def expecting_refusal(error_type: type[Exception]) -> AbstractContextManager[Non
 
 def first_error_line(error: BaseException) -> str:
     """Return the first line of an exception's message, or its type if the message is empty."""
-    return (str(error).strip().splitlines() or [type(error).__name__])[0]
+    lines = str(error).strip().splitlines()
+    return lines[0] if lines else type(error).__name__
 
 
 def hiding_command_output() -> AbstractContextManager[None]:
@@ -252,8 +254,8 @@ def trial(outcome: Message, factors: Mapping[Message, Argument] | None = None, d
         _redacted(name): message("{value}", value=value).redacted() for name, value in (factors or {}).items()
     }
     outcome, details = _redacted(outcome), redact(details)
-    now, current = time.time(), _current_step.get()
-    TRACE.emit(events.TrialObserved(at=now, step=current, outcome=outcome, factors=redacted_factors, details=details))
+    now, step_id = time.time(), _current_step.get()
+    TRACE.emit(events.TrialObserved(at=now, step=step_id, outcome=outcome, factors=redacted_factors, details=details))
 
 
 def emit_timing(title: Message, spans: Iterable[Span]) -> None:
@@ -264,7 +266,9 @@ def emit_timing(title: Message, spans: Iterable[Span]) -> None:
 def emit_sample(sample: Looked) -> None:
     """Emit a sample of a machine, with its object names redacted."""
 
-    def clean(log: SeenLog) -> SeenLog:
-        return replace(log, objects=log.objects and {redact(name): each for name, each in log.objects.items()})
+    def redact_log(log: SeenLog) -> SeenLog:
+        objects = {redact(name): digest for name, digest in log.objects.items()} if log.objects else log.objects
+        return replace(log, objects=objects)
 
-    TRACE.emit(replace(sample, log=clean(sample.log) if sample.log else None, copies=tuple(map(clean, sample.copies))))
+    log = redact_log(sample.log) if sample.log else None
+    TRACE.emit(replace(sample, log=log, copies=tuple(map(redact_log, sample.copies))))

@@ -51,7 +51,8 @@ def strip_options(argv: Sequence[str], *options: str) -> list[str]:
         parser = argparse.ArgumentParser(allow_abbrev=False, add_help=False)
     for option in ("--shard", "--profile", "--reports-dir", *options):
         parser.add_argument(option)
-    return [word for word in parser.parse_known_args(argv)[1] if word != "--"]
+    _, other_words = parser.parse_known_args(argv)
+    return [word for word in other_words if word != "--"]
 
 
 def format_command_line(argv: Sequence[str]) -> str:
@@ -73,12 +74,12 @@ def fingerprint_request(
     `overrides` replace arguments with their resolved values, such as an engine's name instead of its path.
     """
     stacks = {each.name: load_stack(drill, each, process_environment()) for each in drill.drill.all_stacks}
-    files = digest_input_files(
-        drill, stacks, procedure_source_files(drill, load_python_procedure(drill, loading.load_procedure))
-    )
+    procedure = load_python_procedure(drill, loading.load_procedure)
+    files = digest_input_files(drill, stacks, procedure_source_files(drill, procedure))
     options = vars(arguments) | vars(settings) | overrides
     # Skip the drill file generated from --stack, which contains local paths.
-    digests = sorted(each.sha256 for each in files if not (options.get("stack") and each.name == drill.file.path.name))
+    generated_file = drill.file.path.name if options.get("stack") else None
+    digests = sorted(each.sha256 for each in files if each.name != generated_file)
     values = {name: _comparable_value(options[name]) for name in sorted(options.keys() - _OPTIONS_THAT_MAY_DIFFER)}
     return repr((digests, values))
 
@@ -101,12 +102,10 @@ def plan_shards(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.Bat
 
     Raises UsageProblem for an invalid profile, a duplicate job name, or more shards than jobs.
     """
-    source_tree = facts.read_source_tree(locations.PACKAGE_DIRECTORY)
-    version = merging.describe_version(
-        swarmdrill.__version__, commit=source_tree["commit"], is_clean=source_tree["clean"]
-    )
+    source = facts.read_source_tree(locations.PACKAGE_DIRECTORY)
+    version = merging.describe_version(swarmdrill.__version__, commit=source["commit"], is_clean=source["clean"])
     required_jobs = batch.read_profile(settings.profile) if settings.profile else ()
-    record = batch.plan_batch(jobs, settings.shard or Shard(1, 1), version, required_jobs)
+    record = batch.plan_batch(jobs, settings.shard or Shard(1, of=1), version, required_jobs)
     shard, count = record.shard, record.shard.shard_count
     heading = message(
         "shard {number}/{of}; partition {partition}", number=shard.number, of=count, partition=shard.partition
@@ -118,7 +117,8 @@ def plan_shards(jobs: Sequence[batch.BatchJob], settings: Settings) -> batch.Bat
 
 def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
     """Run this shard's jobs. A failure does not stop the others; an interrupt does."""
-    record, reports = plan_shards(jobs, settings), settings.reports_dir
+    record = plan_shards(jobs, settings)
+    reports = settings.reports_dir
     batch.remove_last_batch(reports)
     batch.write(record, reports)
     job_names = record.shard.planned[record.shard.number - 1]  # `planned` lists the job names of every shard
@@ -132,15 +132,14 @@ def run(jobs: Sequence[batch.BatchJob], settings: Settings) -> ExitStatus:
         _label_runs(record, name, job_directory / "results")
         batch.write(record, reports)
     job_records = {reports / batch.JOBS_DIR / name: job for name, job in record.ended.items()}
-    merged = merged_batch.MergedBatch(job_records, (), record.unmet_requirements, record)  # (): no job is missing
+    merged = merged_batch.MergedBatch(job_records, (), record.unmet_requirements, plan=record)  # no missing jobs
     merged_batch.collect_job_results(merged, reports)
     status_lines = [batch.job_status_line(name, job.status) for name, job in record.ended.items()]
     print("", *map(localized, status_lines), sep="\n")
     print_to_stderr(*record.unmet_requirements)
     results = {path.name: (job.status, _find_result_file(path, job)) for path, job in job_records.items()}
-    command_result.publish(
-        command_result.combine_results(merged.status, [*record.unmet_requirements, *status_lines], results)
-    )
+    reasons = [*record.unmet_requirements, *status_lines]
+    command_result.publish(command_result.combine_results(merged.status, reasons, results))
     return merged.status
 
 

@@ -4,6 +4,7 @@ import codecs
 import json
 import tomllib
 from collections.abc import Callable
+from itertools import chain
 from pathlib import Path
 from typing import Any
 
@@ -31,9 +32,8 @@ def read_text(path: Path) -> str:
         text = content.decode("utf-16" if content[:2] in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE) else "utf-8")
     except UnicodeDecodeError as problem:
         line = content.count(b"\n", 0, problem.start) + 1
-        raise UsageProblem(
-            message("{file}:{line}: invalid text encoding; save the file as UTF-8", file=path, line=line)
-        ) from None
+        error = message("{file}:{line}: invalid text encoding; save the file as UTF-8", file=path, line=line)
+        raise UsageProblem(error) from None
     return text.removeprefix("\ufeff").replace("\r\n", "\n").replace("\r", "\n")
 
 
@@ -48,7 +48,6 @@ def parse_json(text: str, path: Path) -> Any:
 
 
 def nesting_error(path: Path) -> UsageProblem:
-    """Return the error for a file that exceeds `MAX_DEPTH`."""
     return UsageProblem(message("{file} is nested more than {limit} levels deep", file=path, limit=MAX_DEPTH))
 
 
@@ -58,14 +57,14 @@ def _parse(text: str, path: Path, syntax: str, parse: Callable[[str], Any]) -> A
     except RecursionError:
         raise nesting_error(path) from None
     except ValueError as problem:
-        raise UsageProblem(
-            message("{file}: invalid {syntax}: {problem}", file=path, syntax=syntax, problem=problem)
-        ) from None
+        error = message("{file}: invalid {syntax}: {problem}", file=path, syntax=syntax, problem=problem)
+        raise UsageProblem(error) from None
     # Descend one level at a time. Whatever is left at the end is nested too deeply.
     values_at_depth = [data]
     for _ in range(MAX_DEPTH + 1):
-        parents = (each for each in values_at_depth if isinstance(each, dict | list))
-        values_at_depth = [child for each in parents for child in (each.values() if isinstance(each, dict) else each)]
+        containers = (each for each in values_at_depth if isinstance(each, dict | list))
+        children = (each.values() if isinstance(each, dict) else each for each in containers)
+        values_at_depth = list(chain.from_iterable(children))
     if values_at_depth:
         raise nesting_error(path)
     return data

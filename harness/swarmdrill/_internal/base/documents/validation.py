@@ -27,19 +27,20 @@ def validate_yaml(
     The field names of `nested_models` are suggested for misspelt ones. `is_text_field` says whether the value at a path
     keeps its spelling, even if YAML reads it as a number. `empty_fields` are refused because they have no value.
     """
-    problems = {where: _describe_empty_field(where) for where in empty_fields}
+    problems = {key_path: _describe_empty_field(key_path) for key_path in empty_fields}
     try:
         document = TypeAdapter(model).validate_python(_with_original_spelling(file.data, file, is_text_field))
     except ValidationError as failure:
         for error in failure.errors(include_url=False):
             # For an invalid key, pydantic adds a marker to the path.
-            where = tuple(part for part in error["loc"] if part != "[key]")
-            if where not in problems or error["type"] == "extra_forbidden":
-                problems[where] = _describe_error(dict(error), where, (model, *nested_models))
+            key_path = tuple(part for part in error["loc"] if part != "[key]")
+            if key_path not in problems or error["type"] == "extra_forbidden":  # "unknown" outranks "empty"
+                problems[key_path] = _describe_error(dict(error), key_path, (model, *nested_models))
     else:
         if not problems:
             return document
-    raise UsageProblem(message("{lines:lines}", lines=(file.error_at(*each).message for each in problems.items())))
+    lines = (file.error_at(key_path, problem).message for key_path, problem in problems.items())
+    raise UsageProblem(message("{lines:lines}", lines=lines))
 
 
 def _describe_empty_field(key_path: FieldPath) -> Message:
@@ -90,20 +91,20 @@ def _describe_error(error: dict[str, Any], key_path: FieldPath, models: Sequence
 
 
 def _describe_unknown_field(key_path: FieldPath, models: Sequence[type[BaseModel]]) -> Message:
-    """Describe an unknown field, and suggest the closest known one."""
-    parent_models = models[:1]
+    """Describe an unknown field, and suggest the closest known one. `models` starts with the document's own model."""
+    parent_models = models[:1]  # follow the path down to the models that should contain the field
     for key in (each for each in key_path[:-1] if isinstance(each, str)):
-        parent_models = [inner for model in parent_models for inner in _models_in(_fields(model).get(key))]
-    field_names = [name for model in parent_models or models for name in _fields(model) if name != key_path[-1]]
+        parent_models = [inner for model in parent_models for inner in _models_in(_field_types(model).get(key))]
+    field_names = [name for model in parent_models or models for name in _field_types(model) if name != key_path[-1]]
     unknown = str(key_path[-1])
-    if closest := get_close_matches(unknown, field_names, 1):
+    if closest := get_close_matches(unknown, field_names, n=1):
         return message("unknown field {name}; did you mean {near}?", name=unknown, near=closest[0])
     if parent_models:
         return message("unknown field {name}; valid here: {names:,}", name=unknown, names=sorted({*field_names}))
     return message("unknown field {name}", name=unknown)
 
 
-def _fields(model: type[BaseModel]) -> dict[str, object]:
+def _field_types(model: type[BaseModel]) -> dict[str, object]:
     return {field.alias or name: field.annotation for name, field in model.model_fields.items()}
 
 

@@ -17,23 +17,22 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message, quo
 
 LineAndColumn = tuple[int, int]
 _KeyPath = tuple[str | int, ...]
-# Counted with aliases expanded.
-MAX_VALUES = 100_000
+MAX_VALUES = 100_000  # counted with aliases expanded
 _TOO_MANY_VALUES = f"more than {MAX_VALUES:,} values, counting each use of an alias"
 _LINE_BREAKS = "\r\n\x85\u2028\u2029"
 _QUOTED_OR_COMMENT = re.compile(r""""(?:[^"\\]|\\.)*"|'[^']*'|\s#.*""")
-_BEFORE_VALUE = r"\s*(?:- +)*(?:[\w.-]+: +)?"
+_BEFORE_VALUE = r"\s*(?:- +)*(?:[\w.-]+: +)?"  # indentation, list dashes and a key
 
 
 class _Loader(yaml.SafeLoader):
     """A YAML 1.2 loader, as Compose files need. PyYAML implements 1.1, where `on` is a boolean and `22:22` a number."""
 
-    _nodes = 0
+    _node_count = 0
 
     def compose_node(self, parent: Node | None, index: int) -> Node | None:
         """As Docker does, let an anchor be redefined and ignore Compose's merge tags."""
-        self._nodes += 1
-        if self._nodes > 2 * MAX_VALUES:  # keys are nodes too
+        self._node_count += 1
+        if self._node_count > 2 * MAX_VALUES:  # keys are nodes too
             raise ValueError(_TOO_MANY_VALUES)
         event = self.peek_event()  # type: ignore[no-untyped-call]
         if not isinstance(event, yaml.AliasEvent):
@@ -49,7 +48,8 @@ class _Loader(yaml.SafeLoader):
             end = self.pointer
             while self.buffer[end] in " \t":
                 end += 1
-            if self.allow_simple_key and not self.flow_level and self.buffer[end] not in "#\n\0":
+            is_indentation = self.allow_simple_key and not self.flow_level and self.buffer[end] not in "#\n\0"
+            if is_indentation:
                 return
             self.forward(end - self.pointer)
             super().scan_to_next_token()
@@ -117,7 +117,8 @@ _Loader.add_constructor("tag:yaml.org,2002:int", _construct_integer)
 
 def is_read_as_text(text: str) -> bool:
     """Return whether a scalar stays text without quotes, rather than becoming a number, a boolean or null."""
-    return not any(pattern.match(text) for _, pattern in _Loader.yaml_implicit_resolvers.get(text[:1], ()))
+    resolvers = _Loader.yaml_implicit_resolvers.get(text[:1], ())  # PyYAML indexes them by first character
+    return not any(pattern.match(text) for _, pattern in resolvers)
 
 
 class _Dumper(yaml.SafeDumper):
@@ -146,9 +147,9 @@ class YamlFile:
     @cached_property
     def _texts_by_prefix(self) -> Mapping[_KeyPath, Sequence[str]]:
         index: dict[_KeyPath, list[str]] = {}
-        for where, text in self.texts.items():
-            for depth in range(len(where) + 1):
-                index.setdefault(where[:depth], []).append(text)
+        for key_path, text in self.texts.items():
+            for depth in range(len(key_path) + 1):
+                index.setdefault(key_path[:depth], []).append(text)
         return index
 
     def render_with_changes(self, changes: Mapping[_KeyPath, object]) -> str:
@@ -157,19 +158,20 @@ class YamlFile:
         def represent(value: object) -> Node:
             return yaml.representer.SafeRepresenter(sort_keys=False).represent_data(value)
 
-        def copy(node: Node, where: _KeyPath | None) -> Node:
-            if where is not None and where in changes:
-                return represent(changes[where])
+        def copy(node: Node, path: _KeyPath | None) -> Node:  # `path` is None for a mapping's key, which never changes
+            if path is not None and path in changes:
+                return represent(changes[path])
             if isinstance(node, ScalarNode):
                 return ScalarNode(node.tag, node.value, style=node.style)
-            parent = where or ()
+            parent = path or ()
             if isinstance(node, SequenceNode):
-                return SequenceNode(node.tag, [copy(each, (*parent, at)) for at, each in enumerate(node.value)])
-            # Merged keys come first, so the mapping's own keys win.
-            pairs = {key.value: (copy(key, None), copy(each, (*parent, key.value))) for key, each in node.value}
+                return SequenceNode(node.tag, [copy(item, (*parent, index)) for index, item in enumerate(node.value)])
+            # Drop duplicate keys. Those inherited through `<<` come first, so the mapping's own keys win.
+            pairs = {key.value: (copy(key, None), copy(value, (*parent, key.value))) for key, value in node.value}
             return MappingNode(node.tag, list(pairs.values()))
 
-        return str(yaml.serialize(copy(self.root or represent(self.data), ()), Dumper=_Dumper, allow_unicode=True))
+        changed_root = copy(self.root or represent(self.data), path=())
+        return str(yaml.serialize(changed_root, Dumper=_Dumper, allow_unicode=True))
 
     def error_at(self, key_path: Sequence[str | int], reason: Message) -> UsageProblem:
         """Return the error `reason`, located at `key_path`, or at its nearest parent if that is missing."""
@@ -181,9 +183,8 @@ class YamlFile:
 
 def _error_at_position(path: Path, position: LineAndColumn, reason: Message) -> UsageProblem:
     line, column = position
-    return UsageProblem(
-        message("{file}:{line}:{column}: {problem}", file=path, line=line, column=column, problem=reason)
-    )
+    error = message("{file}:{line}:{column}: {problem}", file=path, line=line, column=column, problem=reason)
+    return UsageProblem(error)
 
 
 def read_yaml(path: Path) -> YamlFile:
@@ -197,9 +198,8 @@ def read_yaml(path: Path) -> YamlFile:
     except yaml.reader.ReaderError as problem:
         line = text.count("\n", 0, problem.position) + 1
         code = f"{problem.character:04X}"
-        raise UsageProblem(
-            message("{file}:{line}: character U+{code} is not allowed in YAML", file=path, line=line, code=code)
-        ) from None
+        error = message("{file}:{line}: character U+{code} is not allowed in YAML", file=path, line=line, code=code)
+        raise UsageProblem(error) from None
     except yaml.MarkedYAMLError as problem:
         mark = problem.problem_mark or problem.context_mark
         line, column = (mark.line + 1, mark.column + 1) if mark else (1, 1)
@@ -213,31 +213,32 @@ def read_yaml(path: Path) -> YamlFile:
         raise nesting_error(path) from None
     # PyYAML raises the last two for a value that does not fit its tag, such as `!!bool maybe`.
     except (yaml.YAMLError, ValueError, LookupError, AttributeError) as problem:
-        raise UsageProblem(
-            message("{file}: invalid {syntax}: {problem}", file=path, syntax="YAML", problem=problem)
-        ) from None
+        error = message("{file}: invalid {syntax}: {problem}", file=path, syntax="YAML", problem=problem)
+        raise UsageProblem(error) from None
 
 
 def _load(path: Path, loader: _Loader) -> YamlFile:
     root = loader.get_node() if loader.check_node() else None
     if root is None:
-        return YamlFile(path, None, {})
+        return YamlFile(path, data=None, places={})
     while loader.check_node():
-        if (extra := loader.get_node()) and extra.value != "":
+        extra = loader.get_node()
+        if extra and extra.value != "":  # a trailing `---` is an empty document, which is allowed
             raise yaml.MarkedYAMLError(problem="expected a single document", problem_mark=extra.start_mark)
-    for number, (where, node, is_duplicate) in enumerate(_walk(root)):
+    for number, (key_path, node, is_duplicate) in enumerate(_walk(root)):
         if number > MAX_VALUES:
             raise ValueError(_TOO_MANY_VALUES)
-        if len(where) > MAX_DEPTH:
+        if len(key_path) > MAX_DEPTH:
             raise nesting_error(path)
         if is_duplicate:
-            reason = message("duplicate key {key}", key=str(where[-1]))
+            reason = message("duplicate key {key}", key=str(key_path[-1]))
             raise _error_at_position(path, _line_and_column(node), reason)
     data = loader.construct_document(root)
     # Construction has resolved the merge keys, so inherited values are now found at their own paths.
-    nodes = {where: node for where, node, _ in _walk(root)}
-    texts = {where: node.value for where, node in nodes.items() if isinstance(node, ScalarNode)}
-    return YamlFile(path, data, {where: _line_and_column(node) for where, node in nodes.items()}, texts, root)
+    nodes = {key_path: node for key_path, node, _ in _walk(root)}
+    texts = {key_path: node.value for key_path, node in nodes.items() if isinstance(node, ScalarNode)}
+    places = {key_path: _line_and_column(node) for key_path, node in nodes.items()}
+    return YamlFile(path, data, places, texts, root)
 
 
 def _line_and_column(node: Node) -> LineAndColumn:
@@ -269,17 +270,18 @@ def suggest_fix(error: yaml.MarkedYAMLError) -> Message:
     problem, context, mark = error.problem or "", error.context or "", error.problem_mark
     if mark is None or mark.buffer is None:
         return NO_MESSAGE
-    start = mark.buffer.rfind("\n", 0, mark.pointer) + 1
-    before = _QUOTED_OR_COMMENT.sub("", mark.buffer[start : mark.pointer])
-    line = _QUOTED_OR_COMMENT.sub("", mark.buffer[start:].partition("\n")[0])
+    # Examine the error's line, and its part before the error, without quoted text and comments.
+    line_start = mark.buffer.rfind("\n", 0, mark.pointer) + 1
+    before_error = _QUOTED_OR_COMMENT.sub("", mark.buffer[line_start : mark.pointer])
+    line = _QUOTED_OR_COMMENT.sub("", mark.buffer[line_start:].partition("\n")[0])
     character = mark.buffer[mark.pointer]
     if line.startswith("```"):
         return message("Remove the Markdown code fence.")
-    previous = mark.buffer[: max(start - 1, 0)].rpartition("\n")[2]
-    if any(re.search(r"(^|:|-) *\u00a0", each) for each in (previous, line)):
+    previous_line = mark.buffer[: max(line_start - 1, 0)].rpartition("\n")[2]
+    if any(re.search(r"(^|:|-) *\u00a0", each) for each in (previous_line, line)):
         return message("Replace the no-break spaces (U+00A0) with ordinary spaces.")
     # A shell test such as `[ -f x ] && y` is read as a list, and the error is in what follows it.
-    if re.match(rf"{_BEFORE_VALUE}\[\[? .* \]\]?[ ;]", before):
+    if re.match(rf"{_BEFORE_VALUE}\[\[? .* \]\]?[ ;]", before_error):
         return _suggest_quotes("[")
     if "cannot start any token" in problem:
         return message("Indent with spaces instead of tabs.") if character == "\t" else _suggest_quotes(character)
@@ -289,9 +291,10 @@ def suggest_fix(error: yaml.MarkedYAMLError) -> Message:
         if phrase in f"{context} {problem}":
             return _suggest_quotes(indicator)
     is_misparsed = isinstance(error, yaml.parser.ParserError) or "unhashable key" in problem
-    if is_misparsed and (braces := re.search(r"\{+ ?\.?\w[\w.]*(:?[-?][^\s{}]*)? ?\}+", line)):
+    braces = re.search(r"\{+ ?\.?\w[\w.]*(:?[-?][^\s{}]*)? ?\}+", line)  # such as {{.ID}} or ${NAME:-default}
+    if is_misparsed and braces:
         return message("Put the value that contains {text} in quotes.", text=braces[0])
-    if "mapping values are not allowed" in problem and ": " in before:
+    if "mapping values are not allowed" in problem and ": " in before_error:
         return message("Put a value that contains a colon and a space in quotes.")
     return NO_MESSAGE
 

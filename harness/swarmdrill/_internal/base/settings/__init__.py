@@ -20,10 +20,8 @@ from swarmdrill._internal.base.settings.options import (
     Option as Option,
 )
 
-# Debian policy, 5.6.1.
-_PACKAGE_NAME = re.compile(r"[a-z0-9][a-z0-9+.-]+")
-# A full address, as for `docker --host`.
-_ADDRESS = re.compile(r"unix:///\S.*|(?:tcp|ssh|https?)://[^/\s]\S*")
+_PACKAGE_NAME = re.compile(r"[a-z0-9][a-z0-9+.-]+")  # Debian policy, 5.6.1
+_ADDRESS = re.compile(r"unix:///\S.*|(?:tcp|ssh|https?)://[^/\s]\S*")  # a full address, as for `docker --host`
 MAX_SHARDS = 1000
 DEFAULT_PAUSE_MINUTES = 30.0
 
@@ -92,7 +90,7 @@ class Settings:
 
     @property
     def machines(self) -> int:
-        return self.managers + self.workers + (self.client is not None)
+        return self.managers + self.workers + (0 if self.client is None else 1)
 
     @property
     def stored_runs(self) -> Path:
@@ -133,7 +131,8 @@ def read_claims_setting(arguments: Mapping[str, Any], read_ini: Callable[[str], 
 def read_raw_setting(name: str, arguments: Mapping[str, Any], read_ini: Callable[[str], str | None]) -> str:
     """Return the raw text of one setting, even if `Settings.read` would reject the settings."""
     (option,) = (each for each in OPTIONS if each.name == name)
-    return _source_and_value(option, arguments, read_ini, option.flag)[1] or option.default
+    _, value = _source_and_value(option, arguments, read_ini, option.flag)
+    return value or option.default
 
 
 def _optional_path(setting: str) -> Path | None:
@@ -176,30 +175,29 @@ def _source_and_value(
 
 
 def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
-    def refuse(name: str, problem: Message) -> UsageProblem:
-        return UsageProblem(
-            message("{origin} '{value}': {problem}", origin=origin[name], value=values[name], problem=problem)
-        )
+    def invalid(name: str, problem: Message) -> UsageProblem:
+        error = message("{origin} '{value}': {problem}", origin=origin[name], value=values[name], problem=problem)
+        return UsageProblem(error)
 
-    def number(name: str, kind: type[int] | type[float], lowest: float, highest: float, remedy: Message) -> Any:
+    def read_number(name: str, kind: type[int] | type[float], lowest: float, highest: float, remedy: Message) -> Any:
         try:
             value = kind(values[name])
         except ValueError:
-            raise refuse(name, message("expected a number; {remedy}", remedy=remedy)) from None
+            raise invalid(name, message("expected a number; {remedy}", remedy=remedy)) from None
         if not lowest <= value <= highest:
-            raise refuse(name, remedy)
+            raise invalid(name, remedy)
         return value
 
-    def yes_no(name: str) -> bool:
+    def read_boolean(name: str) -> bool:
         text = values[name].lower()
         if text not in {"yes", "no", "true", "false", "1", "0", "on", "off"}:
-            raise refuse(name, message("expected yes or no"))
+            raise invalid(name, message("expected yes or no"))
         return text in {"yes", "true", "1", "on"}
 
-    def file(name: str) -> Path | None:
+    def read_file_path(name: str) -> Path | None:
         path = _optional_path(values[name])
         if path is not None and not path.is_file():
-            raise refuse(name, message("there is no such file"))
+            raise invalid(name, message("there is no such file"))
         return path
 
     for option in OPTIONS:
@@ -209,35 +207,34 @@ def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
             from_plugins = sorted(entry_points.keys() - set(option.choices))
             if values[option.name] not in from_plugins:
                 choices = (*option.choices, *from_plugins)
-                raise refuse(option.name, message("choose one of {choices:,}", choices=choices))
+                raise invalid(option.name, message("choose one of {choices:,}", choices=choices))
     if values["docker_host"] != "auto" and not _ADDRESS.fullmatch(values["docker_host"]):
-        raise refuse(
-            "docker_host", message("expected auto, or an address such as unix:///run/docker.sock or tcp://HOST:PORT")
-        )
-    managers = number("managers", int, 1, 7, message("a lab has 1, 3, 5 or 7 managers"))
-    even = yes_no("even_managers")
-    if managers % 2 == 0 and not even:
+        problem = message("expected auto, or an address such as unix:///run/docker.sock or tcp://HOST:PORT")
+        raise invalid("docker_host", problem)
+    managers = read_number("managers", int, 1, 7, message("a lab has 1, 3, 5 or 7 managers"))
+    even_managers = read_boolean("even_managers")
+    if managers % 2 == 0 and not even_managers:
         problem = message(
             "an even number of managers is no more fault-tolerant than {fewer}; use 1, 3, 5 or 7, or set {even}",
             fewer=managers - 1,
             even=origin["even_managers"],
         )
-        raise refuse("managers", problem)
-    workers = number("workers", int, 0, 8, message("a lab has 0 to 8 workers"))
+        raise invalid("managers", problem)
+    workers = read_number("workers", int, 0, 8, message("a lab has 0 to 8 workers"))
     client = _parse_client_packages(values["client"])
     if client and not all(map(_PACKAGE_NAME.fullmatch, client)):
-        raise refuse("client", message("expected no, yes, or a comma-separated list of Debian packages"))
-    repeat = number("repeat", int, 1, 1000, message("use 1 to 1000 repetitions"))
-    examples = number("examples", int, 1, 1000, message("use 1 to 1000 sequences"))
-    scale = number("timeout_scale", float, 0.1, 100, message("it must be between 0.1 and 100"))
+        raise invalid("client", message("expected no, yes, or a comma-separated list of Debian packages"))
+    repeat = read_number("repeat", int, 1, 1000, message("use 1 to 1000 repetitions"))
+    examples = read_number("examples", int, 1, 1000, message("use 1 to 1000 sequences"))
+    scale = read_number("timeout_scale", float, 0.1, 100, message("it must be between 0.1 and 100"))
     try:
         shard = _parse_shard(values["shard"])
     except ValueError:
-        raise refuse("shard", message("expected a shard number and a total, such as 2/5")) from None
+        raise invalid("shard", message("expected a shard number and a total, such as 2/5")) from None
     try:
         pause = _parse_pause(values["pause"])
     except ValueError:
-        raise refuse("pause", message("expected `never`, `failed` or `failed:MINUTES`")) from None
+        raise invalid("pause", message("expected `never`, `failed` or `failed:MINUTES`")) from None
     # Symlinks are not resolved, because an offline check can read this file from a pipe.
     has_daemon_json = values["daemon_json"] != locations.NO_FILE
     daemon_json = locations.resolve_in_project(values["daemon_json"]) if has_daemon_json else None
@@ -248,23 +245,23 @@ def _validate(values: Mapping[str, str], origin: Mapping[str, str]) -> Settings:
         managers=managers,
         workers=workers,
         client=client,
-        even_managers=even,
+        even_managers=even_managers,
         subnet=values["subnet"],
-        registry=yes_no("registry"),
+        registry=read_boolean("registry"),
         keep=values["keep"],
         export=values["export"],
         pause=pause,
-        reuse=yes_no("reuse"),
-        record_states=yes_no("record_states"),
+        reuse=read_boolean("reuse"),
+        record_states=read_boolean("record_states"),
         repeat=repeat,
         examples=examples,
         timeout_scale=scale,
         reports_dir=locations.resolve_in_project(values["reports_dir"]).resolve(),
         state_dir=locations.resolve_in_project(values["state_dir"] or locations.default_state_directory()).resolve(),
         procedure=values["procedure"],
-        claims=file("claims"),
+        claims=read_file_path("claims"),
         shard=shard,
-        profile=file("profile"),
+        profile=read_file_path("profile"),
         origin=origin,
         daemon_json=daemon_json,
     )
@@ -280,7 +277,7 @@ def _parse_client_packages(setting: str) -> tuple[str, ...] | None:
 def process_environment() -> Mapping[str, str]:
     """Return the environment, for variables that are not settings: those of the terminal, CI or pytest-xdist.
 
-    Use it for display only. Variables that affect how a host is used come from `host.host.Host`.
+    Variables that affect how a host is used come from `host.host.Host` instead.
     """
     return os.environ
 

@@ -32,15 +32,15 @@ def ini_lookup(directory: Path | None = None) -> Callable[[str], str | None]:
     """
     start = directory or locations.project_directory()
 
-    def read(file: Path, keys: Mapping[str, Any], key: str) -> str | None:
-        value = keys.get(key)
+    def look_up(file: Path, section: Mapping[str, Any], key: str) -> str | None:
+        value = section.get(key)
         return None if value is None else resolve_ini_path(file, key, str(value))
 
-    for each in (start, *start.parents):
+    for parent in (start, *start.parents):
         for name, tables in _CONFIG_FILES.items():
-            section = _read_pytest_section(each / name, tables)
+            section = _read_pytest_section(parent / name, tables)
             if section is not None:
-                return partial(read, each / name, section)
+                return partial(look_up, parent / name, section)
     return lambda _: None
 
 
@@ -58,9 +58,8 @@ def _read_pytest_section(path: Path, tables: tuple[str, ...]) -> Mapping[str, An
     try:
         section = next(filter(None, (_read_table(path, name) for name in tables)), None)
     except configparser.Error as problem:
-        raise UsageProblem(
-            message("{path} cannot be read: {problem}", path=path, problem=" ".join(str(problem).split()))
-        ) from None
+        error = message("{path} cannot be read: {problem}", path=path, problem=" ".join(str(problem).split()))
+        raise UsageProblem(error) from None
     # pytest.ini and pytest.toml count even if they are empty.
     return {} if section is None and "pytest." in path.name else section
 

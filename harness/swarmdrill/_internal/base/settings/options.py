@@ -41,7 +41,6 @@ class Option:
         return f"swarmdrill_{self.name}"
 
     def full_help(self) -> Message:
-        """The help text, followed by the choices and the default."""
         if self.entry_point_group:
             return message(
                 "{help}: {choices:,}, or one from a plugin (default {default})",

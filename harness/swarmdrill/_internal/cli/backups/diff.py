@@ -27,7 +27,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     """Print the differences by object. As with diff(1), any difference gives exit status 1."""
     keys = unlock.parse_keys(unlock.read_key_text(arguments))
-    before, after = (_read_state(backup, keys) for backup in (arguments.before, arguments.after))
+    before, after = _read_state(arguments.before, keys), _read_state(arguments.after, keys)
     changes = diff_states(before, after)
     if arguments.json:
         from swarmdrill._internal.backup.inspector import json_format  # noqa: PLC0415  (it loads pydantic)
@@ -51,9 +51,8 @@ def _read_state(backup: Path, unlock_keys: Sequence[bytes]) -> StoredState:
     files = read_backup(backup)
     if len(files) > 1:
         names = [each.name for each in files]
-        raise UsageProblem(
-            message("{backup} contains several backups: specify one of {names:,}", backup=backup, names=names)
-        )
+        error = message("{backup} contains several backups: specify one of {names:,}", backup=backup, names=names)
+        raise UsageProblem(error)
     inspection = inspect(files[0], datetime.now(UTC), unlock_keys=unlock_keys)
     if inspection.state is None:
         problems = [finding.what for finding in inspection.findings]

@@ -16,8 +16,7 @@ from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.text import align_columns
 
 SEVERITY_MARKS = {Weight.FATAL: "✗", Weight.TROUBLE: "!", Weight.NOTE: message("·")}
-# Longer lists are truncated on the terminal; `--json` has all names.
-_MAX_NAMES = 12
+_MAX_NAMES = 12  # longer lists are truncated on the terminal; `--json` has all names
 _PLURALS = {
     ObjectKind.NODE: message("nodes"),
     ObjectKind.SERVICE: message("services"),
@@ -40,7 +39,7 @@ def format_backup(backup: Inspection, now: datetime, earlier_backups: Sequence[I
     node_prefix = f"{backup.node}: " if backup.node else ""
     yield f"{'✓' if backup.is_good else '✗'} {backup.name}"
     yield f"  {node_prefix}{localized(verdict)}"
-    rows = ([*map(localized, row)] for row in _summary_rows(backup, now, earlier_backups))
+    rows = ((localized(label), localized(value)) for label, value in _summary_rows(backup, now, earlier_backups))
     yield from (f"  {line}" for line in align_columns(rows))
     yield from _format_findings(backup)
     yield ""
@@ -77,9 +76,8 @@ def _summary_rows(
             node = message("{node}, at {address}", node=node, address=backup.address)
         yield message("node"), node
         days = (identity.valid_until - now) // timedelta(days=1)
-        validity = message(
-            "until {valid_until}, {days} days from now", valid_until=f"{identity.valid_until:%Y-%m-%d}", days=days
-        )
+        expiry_date = f"{identity.valid_until:%Y-%m-%d}"
+        validity = message("until {valid_until}, {days} days from now", valid_until=expiry_date, days=days)
         yield message("certificate"), validity if days >= 0 else message("expired")
     if version := backup.exact_engine:
         yield message("engine"), f"Docker {version}"
@@ -88,9 +86,10 @@ def _summary_rows(
     if backup.locked:
         yield message("autolock"), message("on: a restored manager needs the unlock key")
     if log := backup.log:
-        snapshot, committed = message("no snapshot"), message("all committed")
+        snapshot = message("no snapshot")
         if log.snapshot:
             snapshot = message("a snapshot up to entry {snapshot}", snapshot=log.snapshot)
+        committed = message("all committed")
         if log.committed < log.last_index:
             committed = message("committed up to entry {committed}", committed=log.committed)
         end = message("to entry {index} of term {term}", index=log.last_index, term=log.last_term)
@@ -103,8 +102,9 @@ def _summary_rows(
             return
         yield message("state"), contents
         yield from _state_rows(state)
-        for number, each in enumerate(backup.depends_on):
-            yield "" if number else message("also needs"), each.describe()  # only the first row has a label
+        for index, dependency in enumerate(backup.depends_on):
+            label = message("also needs") if index == 0 else ""
+            yield label, dependency.describe()
 
 
 def _has_same_contents(one: StoredState, other: StoredState) -> bool:
@@ -164,7 +164,8 @@ def format_backup_set(
             "✗ there are several backups of {twice:,}: specify one per manager, or use --latest", twice=backups.twice
         )
         return
-    if not backups.of_one_moment:  # the restored state depends on which manager is elected
+    is_consistent = backups.of_one_moment  # otherwise the restored state depends on which manager is elected
+    if not is_consistent:
         yield message(
             "✗ the backups are inconsistent; the newest is {newest}. Possible results of restoring them all:",
             newest=backups.newest,
@@ -175,11 +176,10 @@ def format_backup_set(
             yield from (f"    {localized(outcome)}" for outcome in outcomes)
         for name, differing in backups.differing.items():
             if differing:
-                yield message(
-                    "  {name} differs from the newest backup in: {names}", name=name, names=_join_names(differing)
-                )
+                objects = _join_names(differing)
+                yield message("  {name} differs from the newest backup in: {names}", name=name, names=objects)
     elif good_count > 1:
-        if backups.compared:
+        if backups.compared:  # their contents could be decrypted
             yield message("✓ the backups are consistent")
         else:
             yield message("✓ the backups are consistent, judging by their log positions")
@@ -210,7 +210,7 @@ def format_backup_set(
             "    keep a copy of the current state directory, restore this backup alone and run `docker swarm init "
             "--force-new-cluster` (never with autolock)"
         )
-    elif backups.managers and backups.of_one_moment and good_count > 1:
+    elif backups.managers and is_consistent and good_count > 1:
         yield message("    restoring every manager gives the same state, whichever becomes the leader")
         if backups.pending:
             yield message(
@@ -222,20 +222,21 @@ def format_backup_set(
 
 def _format_change(change: Change) -> str:
     """Format a line of the history. Removals have no time, because the log stores only an object's last update time."""
-    when, kind = "", ""
+    timestamp, kind = "", ""
     name: str = message("unreadable entry: it is encrypted with another key")
     match change.object:
         case StoredObject() as stored:
-            when = f"{stored.updated:%Y-%m-%d %H:%M:%S}" if stored.updated and change.kind != ChangeKind.REMOVED else ""
+            if stored.updated and change.kind != ChangeKind.REMOVED:
+                timestamp = f"{stored.updated:%Y-%m-%d %H:%M:%S}"
             kind, name = str(stored.kind), stored.name or stored.id
         case Member() as member:
             kind, name = "manager", message("{node_id} at {address}", node_id=member.node_id, address=member.address)
     name = name if change.committed else message("{name}   (not known to be committed)", name=name)
-    return f"{change.index:>7}  {when:19}  {change.kind:16}  {kind:9}  {localized(name)}"
+    return f"{change.index:>7}  {timestamp:19}  {change.kind:16}  {kind:9}  {localized(name)}"
 
 
 def format_difference(difference: ChangedObject) -> Iterator[str]:
     stored = difference.object
-    mark = "+" if difference.before is None else "-" if difference.after is None else "~"
+    mark = "+" if difference.before is None else ("-" if difference.after is None else "~")  # added, removed, changed
     yield f"{mark} {stored.kind} {stored.name or stored.id}"
     yield from (f"    {localized(change)}" for change in difference.changed())

@@ -43,19 +43,20 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
     """Print a report on each backup. Fail if one cannot be restored or violates the policy."""
-    now, keys = datetime.now(UTC), unlock.parse_keys(unlock.read_key_text(arguments))
+    now = datetime.now(UTC)
+    keys = unlock.parse_keys(unlock.read_key_text(arguments))
     find_violations = _read_policy_check(arguments)
-    files, read_errors = read_backup_arguments(arguments, keys)
-    if not files:
+    directories, read_errors = read_backup_arguments(arguments, keys)
+    if not directories:
         raise read_errors[0]
-    backups = [inspect(state, now, unlock_keys=keys) for state in files]
-    backup_set = assess_backup_set(list(zip(files, backups, strict=True)), keys)
+    backups = [inspect(directory, now, unlock_keys=keys) for directory in directories]
+    backup_set = assess_backup_set(list(zip(directories, backups, strict=True)), keys)
     problems = [*find_violations(backups, backup_set, now), *(problem.message for problem in read_errors)]
-    restorable = backup_set is None or backup_set.is_restorable_together
-    is_good = all(backup.is_good for backup in backups) and restorable and not problems
-    displayed = backups if arguments.at is None else _with_state_at(arguments.at, files, backups, keys)
+    are_compatible = backup_set is None or backup_set.is_restorable_together
+    is_good = all(backup.is_good for backup in backups) and are_compatible and not problems
+    displayed = backups if arguments.at is None else _with_state_at(arguments.at, directories, backups, keys)
     if arguments.history:
-        _show_history(files, displayed, keys, as_json=arguments.json)
+        _show_history(directories, displayed, keys, as_json=arguments.json)
     elif arguments.json or arguments.status:
         from swarmdrill._internal.backup.inspector import json_format  # noqa: PLC0415  (it loads pydantic)
 
@@ -65,14 +66,14 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
         for number, backup in enumerate(displayed):
             formatting.print_lines(formatting.format_backup(backup, now, displayed[:number]))
         if backup_set:
-            good_count, autolock = sum(each.is_good for each in backups), any(each.locked for each in backups)
+            good_count = sum(each.is_good for each in backups)
+            autolock = any(each.locked for each in backups)
             lines = formatting.format_backup_set(backup_set, good_count, with_advice=is_good, autolock=autolock)
             formatting.print_lines(lines)
     # These outputs have no report on each backup, so name the fatal findings on stderr.
     if arguments.json or arguments.status or arguments.history:
-        problems += [
-            message("{backup}: {what}", backup=each.name, what=what) for each in backups for what in each.fatal
-        ]
+        for backup in backups:
+            problems += [message("{backup}: {what}", backup=backup.name, what=what) for what in backup.fatal]
     formatting.print_lines((f"✗ {localized(problem)}" for problem in problems), sys.stderr)
     if read_errors:
         return ExitStatus.BAD_REQUEST
@@ -80,13 +81,14 @@ def run(arguments: argparse.Namespace, _: Settings) -> ExitStatus:
 
 
 def _with_state_at(
-    log_index: int, files: Sequence[StateFiles], backups: Sequence[Inspection], unlock_keys: Sequence[bytes]
+    log_index: int, directories: Sequence[StateFiles], backups: Sequence[Inspection], unlock_keys: Sequence[bytes]
 ) -> list[Inspection]:
     """Return the backups with their state as of a log entry. Raises UsageProblem if none of them has that entry."""
-    rewound, problems = list[Inspection](), list[Message]()
-    for state, backup in zip(files, backups, strict=True):
+    rewound: list[Inspection] = []
+    problems: list[Message] = []
+    for directory, backup in zip(directories, backups, strict=True):
         try:
-            rewound.append(replace(backup, state=state_at(state, log_index, unlock_keys=unlock_keys)))
+            rewound.append(replace(backup, state=state_at(directory, log_index, unlock_keys=unlock_keys)))
         except LookupError as problem:
             what = message("its state at entry {entry} is not known: {why}", entry=log_index, why=quoted(str(problem)))
             problems.append(message("{backup}: {what}", backup=backup.name, what=what))
@@ -102,11 +104,10 @@ def _with_state_at(
 
 
 def _show_history(
-    files: Sequence[StateFiles], backups: Sequence[Inspection], unlock_keys: Sequence[bytes], *, as_json: bool
+    directories: Sequence[StateFiles], backups: Sequence[Inspection], unlock_keys: Sequence[bytes], *, as_json: bool
 ) -> None:
-    histories = (
-        (backup, read_changes(state, unlock_keys=unlock_keys)) for state, backup in zip(files, backups, strict=True)
-    )
+    change_logs = (read_changes(directory, unlock_keys=unlock_keys) for directory in directories)
+    histories = zip(backups, change_logs, strict=True)
     if as_json:
         from swarmdrill._internal.backup.inspector import json_format  # noqa: PLC0415  (it loads pydantic)
 

@@ -37,8 +37,9 @@ def read_all(
 
     `exclude` has the patterns of `--exclude`; None if the command lacks that option.
     """
-    files, errors = list[StateFiles](), list[UsageProblem]()
-    lookalikes = list[UnreadableBackup]()  # unreadable files that count only because they resemble a backup
+    files: list[StateFiles] = []
+    errors: list[UsageProblem] = []
+    lookalikes: list[UnreadableBackup] = []  # unreadable files that count only because they resemble a backup
     for each in _select_backups(backups, latest_only, unlock_keys, exclude or ()):
         if isinstance(each, StateFiles):
             files.append(each)

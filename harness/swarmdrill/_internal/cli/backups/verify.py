@@ -74,7 +74,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 @command_result.publishing_errors()
 def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
-    started, now = time.monotonic(), datetime.now(UTC)
+    started = time.monotonic()
+    now = datetime.now(UTC)
     if arguments.metrics and not arguments.metrics.parent.is_dir():
         raise UsageProblem(message("{path} does not exist", path=arguments.metrics.parent))
     if getattr(arguments, "drill", None):
@@ -83,7 +84,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
         return verify_drill.run(arguments, settings)
     if options := [f"--{name}" for name in ("env", "key") if getattr(arguments, name, None)]:
         raise UsageProblem(message("{options:,} can be used only with --drill", options=options))
-    # This placeholder goes into the metrics if `_verify` raises before it has a result.
+    # This placeholder goes into the metrics if `_verify` raises before it has a result. `looked` is the check's time.
     result = Verification(BackupVerdict.UNKNOWN, offline=True, looked=now, engine="")
     try:
         result, status = _verify(arguments, settings, now)
@@ -117,7 +118,8 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
         if backup != STDIN and not backup.exists() and not any(map(Path.is_file, backup.parents)):
             raise UsageProblem(message("{path} does not exist", path=backup))
     files, read_errors = read_backup_arguments(arguments, keys)
-    backups, problems = inspect_backups(files, now, keys), [*map(message_from_error, read_errors)]
+    backups = inspect_backups(files, now, keys)
+    problems = [message_from_error(error) for error in read_errors]
     # Start from a failed, offline result without an engine. The later steps replace these fields.
     failed_result = Verification(
         BackupVerdict.FAILED, offline=True, looked=now, engine="", backups=tuple(map(_describe_backup, backups))
@@ -127,18 +129,20 @@ def _verify(arguments: argparse.Namespace, settings: Settings, now: datetime) ->
     try:
         restore_plan = plan_restore(files, backups, keys) if files else None
     except UnrestorableBackup as problem:
-        restore_plan, problems = None, [message_from_error(problem), *problems]
+        restore_plan = None
+        problems.insert(0, message_from_error(problem))
     if restore_plan is None:
         return dataclasses.replace(failed_result, problems=tuple(problems)), ExitStatus.FAILED
     findings = [*_as_reasons(Cause.INCOMPLETE_BACKUP, problems), *_check_files(arguments, backups, restore_plan, now)]
     engine = _choose_engine(arguments, settings, restore_plan)
+    newest_backup = max(backups, key=lambda each: each.state.index if each.state else 0)
     result = dataclasses.replace(
         failed_result,
         verdict=BackupVerdict.from_findings(findings),
         engine=engine.name,
         problems=tuple(each.text for each in findings),
         notes=tuple(_report_notes(restore_plan, backups, engine, now)),
-        depends_on=max(backups, key=lambda each: each.state.index if each.state else 0).depends_on,
+        depends_on=newest_backup.depends_on,
     )
     if arguments.offline:
         return result, result.verdict.exit_status
@@ -165,7 +169,7 @@ def _check_files(
     arguments: argparse.Namespace, backups: Sequence[Inspection], restore_plan: RestorePlan, now: datetime
 ) -> Iterator[Reason]:
     """Report anything that prevents a restore, and the user's requirements that the backups do not meet."""
-    backup_set = restore_plan.together  # the joint assessment of all backups
+    backup_set = restore_plan.together
     damage = (message("{backup}: {what:,}", backup=each.name, what=each.fatal) for each in backups if each.fatal)
     yield from _as_reasons(Cause.INCOMPLETE_BACKUP, damage)
     # Inconsistent backups (not `of_one_moment`) do not matter if a new cluster is forced from one of them.
@@ -191,12 +195,12 @@ def _as_reasons(cause: Cause, texts: Iterable[Message]) -> list[Reason]:
 def _describe_backup(backup: Inspection) -> InspectedBackup:
     identity = backup.identity
     return InspectedBackup(
-        backup.name,
-        backup.node,
-        backup.address,
-        backup.written,
-        backup.hot,
-        backup.locked,
+        backup=backup.name,
+        node=backup.node,
+        address=backup.address,
+        written=backup.written,
+        hot=backup.hot,
+        locked=backup.locked,
         objects=len(backup.state.objects) if backup.state else None,
         cluster=identity.cluster_id if identity else "",
         engine=manager_engine_version(backup),
@@ -209,12 +213,11 @@ def _report_notes(
     restore_plan: RestorePlan, backups: Sequence[Inspection], engine: EngineMatch, now: datetime
 ) -> Iterator[Message]:
     """Yield remarks for the report, such as missing managers, an older engine or a certificate that expires soon."""
-    yield from (message("there is no backup of the manager at {address}", address=each) for each in restore_plan.others)
+    for address in restore_plan.others:
+        yield message("there is no backup of the manager at {address}", address=address)
     if restore_plan.forced:
-        yield message(
-            "too few backups to elect a leader: forcing a new cluster from {member}",
-            member=restore_plan.members[0].name,
-        )
+        source_manager = restore_plan.members[0].name
+        yield message("too few backups to elect a leader: forcing a new cluster from {member}", member=source_manager)
     elif restore_plan.together and not restore_plan.together.of_one_moment:
         yield message("the newest is {backup}", backup=restore_plan.together.newest)
     if engine.warning:

@@ -89,16 +89,16 @@ def _require_outside_backup(arguments: argparse.Namespace, settings: Settings) -
         if path.resolve().is_relative_to(backup):
             raise UsageProblem(message("{path} is inside the backup, which must not change", path=path))
     if settings.state_dir.resolve().is_relative_to(settings.reports_dir.resolve()):
-        text = message(
-            "The work directory gets the private log, so it cannot be in {reports}", reports=settings.reports_dir
-        )
-        raise UsageProblem(text)
+        reports = settings.reports_dir
+        error = message("The work directory gets the private log, so it cannot be in {reports}", reports=reports)
+        raise UsageProblem(error)
 
 
 def _check_arguments(arguments: argparse.Namespace) -> None:
     if unsupported := [f"--{name}" for name in _STATE_ONLY_OPTIONS if getattr(arguments, name)]:
         raise UsageProblem(message("{options:,} cannot be used with --drill", options=unsupported))
-    if not (path := arguments.backups[0]).exists():
+    path = arguments.backups[0]
+    if not path.exists():
         raise UsageProblem(message("{path} does not exist", path=path))
     if len(arguments.backups) > 1 or not path.is_dir():
         raise UsageProblem(message("With --drill, name one directory: a copy of the backup's destination."))
@@ -112,12 +112,12 @@ def _verify(arguments: argparse.Namespace, result: DrillVerification) -> DrillVe
     settings = with_custom_engine(derive_settings(drill, arguments), with_drill_options(drill, arguments))
     provider = request.require_isolating_provider(settings)
     stacks = request.load_checked_stacks(drill, settings, process_environment())
-    inputs = InputDigests(original_drill, stacks, {}, settings.daemon_json)
+    inputs = InputDigests(original_drill, stacks, procedure={}, daemon_json=settings.daemon_json)
     nodes = [*lab_nodes(settings.managers, settings.workers, {})]
     declared_nodes = interpolated_nodes(drill.drill, stacks)
-    aliases = {each.hostname: name for name, each in declared_nodes.items() if each.hostname and name in nodes}
+    by_hostname = {each.hostname: name for name, each in declared_nodes.items() if each.hostname and name in nodes}
     # The backup may name a machine by its production host name or by its name in the lab.
-    lab_names = aliases | {name: name for name in (*nodes, layout.CLIENT)}
+    lab_names = by_hostname | {name: name for name in (*nodes, layout.CLIENT)}
     parts = layout.find_parts(arguments.backups[0], drill.drill, lab_names)
     size = layout.measure_backup(*(each.source for each in parts))
     result = replace(
@@ -206,7 +206,8 @@ def _restore(
         if status is ExitStatus.BAD_REQUEST:
             raise UsageProblem(launcher.why_no_result(job, settings))
         return _with_judgement(result, Judgement(unknown_causes=[launcher.why_no_result(job, settings)]))
-    outcome, judgement = job.results[0], job.results[0].judgement
+    outcome = job.results[0]
+    judgement = outcome.judgement
     if outcome.bad_request:
         raise UsageProblem(message("{problem}\nThe private log is {file}", problem=outcome.bad_request, file=log.path))
     if job.errors and not judgement.unknown_causes:  # the lab could not be removed, for example
@@ -214,9 +215,9 @@ def _restore(
     result = replace(
         result,
         notes=[*result.notes, *outcome.notes],
-        copy_seconds=_rounded(outcome.copy_seconds),
-        restore_seconds=_rounded(outcome.restore_seconds),
-        recovery_seconds=_rounded(outcome.recovery_seconds) if judgement.verdict is BackupVerdict.GOOD else None,
+        copy_seconds=_round_seconds(outcome.copy_seconds),
+        restore_seconds=_round_seconds(outcome.restore_seconds),
+        recovery_seconds=_round_seconds(outcome.recovery_seconds) if judgement.verdict is BackupVerdict.GOOD else None,
         restored_bytes=outcome.restored_bytes,
         private_log=str(log.path),
         observations=write_recordings(settings.reports_dir, [outcome.recording]),
@@ -224,19 +225,20 @@ def _restore(
     return _with_judgement(result, judgement)
 
 
-def _rounded(seconds: float | None) -> float | None:
+def _round_seconds(seconds: float | None) -> float | None:
     return None if seconds is None else round(seconds, 2)
 
 
 def _with_judgement(result: DrillVerification, judgement: Judgement) -> DrillVerification:
-    findings: Sequence[Reason] = judgement.findings
+    findings = [
+        Finding(reason.cause.value, reason.text, reason.machine, is_warning=reason.severity is Severity.WARNING)
+        for reason in judgement.findings
+    ]
     return replace(
         result,
         verdict=judgement.verdict,
-        findings=[
-            Finding(each.cause.value, each.text, each.machine, each.severity is Severity.WARNING) for each in findings
-        ],
+        findings=findings,
         unknown_causes=judgement.unknown_causes,
         not_checked=judgement.not_checked,
-        advice={each.cause.value: advice_for(each.cause) for each in without_warnings(findings)},
+        advice={each.cause.value: advice_for(each.cause) for each in without_warnings(judgement.findings)},
     )

@@ -45,9 +45,10 @@ def restore(
         raise UsageProblem(bad_request.message)
     result = offline_result
     if job.results:
-        observations = write_recordings(settings.reports_dir, [job.results[0].recording])
-        result = _with_lab_results(dataclasses.replace(offline_result, observations=observations), job.results[0])
-    if not job.results or job.errors or status:
+        lab_result = job.results[0]
+        observations = write_recordings(settings.reports_dir, [lab_result.recording])
+        result = _with_lab_results(dataclasses.replace(offline_result, observations=observations), lab_result)
+    if not job.results or job.errors or status != ExitStatus.GOOD:
         # The scenario reports a bad backup in its result, not by failing. So pytest's failure is not a verdict.
         looks_like_verdict = status in (ExitStatus.GOOD, ExitStatus.FAILED)
         result = _with_unknown_verdict(result, [launcher.why_no_result(job, lab)])
@@ -69,9 +70,8 @@ def find_image_archives(arguments: argparse.Namespace) -> tuple[Path, ...]:
 
 def _with_unknown_verdict(result: Verification, reasons: Sequence[Message]) -> Verification:
     problems, causes = (*result.problems, *reasons), (*result.unknown_causes, *reasons)
-    return dataclasses.replace(
-        result, verdict=BackupVerdict.from_findings((), reasons), problems=problems, unknown_causes=causes
-    )
+    verdict = BackupVerdict.from_findings((), unknown_causes=reasons)
+    return dataclasses.replace(result, verdict=verdict, problems=problems, unknown_causes=causes)
 
 
 def _with_lab_results(offline_result: Verification, lab_result: RestoredBackup) -> Verification:
@@ -119,8 +119,6 @@ def choose_subnet(settings: Settings, addresses: Sequence[str]) -> str:
             )
         return settings.subnet
     free = [str(each) for each in subnets.free_subnets(registry.selected_provider(settings).host)]
-    if not (usable := [each for each in free if not overlaps_lab_networks(each, addresses)]):
-        raise UsageProblem(
-            message("this host has routes for all candidate lab subnets: specify a free /24 with --subnet")
-        )
-    return secrets.choice(usable)
+    if usable := [each for each in free if not overlaps_lab_networks(each, addresses)]:
+        return secrets.choice(usable)
+    raise UsageProblem(message("this host has routes for all candidate lab subnets: specify a free /24 with --subnet"))

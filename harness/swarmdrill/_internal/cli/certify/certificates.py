@@ -33,13 +33,13 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     """List the certificates signed with the chosen key, newest last. Fail if one was changed or removed."""
     max_age = parse_max_age(arguments.max_age, "26h, 7d or 2w") if arguments.max_age else None
     key = signature.read_public_key(Path(arguments.key or default_key.find_public_key(settings)))
-    certificates, history_errors, ignored = files.read_certificate_history(settings.reports_dir, key)
+    certificates, history_errors, skip_notes = files.read_certificate_history(settings.reports_dir, key)
     for each in certificates:
         results = [f"{result.disaster.value} {result.verdict.value}" for result in each.disasters]
-        disasters = ", ".join([*results, *([f"faults {each.faults.verdict.value}"] if each.faults else [])])
-        print(f"{each.issued:%Y-%m-%d %H:%M}  {each.verdict.value:20}  {each.name}: {disasters}")
-    for certificate_note in ignored:
-        print_message(message("- not counted: {other}", other=certificate_note))
+        results += [f"faults {each.faults.verdict.value}"] if each.faults else []
+        print(f"{each.issued:%Y-%m-%d %H:%M}  {each.verdict.value:20}  {each.name}: {', '.join(results)}")
+    for note in skip_notes:
+        print_message(message("- not counted: {other}", other=note))
     for problem in history_errors:
         print(f"✗ {localized(problem)}")
     if not certificates:
@@ -49,17 +49,15 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
     last_passed = {**dict.fromkeys(expected_drills), **files.find_last_passes(certificates)}
     if arguments.metrics:
         metrics.write(certificates, last_passed, Path(arguments.metrics), problems=len(history_errors))
-    failed = bool(history_errors)
-    if max_age is not None:
-        failed |= not _report_ages(last_passed, max_age) or not certificates
-    problems = list(_latest_problems(certificates, last_passed, settings.reports_dir))
+    fails_max_age = max_age is not None and (not _report_ages(last_passed, max_age) or not certificates)
+    problems = list(_find_recent_failures(certificates, last_passed, settings.reports_dir))
     for problem in problems:
         if arguments.require_latest:
             print(f"✗ {localized(problem)}")
         else:
             print_to_stderr(message("warning: {reason}", reason=problem))
-    failed |= arguments.require_latest and bool(problems or not certificates)
-    return ExitStatus.FAILED if failed else ExitStatus.GOOD
+    fails_require_latest = arguments.require_latest and (problems or not certificates)
+    return ExitStatus.FAILED if history_errors or fails_max_age or fails_require_latest else ExitStatus.GOOD
 
 
 def _report_ages(last_passed: Mapping[str, Certificate | None], max_age: timedelta) -> bool:
@@ -78,23 +76,22 @@ def _report_ages(last_passed: Mapping[str, Certificate | None], max_age: timedel
     return all_recent
 
 
-def _latest_problems(
+def _find_recent_failures(
     certificates: Sequence[Certificate], last_passed: Mapping[str, Certificate | None], reports_dir: Path
 ) -> Iterator[Message]:
     """Yield the recent failures that an older passing certificate would hide."""
     latest = {each.name: each for each in certificates}
-    for name, passing in last_passed.items():
-        if name in latest and (verdict := latest[name].verdict) is not DrillVerdict.RESTORES:
-            yield message("{name}: the latest certificate is {verdict}", name=name, verdict=verdict.value)
+    for name, last_pass in last_passed.items():
+        if name in latest and latest[name].verdict is not DrillVerdict.RESTORES:
+            yield message("{name}: the latest certificate is {verdict}", name=name, verdict=latest[name].verdict.value)
         # A run that left disasters out does not count as the drill's last pass.
-        elif passing is None or passing != latest[name]:
+        elif last_pass is None or last_pass != latest[name]:
             yield message("{name}: the latest run did not certify every disaster", name=name)
-    attempt = attempts.read_last_attempt(reports_dir)
+    attempt = attempts.read_last_attempt(reports_dir)  # the last command, even if it wrote no certificate
     if attempt is None or attempt.command not in ("certify", attempts.MERGE_COMMAND):
         return
+    command = attempt.command
     if attempt.status is None:
-        yield message("the latest `swarmdrill {command}` has not completed", command=attempt.command)
+        yield message("the latest `swarmdrill {command}` has not completed", command=command)
     elif attempt.status:
-        yield message(
-            "the latest `swarmdrill {command}` exited {status}", command=attempt.command, status=attempt.status
-        )
+        yield message("the latest `swarmdrill {command}` exited {status}", command=command, status=attempt.status)

@@ -1,7 +1,8 @@
 """Test whether a procedure restores a swarm, and write a certificate (`swarmdrill certify`).
 
 A drill file describes the stacks, the backup and restore steps, and the disasters to recover from. Each disaster runs
-in its own lab. The certificate is the signed verdict. Several drill files run as a batch (`cli.batches`).
+in its own lab (a virtual cluster). A fault, such as a full disk, is injected during a backup instead. The certificate
+is the signed verdict. Several drill files run as a batch (`cli.batches`).
 """
 
 import argparse
@@ -45,12 +46,10 @@ from swarmdrill._internal.pipeline.stacks import placement
 from swarmdrill._internal.reports.fleet import batch, job_durations
 
 DEFAULT_DRILL_FILE = "drill.yaml"
-# The scenario that carries out each disaster.
-SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "certify.py"
+SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "certify.py"  # the pytest module that runs each disaster
 FAULT_SCENARIO = launcher.JOB_SCENARIOS_DIRECTORY / "faults.py"
 MIN_MANAGERS_FOR_QUORUM_DISASTERS = 3
-# For estimating a job's duration: the lab that injects faults into backups takes about as long as this many disasters.
-_DRILLS_PER_FAULT_LAB = 4
+_DISASTERS_PER_FAULT_LAB = 4  # the lab that injects faults takes about as long as this many disasters
 EXIT_STATUSES = {
     DrillVerdict.RESTORES: ExitStatus.GOOD,
     DrillVerdict.WITH_LOSSES: ExitStatus.FAILED,
@@ -99,7 +98,8 @@ def _run_drills(arguments: argparse.Namespace, settings: Settings) -> ExitStatus
         _require_unique_names(drills)
         jobs = [_batch_job(path, drills[path], with_drill_options(drills[path], arguments), settings) for path in paths]
         return batches.run(jobs, settings)
-    return _certify(drills[paths[0]], with_drill_options(drills[paths[0]], arguments))
+    (drill,) = drills.values()
+    return _certify(drill, with_drill_options(drill, arguments))
 
 
 def _load_drill(path: str, arguments: argparse.Namespace) -> LoadedDrill:
@@ -113,10 +113,10 @@ def _require_unique_names(drills: Mapping[str, LoadedDrill]) -> None:
     """Raise UsageProblem for a duplicate name, because one drill's certificate would pass for the other's."""
     files_by_name: dict[str, str] = {}
     for path, drill in drills.items():
-        if (other := files_by_name.setdefault(drill.drill.name, path)) != path:
-            raise drill.file.error_at(
-                ("name",), message("{other} uses the same name: give each drill a unique name", other=other)
-            )
+        first_path = files_by_name.setdefault(drill.drill.name, path)
+        if first_path != path:
+            problem = message("{other} uses the same name: give each drill a unique name", other=first_path)
+            raise drill.file.error_at(("name",), problem)
 
 
 def _job_settings(drill: LoadedDrill, arguments: argparse.Namespace) -> Settings:
@@ -128,22 +128,24 @@ def _batch_job(path: str, drill: LoadedDrill, arguments: argparse.Namespace, set
     drill.require_files()
     job_settings = _job_settings(drill, arguments)
     disasters = _select_disasters(arguments, drill)
-    options = [each for each in batches.strip_options(arguments.command_line)[1:] if each not in arguments.drills]
+    words_after_command = batches.strip_options(arguments.command_line)[1:]
+    options = [word for word in words_after_command if word not in arguments.drills]
     title = os.path.relpath(drill.file.path.with_suffix("")).removesuffix("/drill")
-    engine = arguments.engine_from and with_custom_engine(settings, arguments).engine
+    engine = with_custom_engine(settings, arguments).engine if arguments.engine_from else arguments.engine_from
     fingerprint = batches.fingerprint_request(
         drill, job_settings, arguments, drills=None, disaster=disasters, engine_from=engine
     )
     disaster_equivalents = 0 if has_only_faults(arguments) else len(disasters)
-    disaster_equivalents += _DRILLS_PER_FAULT_LAB if select_faults(arguments, drill.drill) else 0
+    disaster_equivalents += _DISASTERS_PER_FAULT_LAB if select_faults(arguments, drill.drill) else 0
     seconds = job_durations.estimate_certify_seconds(disaster_equivalents * arguments.trials)
     command = ("certify", path, *options, f"--batch-dir={job_settings.reports_dir}")
-    return batch.BatchJob(title, command, seconds, fingerprint, drill.drill.name)
+    return batch.BatchJob(title, words=command, seconds=seconds, request=fingerprint, drill=drill.drill.name)
 
 
 def _check_without_running(paths: Sequence[str], arguments: argparse.Namespace) -> ExitStatus:
     """Check each drill, and leave the reports alone. Raises UsageProblem with the problems of all of them."""
-    all_problems, drills, checks_by_file = Preflight(), {}, {}
+    all_problems = Preflight()
+    drills, checks_by_file = {}, {}
     for path in paths:
         with all_problems.collect_problems():
             drill = drills[path] = _load_drill(path, arguments)
@@ -166,7 +168,7 @@ def _run_preflight(
     drill: LoadedDrill, arguments: argparse.Namespace, settings: Settings
 ) -> tuple[Preflight, Mapping[str, Path]]:
     """Return the offline checks' result and the Python procedure's files. Raises UsageProblem with all errors."""
-    stand_in = getattr(arguments, "stand_in", False)
+    stand_in = getattr(arguments, "stand_in", False)  # a stand-in replaces a service whose image is not available
     checks = check_drill(
         drill, settings, process_environment(), host_mode_ports=arguments.publish_as_host, use_stand_ins=stand_in
     )
@@ -176,47 +178,47 @@ def _run_preflight(
         select_faults(arguments, drill.drill)
     with checks.collect_problems():
         releases.find_release(settings.engine)
-        # Put it first, because the summary of a pass shows only one substitution.
         requested_engine = read_requested_settings(drill, arguments).engine
+        # Insert a substituted engine build at the front of the list, so that the summary of a pass shows it first.
         checks.substitutions[:0] = describe_substitute_build(requested_engine, settings.engine)
     with checks.collect_problems():
         require_passwords(drill, process_environment())
     with checks.collect_problems():
-        procedure = procedure_files(drill, settings)
+        procedure_paths = procedure_files(drill, settings)
     with checks.collect_problems():
         impossible = _impossible_disasters(drill, _select_disasters(arguments, drill), checks.stacks, settings)
         checks.problems += (drill.file.error_at(("disasters",), each).message for each in impossible)
     output.print_warnings(checks.warnings)
     checks.raise_if_problems()
-    return checks, procedure
+    return checks, procedure_paths
 
 
 def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
     """Validate one drill, run its disasters and faults in labs, then sign, write and print the certificate."""
     settings = with_custom_engine(derive_settings(drill, arguments, repeat=arguments.trials), arguments)
     checks, procedure_paths = _run_preflight(drill, arguments, settings)
-    stacks, faults = checks.stacks, select_faults(arguments, drill.drill)
+    faults = select_faults(arguments, drill.drill)
     disasters = [] if has_only_faults(arguments) else _select_disasters(arguments, drill)
-    pull_images(drill, stacks, settings, is_quiet=getattr(arguments, "quiet", False))
-    inputs = InputDigests(drill, stacks, procedure_paths, settings.daemon_json)
+    pull_images(drill, checks.stacks, settings, is_quiet=getattr(arguments, "quiet", False))
+    inputs = InputDigests(drill, checks.stacks, procedure_paths, settings.daemon_json)
     output.print_warnings([] if arguments.key else default_key.warn_of_key_change(settings))
     key = files.signing_key(arguments.key, default_key.find_key_directory(settings))
     previous_digest = files.latest_certificate_digest(settings.reports_dir)
     job = Job[DrillRequest, DrillOutcome | FaultOutcome](
-        DrillRequest(drill, stacks, arguments.publish_as_host, disasters=disasters, faults=faults)
+        DrillRequest(drill, checks.stacks, arguments.publish_as_host, disasters=disasters, faults=faults)
     )
-    lab_count = (len(disasters) + bool(faults)) * arguments.trials  # all faults share one lab
-    # These are pytest-xdist workers, not swarm nodes. A single lab runs in this process.
-    workers = "0" if lab_count == 1 else arguments.side_by_side
-    scenario, *more_scenarios = (path for path, tests in ((FAULT_SCENARIO, faults), (SCENARIO, disasters)) if tests)
-    status = launcher.run_job(job, scenario, settings, arguments, workers=workers, more_scenarios=more_scenarios)
+    lab_count = (len(disasters) + (1 if faults else 0)) * arguments.trials  # all faults share one lab
+    xdist_workers = "0" if lab_count == 1 else arguments.side_by_side  # a single lab runs in this process
+    cases_by_scenario = {FAULT_SCENARIO: faults, SCENARIO: disasters}
+    scenario, *more_scenarios = (path for path, cases in cases_by_scenario.items() if cases)
+    status = launcher.run_job(job, scenario, settings, arguments, workers=xdist_workers, more_scenarios=more_scenarios)
     # Reject the request only if every lab did: a single lab may just have been too slow for the stack.
     if job.results and all(each.bad_request for each in job.results):
         raise UsageProblem(quoted(job.results[0].bad_request))
     if status in (ExitStatus.BAD_REQUEST, ExitStatus.INTERRUPTED):
         return status
     inputs.require_unchanged()
-    signed = build_certificate(
+    certificate = build_certificate(
         drill,
         inputs.signed_digests,
         disasters,
@@ -227,22 +229,25 @@ def _certify(drill: LoadedDrill, arguments: argparse.Namespace) -> ExitStatus:
         previous_digest=previous_digest,
         errors=job.errors,
         substitutions=checks.substitutions,
-        has_stand_ins=any(each.adaptation.stand_ins for each in stacks.values()),
+        has_stand_ins=any(each.adaptation.stand_ins for each in checks.stacks.values()),
         observations_digest=write_recordings(settings.reports_dir, (each.recording for each in job.results)),
     )
-    signed = add_faults(signed, drill, _fault_report(job, arguments.trials))
-    removed = files.find_removed_disasters([signed], settings.reports_dir, *arguments.batch_dir).get(signed.name, ())
-    files.write(signed, settings.reports_dir, key, languages.resolve_language(None))
-    if removed:
-        report_removed_disasters(removed, settings)
-    _print_verdict(signed, removed, settings.reports_dir)
-    return ExitStatus.FAILED if removed and signed.verdict is DrillVerdict.RESTORES else EXIT_STATUSES[signed.verdict]
+    certificate = add_faults(certificate, drill, _combine_fault_reports(job, arguments.trials))
+    # A drill that has dropped a disaster since its last pass fails once, so that the loss of coverage is noticed.
+    removed_by_drill = files.find_removed_disasters([certificate], settings.reports_dir, *arguments.batch_dir)
+    removed_disasters = removed_by_drill.get(certificate.name, ())
+    files.write(certificate, settings.reports_dir, key, languages.resolve_language(None))
+    if removed_disasters:
+        report_removed_disasters(removed_disasters, settings)
+    _print_verdict(certificate, removed_disasters, settings.reports_dir)
+    status = EXIT_STATUSES[certificate.verdict]
+    return ExitStatus.FAILED if removed_disasters and status is ExitStatus.GOOD else status
 
 
-def _fault_report(job: Job[DrillRequest, DrillOutcome | FaultOutcome], trials: int) -> FaultReport | None:
-    request, reports = job.request, [each.report for each in job.results if isinstance(each, FaultOutcome)]
-    disaster = choose_disaster(request)
-    return combine_reports(reports, request.faults, disaster, trials, job.errors) if request.faults else None
+def _combine_fault_reports(job: Job[DrillRequest, DrillOutcome | FaultOutcome], trials: int) -> FaultReport | None:
+    reports = [each.report for each in job.results if isinstance(each, FaultOutcome)]
+    disaster = choose_disaster(job.request)
+    return combine_reports(reports, job.request.faults, disaster, trials, job.errors) if job.request.faults else None
 
 
 def _print_verdict(certificate: Certificate, removed_disasters: Sequence[DisasterName], reports_dir: Path) -> None:
@@ -274,14 +279,15 @@ def _impossible_disasters(
     if Disaster.WORKER_LOST in disasters and not settings.workers:
         yield message("worker-lost needs a worker. Set lab.workers.")
     nodes = placement.lab_nodes(settings.managers, settings.workers, {})
-    for step in (step for each in disasters for step in drill.drill.custom_disasters.get(each, ())):
+    custom_steps = (step for each in disasters for step in drill.drill.custom_disasters.get(each, ()))
+    for step in custom_steps:
         needed_node = "worker1" if step.on == On.WORKERS else step.on
         if MACHINE_NAME.fullmatch(needed_node) and needed_node not in nodes:
             yield message(
                 "the lab has no {machine}. Raise lab.managers or lab.workers, or name another node.", machine=step.on
             )
-    secrets = drill.drill.external.secrets or any(compose.file.data.get("secrets") for compose in stacks.values())
-    if Disaster.SECRETS_REMOVED in disasters and not secrets and not drill.drill.has_setup_steps:
+    has_secrets = drill.drill.external.secrets or any(each.file.data.get("secrets") for each in stacks.values())
+    if Disaster.SECRETS_REMOVED in disasters and not has_secrets and not drill.drill.has_setup_steps:
         yield message("the disaster secrets-removed needs a stack with secrets")
 
 

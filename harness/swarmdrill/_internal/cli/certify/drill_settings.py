@@ -38,23 +38,20 @@ def read_requested_settings(drill: LoadedDrill, arguments: argparse.Namespace, *
         "client": ",".join(drill.drill.client_image_packages) or "yes",
         **overrides,
     }
-    options = {option.name: getattr(arguments, option.name, None) for option in OPTIONS}
+    from_arguments = {option.name: getattr(arguments, option.name, None) for option in OPTIONS}
     drill_texts = {name: str(value) for name, value in from_drill.items() if value is not None}
-    merged = {name: drill_texts.get(name) if value is None else value for name, value in options.items()}
-    origin = {
-        name: f"{drill.file.path}: lab.{name}" for name, value in merged.items() if options[name] is None and value
-    }
-    settings = Settings.read(merged, ini_lookup(), origin)
+    merged = {name: drill_texts.get(name) if value is None else value for name, value in from_arguments.items()}
+    # An error in a value from the drill file names its place there, instead of a flag.
+    set_by_drill = [name for name, value in merged.items() if value and from_arguments[name] is None]
+    settings = Settings.read(merged, ini_lookup(), {name: f"{drill.file.path}: lab.{name}" for name in set_by_drill})
     reject_sharding(settings)
     return settings
 
 
 def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> argparse.Namespace:
-    """Return the arguments, with omitted options such as `trials` and `base` filled in from the drill file.
-
-    This covers only the options that are not part of `Settings`.
-    """
-    lab, given = drill.drill.lab, vars(arguments)
+    """Return the arguments, with omitted options that are not `Settings`, such as `trials`, taken from the drill."""
+    lab = drill.drill.lab
+    given = vars(arguments)
     has_engine = given.get("engine") or given.get("engine_from")
     engine_files = None if has_engine or not lab.engine_from else str(drill.resolve_path(lab.engine_from).absolute())
     from_drill = {
@@ -65,7 +62,7 @@ def with_drill_options(drill: LoadedDrill, arguments: argparse.Namespace) -> arg
     }
     trials = drill.drill.trials if given.get("trials") is None else given["trials"]
     merged = {name: given.get(name) or value for name, value in from_drill.items()}
-    return argparse.Namespace(**given | merged | {"trials": trials})
+    return argparse.Namespace(**{**given, **merged, "trials": trials})
 
 
 def prepare_stacks(drill: LoadedDrill, settings: Settings, *, publish_as_host: bool) -> Mapping[str, ComposeFile]:
@@ -77,7 +74,7 @@ def prepare_stacks(drill: LoadedDrill, settings: Settings, *, publish_as_host: b
 
 
 def reject_sharding(settings: Settings) -> None:
-    """Raise UsageProblem for --shard or --profile: a certificate or decision would claim more than was tested."""
+    """Raise UsageProblem for --shard or --profile: the command's result would claim more than was tested."""
     for option, value in (("shard", settings.shard), ("profile", settings.profile)):
         if value is not None:
             raise UsageProblem(message("{origin} does not apply to this command", origin=settings.origin[option]))

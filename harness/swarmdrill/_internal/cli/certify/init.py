@@ -32,7 +32,7 @@ from swarmdrill._internal.pipeline.swarm_snapshot import read_swarm_snapshot
 
 FILE, SCHEMA = "drill.yaml", "drill.schema.json"
 _GITIGNORE = ".gitignore"
-_NOT_FOR_GIT = ("reports/", f"{locations.STATE_DIRECTORY_NAME}/")
+_GIT_IGNORED = ("reports/", f"{locations.STATE_DIRECTORY_NAME}/")
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -51,66 +51,66 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace, settings: Settings) -> None:
     """Write the drill, its schema and, unless the user has one, a procedure. Existing files are never changed."""
     is_schema_current = Path(SCHEMA).is_file() and Path(SCHEMA).read_bytes() == schemas.schema_json().encode()
-    if existing := next(filter(os.path.lexists, [FILE] if is_schema_current else [FILE, SCHEMA]), None):
-        raise UsageProblem(message("{file} already exists. Remove it to start again.", file=existing))
+    new_files = [FILE] if is_schema_current else [FILE, SCHEMA]
+    if conflicts := [file for file in new_files if os.path.lexists(file)]:
+        raise UsageProblem(message("{file} already exists. Remove it to start again.", file=conflicts[0]))
     backup, restore = getattr(arguments, "backup", None), getattr(arguments, "restore", None)
     if (backup is None) != (restore is None):
         raise UsageProblem(message("Give both --backup and --restore, or neither."))
-    draft = _draft(arguments)
+    draft = _build_draft(arguments)
     if backup and restore:
         procedure = own_procedure(Path(backup), Path(restore), has_data=draft.has_data)
     else:
-        # The lab's servers need apt on this host.
-        procedure = recommended_procedure(
-            draft.hosts, draft.stack_files, has_data=draft.has_data, has_server=sources.has_apt()
-        )
-    existing_files = [*filter(os.path.lexists, procedure.files)]
+        has_apt = sources.has_apt()  # the lab's backup servers need apt on this host
+        procedure = recommended_procedure(draft.hosts, draft.stack_files, has_data=draft.has_data, has_server=has_apt)
+    existing_files = [file for file in procedure.files if os.path.lexists(file)]
     had_gitignore = os.path.lexists(_GITIGNORE)
-    drill = _write(draft, procedure)
-    lines = [*_summary(drill.drill, draft), *_next_steps(procedure, existing_files, had_gitignore=had_gitignore)]
-    print(*map(localized, lines), sep="\n")
+    drill = _write_drill_files(draft, procedure)
+    next_steps = _next_steps(procedure, existing_files, had_gitignore=had_gitignore)
+    print(*map(localized, [*_summarize_draft(drill.drill, draft), *next_steps]), sep="\n")
     warnings = gaps.warn_of_uncovered_data(
         drill, draft.stacks, hosts.selected_host(settings), is_recommended=bool(procedure.files)
     )
     output.print_warnings([*map(quoted, draft.problems), *warnings])
 
 
-def _draft(arguments: argparse.Namespace) -> Draft:
+def _build_draft(arguments: argparse.Namespace) -> Draft:
     """Work out the drill's contents from the stack files, or from a running swarm. Nothing is written yet."""
     # One list per stack: its Compose file, followed by any override files.
     stack_files = [[Path(each)] for each in (arguments.compose, *getattr(arguments, "more", ())) if each]
-    stack_files += filter(None, [getattr(arguments, "compose_file", None)])
+    if compose_files := getattr(arguments, "compose_file", None):
+        stack_files.append(compose_files)
     if not arguments.from_context:
         return from_files.draft_from_files(stack_files or [find_stack(Path())], process_environment())
     if len(stack_files) > 1:
         raise UsageProblem(message("With --from-context, name the files of at most one stack."))
     swarm = read_swarm_snapshot(client.client_path(), arguments.from_context)
     engine = match_drill_engine(swarm.engine)
-    draft = from_swarm.draft_from_swarm(
-        swarm, engine.name, stack_files[0] if stack_files else (), process_environment()
-    )
-    draft.problems += filter(None, [engine.warning])
+    files_of_stack = stack_files[0] if stack_files else ()
+    draft = from_swarm.draft_from_swarm(swarm, engine.name, files_of_stack, process_environment())
+    if engine.warning:
+        draft.problems.append(engine.warning)
     return draft
 
 
-def _write(draft: Draft, procedure: Procedure) -> LoadedDrill:
-    """Write the files that do not exist yet. Raises UsageProblem, and leaves none, if the drill cannot be read back."""
+def _write_drill_files(draft: Draft, procedure: Procedure) -> LoadedDrill:
+    """Write and return the drill, then add the other files. An invalid drill is deleted and raises UsageProblem."""
     if procedure.files and os.path.lexists(DIRECTORY) and not Path(DIRECTORY).is_dir():
         raise UsageProblem(message("{file} already exists. Remove it to start again.", file=DIRECTORY))
     try:
-        _create({FILE: draft.to_yaml(f"the backup of {Path.cwd().name}", SCHEMA, procedure)})
+        _create_missing_files({FILE: draft.to_yaml(f"the backup of {Path.cwd().name}", SCHEMA, procedure)})
         drill = read_drill(Path(FILE), check_files=False)
     except UsageProblem as problem:
         Path(FILE).unlink()
         raise UsageProblem(
             message("No drill was written, because a drill cannot describe these stacks:\n{why}", why=problem.message)
         ) from None
-    ignored = "".join(f"/{each}\n" for each in _NOT_FOR_GIT)
-    _create({SCHEMA: schemas.schema_json(), _GITIGNORE: ignored, **procedure.files})
+    gitignore_text = "".join(f"/{each}\n" for each in _GIT_IGNORED)
+    _create_missing_files({SCHEMA: schemas.schema_json(), _GITIGNORE: gitignore_text, **procedure.files})
     return drill
 
 
-def _create(files: Mapping[str, str]) -> None:
+def _create_missing_files(files: Mapping[str, str]) -> None:
     """Write the files that do not exist yet, and make the scripts among them executable."""
     for name, text in files.items():
         if not os.path.lexists(name):
@@ -119,7 +119,7 @@ def _create(files: Mapping[str, str]) -> None:
             Path(name).write_text(text, encoding="utf-8", errors="replace", newline="\n")
 
 
-def _summary(drill: Drill, draft: Draft) -> Iterator[Message]:
+def _summarize_draft(drill: Drill, draft: Draft) -> Iterator[Message]:
     yield message("Wrote {file} for {files:,}.", file=FILE, files=draft.stack_files)
     yield from map(quoted, draft.notes)
     if missing := [file for file in draft.stack_files if not Path(file).exists()]:
@@ -139,11 +139,11 @@ def _next_steps(procedure: Procedure, existing_files: list[str], *, had_gitignor
         )
     if existing_files:
         yield message("These files exist already, and the drill uses them as they are: {files:,}", files=existing_files)
-    if not procedure.files:
+    if not procedure.files:  # only the recommended procedure has files to write
         yield message("Your scripts run on every manager. If they belong elsewhere, change `on` in {file}.", file=FILE)
     yield message("Wrote {file}, which lets editors complete and check {drill}.", file=SCHEMA, drill=FILE)
     if had_gitignore:
-        yield message("Commit these files, and make sure that Git ignores {names:,}.", names=_NOT_FOR_GIT)
+        yield message("Commit these files, and make sure that Git ignores {names:,}.", names=_GIT_IGNORED)
     else:
-        yield message("Commit these files, and the new .gitignore for {names:,}.", names=_NOT_FOR_GIT)
+        yield message("Commit these files, and the new .gitignore for {names:,}.", names=_GIT_IGNORED)
     yield message("Next, run `swarmdrill certify`. Without your images, add --stand-in.")

@@ -41,18 +41,18 @@ class InputDigests:
         procedure: Mapping[str, Path],
         daemon_json: Path | None = None,
     ) -> None:
-        self._sources = drill, stacks, procedure, daemon_json
+        self._inputs = drill, stacks, procedure, daemon_json
         self.signed_digests = tuple(digest_input_files(drill, stacks, procedure))
         self._all_digests = {*self.signed_digests, *digest_private_files(drill, stacks)}
-        if daemon_json and daemon_json.is_file():  # it may have passwords
+        if daemon_json and daemon_json.is_file():  # not signed, because it may have passwords
             self._all_digests.add(DrilledFile(daemon_json.name, sha256(daemon_json.read_bytes()).hexdigest()))
 
     def require_unchanged(self) -> None:
         """Raise LabBroken if a file has changed, because a signature would cover content that was not tested."""
-        if changed := sorted({each.name for each in self._all_digests - InputDigests(*self._sources)._all_digests}):
-            raise LabBroken(
-                message("{files:,} changed during the run, so nothing was signed. Run it again.", files=changed)
-            )
+        current_digests = InputDigests(*self._inputs)._all_digests
+        if changed := sorted({each.name for each in self._all_digests - current_digests}):
+            problem = message("{files:,} changed during the run, so nothing was signed. Run it again.", files=changed)
+            raise LabBroken(problem)
 
 
 def check_inputs(
@@ -81,11 +81,12 @@ def pull_images(
     if not settings.registry or not needed:
         return
     host = registry.selected_provider(settings).host
-    if not (names := sorted(needed - images.job_images(host))):
+    missing = sorted(needed - images.job_images(host))
+    if not missing:
         return
     if not is_quiet:
-        print_to_stderr(message("Pulling {images:,}", images=names))
-    errors = images.pull(names, host, drill.drill.logins, process_environment())
+        print_to_stderr(message("Pulling {images:,}", images=missing))
+    errors = images.pull(missing, host, drill.drill.logins, process_environment())
     lines = [message("This host cannot pull {image}: {why}", image=image, why=why) for image, why in errors.items()]
     if lines and drill.drill.lab.is_isolated:
         raise UsageProblem(message("{lines:lines}", lines=lines))

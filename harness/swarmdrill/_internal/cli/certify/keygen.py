@@ -24,9 +24,7 @@ def run(arguments: argparse.Namespace, settings: Settings) -> None:
         prepare_state_directory(settings.state_dir)
     private = Path(arguments.file) if arguments.file else settings.state_dir / files.DEFAULT_KEY_PATH
     public = signature.generate_key_pair(private)
-    secret = message(
-        "{private}: private key; keep it secret and pass it to `swarmdrill certify --key`", private=private
-    )
-    print_message(secret)
+    note = message("{private}: private key; keep it secret and pass it to `swarmdrill certify --key`", private=private)
+    print_message(note)
     print_message(message("{public}: public key; share it with anyone who verifies your certificates", public=public))
     print_message(message("key id {key_id}", key_id=signature.key_id(signature.read_public_key(public))))

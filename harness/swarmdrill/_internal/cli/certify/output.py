@@ -1,4 +1,4 @@
-"""Format a certificate for the terminal."""
+"""Format a certificate (a drill's signed verdict on the recovery from each disaster) for the terminal."""
 
 from collections.abc import Iterator, Sequence
 from functools import partial
@@ -32,7 +32,8 @@ def format_certificate(certificate: Certificate, directory: Path, language: str 
     """Return a short summary of a pass. Other verdicts come with each disaster's findings and their likely cause."""
     verdict = translated(sentences.qualify_verdict(certificate.verdict.value, certificate.unproven), language)
     if certificate.verdict is DrillVerdict.RESTORES:
-        lines, details = [f"✓ {certificate.name}: {verdict}"], summarize_pass(certificate)
+        lines = [f"✓ {certificate.name}: {verdict}"]
+        details = summarize_pass(certificate)
     else:
         lines = [*_result_lines(certificate, language), f"{_MARKS[certificate.verdict]} {verdict}"]
         details = [*map(quoted, certificate.assumptions), *_transcript_lines(certificate, directory)]
@@ -47,8 +48,9 @@ def _result_lines(certificate: Certificate, language: str) -> Iterator[str]:
         verdict = translate(sentences.qualify_verdict(result.verdict.value, result.unproven))
         yield f"  {_MARKS[result.verdict]} {result.disaster.value}: {verdict}"
         yield from (f"      {translate(line)}" for line in _detail_lines(certificate, result))
-    for depth, line in faults.terminal_lines(certificate.faults) if certificate.faults else ():
-        yield f"{_FAULT_INDENTS[depth]}{translate(line)}"
+    if certificate.faults:
+        for depth, line in faults.terminal_lines(certificate.faults):
+            yield f"{_FAULT_INDENTS[depth]}{translate(line)}"
     for each in certificate.left_out:
         yield f"  - {translate(message('{disaster}: not tested in this run', disaster=each.value))}"
     yield from (f"  {translate(each)}" for each in substitution_lines(certificate.substitutions))
@@ -58,7 +60,8 @@ def _transcript_lines(certificate: Certificate, directory: Path) -> Iterator[Mes
     """Name the transcripts of the labs that did not pass; all transcripts if it is unknown which ones those are."""
     names = [each.transcript for each in certificate.disasters if each.verdict is not DrillVerdict.RESTORES]
     paths = [directory / name for name in dict.fromkeys(names)]
-    if not all(names) or (certificate.faults and certificate.faults.verdict is not DrillVerdict.RESTORES):
+    has_failed_faults = certificate.faults and certificate.faults.verdict is not DrillVerdict.RESTORES
+    if has_failed_faults or not all(names):
         paths = sorted(path for path in owned_files.list_streams(directory) if path.suffix == ".txt")
     if paths:
         yield message("every command and its output: {files:,}", files=paths)
@@ -99,13 +102,13 @@ def _detail_lines(certificate: Certificate, result: DisasterResult) -> Iterator[
     yield from (message("{name}: {why}", name="docker", why=line) for line in result.docker)
     yield from map(quoted, result.remarks)
     yield from sentences.trial_summary(result)
-    for measured in result.measured:
-        yield from _recovery_lines(measured)
+    for costs in result.measured:
+        yield from _recovery_lines(costs)
     yield from sentences.describe_backup_outages([result])
 
 
 def _recovery_lines(costs: Costs) -> Iterator[Message]:
-    # Without probes, the RTO ends when the services run.
+    # `rto` is the recovery time. Without probes, `services` is None and the recovery ends when the services run.
     if costs.rto is not None and costs.services:
         yield message("users were served again {seconds:.1f} s after the restore began", seconds=costs.rto)
     elif costs.rto is not None:

@@ -1,4 +1,4 @@
-"""Summarize a passing certificate in a few lines. The certificate's HTML page has the rest."""
+"""Summarize a passing certificate (a drill's signed result) in a few lines. Its HTML page has the rest."""
 
 from collections.abc import Iterator, Sequence
 
@@ -9,57 +9,61 @@ from swarmdrill._internal.judge.coverage import worst_rows
 from swarmdrill._internal.judge.faults.names import CheckStatus
 from swarmdrill._internal.judge.results import Coverage
 
-# With the verdict, and the paths of the certificate and the Allure report, a pass has ten lines.
+# Three more lines (the verdict, and the paths of the certificate and the Allure report) make ten in all.
 MAX_LINES = 7
 _MAX_NAMES = 6
 
 
 def summarize_pass(certificate: Certificate) -> list[Message]:
     """Return at most `MAX_LINES` lines. Every assumption and substitution is shown, and the id of every warning."""
-    measured = [*sentences.describe_recovery_times(certificate), *_passed_faults(certificate)]
-    gaps, substitutions = [*_gaps(certificate)], list[Message]()
-    if certificate.substitutions:
-        substitutions.append(message("substituted: {what}", what=join_messages(map(quoted, certificate.substitutions))))
-    assumptions, warnings = [*map(quoted, certificate.assumptions)], [*_warnings(certificate)]
+    results = [*sentences.describe_recovery_times(certificate), *_describe_passed_faults(certificate)]
+    gaps = [*_describe_gaps(certificate)]
+    substituted = join_messages(map(quoted, certificate.substitutions))
+    substitutions = [message("substituted: {what}", what=substituted)] if certificate.substitutions else []
+    assumptions = [*map(quoted, certificate.assumptions)]
+    warnings = [*_list_warnings(certificate)]
     # Reserve one line each for assumptions and warnings. Spare lines go to an outage, then warnings, then assumptions.
-    spare_lines = MAX_LINES - len(measured) - len(gaps) - len(substitutions) - bool(assumptions) - bool(warnings)
-    if outages := [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]:
-        spare_lines -= 1
-    warnings = _fit_warnings(warnings, spare_lines + 1)
-    spare_lines -= len(warnings[1:])  # the first one had a reserved line
-    if len(assumptions) > spare_lines + 1:
+    spare_lines = MAX_LINES - len([*results, *gaps, *substitutions, *assumptions[:1], *warnings[:1]])
+    outages = [*sentences.describe_backup_outages(certificate.disasters)][:spare_lines]
+    spare_lines -= len(outages)
+    warning_lines = _fit_warnings(warnings, max_lines=spare_lines + 1)
+    spare_lines -= len(warning_lines[1:])  # the first one had a reserved line
+    if len(assumptions) > spare_lines + 1:  # those without a spare line share the reserved one
         assumptions = [*assumptions[:spare_lines], join_messages(assumptions[spare_lines:])]
-    return [*measured, *outages, *assumptions, *substitutions, *(line for _, line in warnings), *gaps]
+    return [*results, *outages, *assumptions, *substitutions, *warning_lines, *gaps]
 
 
-def _passed_faults(certificate: Certificate) -> Iterator[Message]:
+def _describe_passed_faults(certificate: Certificate) -> Iterator[Message]:
     if report := certificate.faults:
         passed = [each.value for each in report.table() if faults.overall_status(report, each) is CheckStatus.HOLDS]
         yield message("faults passed: {names:,}", names=passed)
 
 
-def _warnings(certificate: Certificate) -> Iterator[tuple[Message, Message]]:
+def _list_warnings(certificate: Certificate) -> Iterator[tuple[Message, Message]]:
     """Yield a short name and a line for each kind of warning, and for the notes."""
     for first, *others in sentences.group_reasons(certificate.reasons):
-        repeats = {each.text for each in others} - {first.text}
-        line = sentences.with_remainder(sentences.describe_reason(first), len(repeats))
+        other_texts = {each.text for each in others} - {first.text}
+        line = sentences.with_remainder(sentences.describe_reason(first), len(other_texts))
         yield quoted(first.id), message("warning: {reason}", reason=line)
-    if notes := [*dict.fromkeys(line for each in certificate.disasters for line in (*each.remarks, *each.docker))]:
+    all_notes = (note for result in certificate.disasters for note in (*result.remarks, *result.docker))
+    if notes := list(dict.fromkeys(all_notes)):
         line = sentences.with_remainder(quoted(notes[0]), len(notes) - 1)
         yield message("notes on the run"), message("note: {note}", note=line)
 
 
-def _fit_warnings(warnings: list[tuple[Message, Message]], lines: int) -> list[tuple[Message, Message]]:
-    """Shorten the (name, line) pairs to `lines` pairs. The last line then only names the remaining warnings."""
-    if len(warnings) <= lines:
-        return warnings
-    names = [name for name, _ in warnings[lines - 1 :]]
-    return [*warnings[: lines - 1], (names[0], message("warnings in the certificate: {names:,}", names=names))]
+def _fit_warnings(warnings: list[tuple[Message, Message]], max_lines: int) -> list[Message]:
+    """Return the lines of the (name, line) pairs. If there are too many, the last line only names the rest."""
+    lines = [line for _, line in warnings]
+    if len(lines) <= max_lines:
+        return lines
+    remaining_names = [name for name, _ in warnings[max_lines - 1 :]]
+    return [*lines[: max_lines - 1], message("warnings in the certificate: {names:,}", names=remaining_names)]
 
 
-def _gaps(certificate: Certificate) -> Iterator[Message]:
+def _describe_gaps(certificate: Certificate) -> Iterator[Message]:
     """Yield one line with whatever this run did not test or could not check."""
-    rows = worst_rows(row for each in certificate.disasters for row in each.coverage)  # one row per item
+    # A coverage row says how well one item, such as a volume, was tested. Keep each item's worst row of all disasters.
+    rows = worst_rows(row for each in certificate.disasters for row in each.coverage)
     unchecked = [message("your own programs (stand-ins ran)")] if STAND_IN_CAVEAT in certificate.does_not_prove else []
     unchecked += (from_stored_text(item.what) for each in certificate.disasters for item in each.not_checked)
     unchecked += (
@@ -68,8 +72,9 @@ def _gaps(certificate: Certificate) -> Iterator[Message]:
     if report := certificate.faults:
         unchecked += (
             message("fault {fault}", fault=fault.value)
-            for fault, row in report.table().items()
-            if faults.overall_status(report, fault) is not CheckStatus.HOLDS or CheckStatus.NOT_CHECKED in row.values()
+            for fault, checks in report.table().items()
+            if faults.overall_status(report, fault) is not CheckStatus.HOLDS
+            or CheckStatus.NOT_CHECKED in checks.values()
         )
     # The assumptions already name the images that the lab supplies.
     not_exercised = [
@@ -78,15 +83,13 @@ def _gaps(certificate: Certificate) -> Iterator[Message]:
     not_exercised += report.not_exercised if report else ()
     left_out = [each.value for each in (*certificate.left_out, *certificate.faults_left_out)]
     # Not tested: left out of this run. Not checked: the result is unknown. Not exercised: the run never relied on it.
-    parts = [
-        *([message("not tested in this run: {names}", names=_shorten(left_out))] if left_out else []),
-        *([message("not checked: {names}", names=_shorten(unchecked))] if unchecked else []),
-        *([message("not exercised: {names}", names=_shorten(not_exercised))] if not_exercised else []),
-    ]
+    parts = [message("not tested in this run: {names}", names=_abbreviate(left_out))] if left_out else []
+    parts += [message("not checked: {names}", names=_abbreviate(unchecked))] if unchecked else []
+    parts += [message("not exercised: {names}", names=_abbreviate(not_exercised))] if not_exercised else []
     if parts:
         yield join_messages(parts)
 
 
-def _shorten(names: Sequence[str]) -> Message:
+def _abbreviate(names: Sequence[str]) -> Message:
     distinct = [*dict.fromkeys(names)]
     return sentences.with_remainder(message("{each:,}", each=distinct[:_MAX_NAMES]), len(distinct[_MAX_NAMES:]))

@@ -23,7 +23,8 @@ def report_removed_disasters(disasters: Sequence[DisasterName], settings: Settin
     """Add a failure for the removed disasters to the JUnit and Allure results, and regenerate the HTML report."""
     reports = settings.reports_dir
     merged_files.add_failure(removed_disasters_message(disasters), reports)
-    if (html_report := reports / "html" / "index.html").exists():
+    html_report = reports / "html" / "index.html"
+    if html_report.exists():
         html_report.unlink()
         try:
             page.generate(reports / merged_files.ALLURE_RESULTS_DIR, html_report.parent, settings.report_trends)
@@ -45,9 +46,9 @@ def fail_jobs_with_removed_disasters(merged: MergedBatch, *directories: Path) ->
     job_directories = [job for directory in directories for job in (directory / batch.JOBS_DIR).glob("*/")]
     removed = files.find_removed_disasters(certificates.values(), *directories, *job_directories)
     reasons = {
-        path: message("{path}: {problem}", path=path.name, problem=removed_disasters_message(disasters))
+        path: message("{path}: {problem}", path=path.name, problem=removed_disasters_message(removed[certificate.name]))
         for path, certificate in certificates.items()
-        if (disasters := removed.get(certificate.name))
+        if removed.get(certificate.name)
     }
     failed = {path: replace(merged.jobs[path], status=ExitStatus.FAILED) for path in reasons}
     return replace(merged, jobs={**merged.jobs, **failed}, failure_reasons=reasons)

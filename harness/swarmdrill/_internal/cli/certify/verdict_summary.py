@@ -18,13 +18,13 @@ def summarize_certificate(
     certificate: Certificate, removed_disasters: Sequence[DisasterName], terminal_text: str
 ) -> CommandResult:
     verdict = sentences.qualify_verdict(sentences.VERDICTS[certificate.verdict], certificate.unproven)
-    reasons = [*_failures(certificate), *_qualifications(certificate)]
+    reasons = [*_failure_lines(certificate), *_caveat_lines(certificate)]
     if removed_disasters:
         reasons.insert(0, removed_disasters_message(removed_disasters))
         if certificate.verdict is DrillVerdict.RESTORES:
             verdict = message("✗ the drill covers less than before")
     json_text = CERTIFICATE_ADAPTER.dump_json(certificate, indent=2).decode()
-    return CommandResult(_labelled(verdict, certificate.name), reasons, json_text, terminal_text)
+    return CommandResult(_with_label(verdict, certificate.name), reasons, json_text, terminal_text)
 
 
 def summarize_checks(checks_by_file: Mapping[str, Preflight]) -> CommandResult:
@@ -41,25 +41,26 @@ def summarize_checks(checks_by_file: Mapping[str, Preflight]) -> CommandResult:
     return CommandResult(verdict, json_text=format_json({"drills": drills}))
 
 
-def _failures(certificate: Certificate) -> Iterator[str]:
+def _failure_lines(certificate: Certificate) -> Iterator[str]:
     for result in certificate.disasters:
-        yield from (_labelled(result.disaster.value, cause) for cause in result.unknown_causes)
+        yield from (_with_label(result.disaster.value, cause) for cause in result.unknown_causes)
     failures = [each for each in certificate.reasons if each.severity is not Severity.WARNING]
+    # Keep the disasters in their order. Within each, list causes before their effects.
     disasters = [each.disaster for each in failures]
     for reason in sorted(failures, key=lambda each: (disasters.index(each.disaster), causal_rank(each.id))):
-        yield _labelled(reason.disaster.value, sentences.describe_reason(reason))
+        yield _with_label(reason.disaster.value, sentences.describe_reason(reason))
     if report := certificate.faults:
-        yield from (_labelled(each.id, each.text) for each in report.findings)
+        yield from (_with_label(each.id, each.text) for each in report.findings)
         yield from report.unknown_causes
         for trial in report.trials:
-            texts = [*(_labelled(each.id, each.text) for each in trial.findings), *trial.unknown_causes]
-            yield from (_labelled(trial.fault.value, each) for each in texts)
+            texts = [*(_with_label(each.id, each.text) for each in trial.findings), *trial.unknown_causes]
+            yield from (_with_label(trial.fault.value, each) for each in texts)
 
 
-def _qualifications(certificate: Certificate) -> Iterator[str]:
-    """Yield the caveats of the verdict: warnings, untested and unchecked items, assumptions and substitutions."""
+def _caveat_lines(certificate: Certificate) -> Iterator[str]:
+    """Yield the distinct warnings, untested and unchecked items, assumptions and substitutions."""
     warnings = [each for each in certificate.reasons if each.severity is Severity.WARNING]
-    if certificate.lab.get("managers") == "1":  # every cold backup of a single manager stops the quorum
+    if certificate.lab.get("managers") == "1":  # stopping the only manager for a backup always loses the quorum
         warnings = [each for each in warnings if each.id != Cause.QUORUM_LOST]
     lines = map(sentences.describe_reason, warnings)
     yield from dict.fromkeys(message("warning: {reason}", reason=each) for each in lines)
@@ -74,5 +75,5 @@ def _qualifications(certificate: Certificate) -> Iterator[str]:
     yield from substitution_lines(certificate.substitutions)
 
 
-def _labelled(label: str, text: str) -> str:
+def _with_label(label: str, text: str) -> str:
     return message("{what}: {why}", what=label, why=text)

@@ -48,12 +48,13 @@ def run(arguments: argparse.Namespace, settings: Settings) -> ExitStatus:
 
 
 def _describe(envelope: Path, statement: signature.Statement, verified_names: Sequence[str]) -> Iterator[Message]:
-    certificate, observations_file = statement.certificate, envelope.with_name(recording.OBSERVATIONS_FILE)
+    certificate = statement.certificate
     yield message("✓ {envelope}: signed with key {key_id}", envelope=envelope, key_id=statement.key_id[:16])
     if verified_names:
         yield message("  these files match the signature: {beside:,}", beside=verified_names)
     name, verdict, issued = certificate["name"], certificate["verdict"], certificate["issued"]
     yield message("  {name}: {verdict}, drilled {issued}", name=name, verdict=verdict, issued=issued)
+    observations_file = envelope.with_name(recording.OBSERVATIONS_FILE)
     if certificate.get("observations") and observations_file.is_file():
         if hashlib.sha256(observations_file.read_bytes()).hexdigest() == certificate["observations"]:
             yield message("  {file} is from this run", file=observations_file.name)
@@ -67,7 +68,7 @@ def _verified_files(envelope: Path, statement: signature.Statement) -> list[str]
     """Return the names of the signed files beside the envelope. Raises NotAuthentic if one has changed."""
     names = []
     for name, digest in statement.digests.items():
-        # Files in the history have other names, but the same suffixes.
+        # The history keeps copies under other names, so combine the envelope's base name with the signed suffix.
         file = envelope.with_name(envelope.name.removesuffix(files.SIGNATURE_SUFFIX) + Path(name).suffix)
         if not envelope.name.endswith(files.SIGNATURE_SUFFIX) or not file.exists():
             continue
