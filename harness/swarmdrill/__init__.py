@@ -15,12 +15,12 @@ class _ReleasedModules:
 
     @staticmethod
     def find_spec(name: str, *_: object) -> Any:
-        if not name.startswith("swarmdrill.") or name.split(".")[1] in _CURRENT:
+        if not name.startswith("swarmdrill.") or name.split(".")[1] in _CURRENT_SUBMODULES:
             return None
         return import_module("swarmdrill.compat.loader").find_spec(name)
 
 
-_CURRENT = ("__main__", "_internal", "api", "compat", "scenarios")
+_CURRENT_SUBMODULES = ("__main__", "_internal", "api", "compat", "scenarios")
 sys.meta_path.insert(0, _ReleasedModules)
 
 

@@ -10,14 +10,16 @@ from swarmdrill._internal.cli.main import main
 BACKUP = str(Path(__file__).parents[1] / "commands" / "upgrade" / "recorded" / "backup.tar.gz")
 
 
-@pytest.mark.parametrize("command", [["inspect"], ["verify", "--offline"]])
-def test_volumes_with_their_nodes_and_images_are_listed(capsys, command):
+@pytest.mark.parametrize("command", [["inspect"], ["verify", "--offline"]], ids=["inspect", "verify"])
+def test_volumes_with_their_nodes_and_images_are_listed(capsys: pytest.CaptureFixture[str], command: list[str]) -> None:
     main([*command, BACKUP])
     text = capsys.readouterr().out
     assert "volume shop_pinned on worker1, used by shop_pinned" in text
     assert "image postgres:17, used by shop_db, shop_pinned" in text
     main([*command, BACKUP, "--json"])
     output = json.loads(capsys.readouterr().out)
-    needs = (output["backups"][0] if command == ["inspect"] else output)["depends_on"]
-    assert {"kind": "volume", "name": "shop_shared", "services": ["shop_idle"], "nodes": []} in needs
+    backup_report = output["backups"][0] if command == ["inspect"] else output  # `inspect` reports a list of backups
+    assert {"kind": "volume", "name": "shop_shared", "services": ["shop_idle"], "nodes": []} in backup_report[
+        "depends_on"
+    ]
     assert "planted" not in f"{text}{output}", "the backup's private values contain this word"

@@ -21,32 +21,32 @@ CERTIFICATE = "certificates/swarm-node.crt"
 WAL = "raft/wal-v3-encrypted/0000000000000000-0000000000000000.wal"
 
 
-def file(content: str, *, size: int = 10, mode: str = "600") -> File:
+def make_file(content: str, *, size: int = 10, mode: str = "600") -> File:
     return File(size, hashlib.blake2b(content.encode()).hexdigest(), mode)
 
 
-def state(owner: str, *, at: str = "backup") -> dict[str, File]:
+def make_manifest(owner: str, *, at: str = "backup") -> dict[str, File]:
     """Return the manifest of manager `owner` at the time `at`."""
     return {
-        CERTIFICATE: file(f"certificate of {owner}"),
-        "docker-state.json": file("state"),
-        WAL: file(f"log {at}", size=1000),
+        CERTIFICATE: make_file(f"certificate of {owner}"),
+        "docker-state.json": make_file("state"),
+        WAL: make_file(f"log {at}", size=1000),
     }
 
 
-# OWN and OTHER are the backups of manager1 and manager2. NOW is manager1's live state, which has a later log.
-OWN, OTHER = state("manager1"), state("manager2")
-BACKUPS = {"manager1": OWN, "manager2": OTHER, "manager3": state("manager3")}
-NOW = state("manager1", at="now")
+# OWN and OTHER are the backups of manager1 and manager2. LIVE_STATE is manager1's, with a later log.
+OWN, OTHER = make_manifest("manager1"), make_manifest("manager2")
+BACKUPS = {"manager1": OWN, "manager2": OTHER, "manager3": make_manifest("manager3")}
+LIVE_STATE = make_manifest("manager1", at="now")
 
 
 def nested(inside: Manifest, around: Manifest) -> dict[str, File]:
     """Return the manifest `around` with the files of `inside` added under swarm-bk/."""
-    return {**around, **{f"swarm-bk/{path}": what for path, what in inside.items()}}
+    return {**around, **{f"swarm-bk/{path}": entry for path, entry in inside.items()}}
 
 
 def without(manifest: Manifest, *paths: str) -> dict[str, File]:
-    return {path: what for path, what in manifest.items() if path not in paths}
+    return {path: entry for path, entry in manifest.items() if path not in paths}
 
 
 def changed(manifest: Manifest, path: str, **attributes: object) -> dict[str, File]:
@@ -58,8 +58,8 @@ def classify_restored(restored: Manifest, backup_now: Manifest = OWN) -> CopyFin
     return classify_restored_copy("manager1", restored, BACKUPS, backup_now, "swarm-bk")
 
 
-FLIPPED = changed(OWN, WAL, digest="0" * 64)
-CUT = changed(OWN, WAL, size=400, digest="1" * 64)
+CORRUPT_WAL = changed(OWN, WAL, digest="0" * 64)
+TRUNCATED_WAL = changed(OWN, WAL, size=400, digest="1" * 64)
 
 
 class TestKinds:
@@ -69,18 +69,28 @@ class TestKinds:
             pytest.param(OWN, OWN, CopyKind.FAITHFUL, "3 files match the backup", id="faithful"),
             pytest.param(OTHER, OWN, CopyKind.SWAPPED, "comes from manager2's backup", id="swapped"),
             pytest.param(OTHER, OTHER, CopyKind.SWAPPED, "manager2", id="the backups were exchanged on the machines"),
-            pytest.param(state("manager3", at="now"), OWN, CopyKind.SWAPPED, "manager3", id="another manager's state"),
-            pytest.param(nested(OWN, NOW), OWN, CopyKind.NESTED, "swarm-bk/ inside an older", id="nested"),
-            pytest.param(FLIPPED, FLIPPED, CopyKind.CORRUPT, f"{WAL} changed", id="corrupt"),
+            pytest.param(
+                make_manifest("manager3", at="now"), OWN, CopyKind.SWAPPED, "manager3", id="another manager's state"
+            ),
+            pytest.param(nested(OWN, LIVE_STATE), OWN, CopyKind.NESTED, "swarm-bk/ inside an older", id="nested"),
+            pytest.param(CORRUPT_WAL, CORRUPT_WAL, CopyKind.CORRUPT, f"{WAL} changed", id="corrupt"),
             pytest.param(without(OWN, WAL), without(OWN, WAL), CopyKind.CORRUPT, f"{WAL} is gone", id="file lost"),
             pytest.param(without(OWN, WAL), OWN, CopyKind.INCOMPLETE, "1 of 3 files missing: raft", id="incomplete"),
             pytest.param({}, OWN, CopyKind.INCOMPLETE, "3 of 3 files missing", id="empty"),
-            pytest.param(CUT, OWN, CopyKind.INCOMPLETE, f"{WAL} has 400 of 1000 bytes", id="file cut off"),
+            pytest.param(TRUNCATED_WAL, OWN, CopyKind.INCOMPLETE, f"{WAL} has 400 of 1000 bytes", id="file cut off"),
             pytest.param(
-                {**OWN, "extra": file("x")}, OWN, CopyKind.STALE, "1 files are not from the backup: extra", id="extra"
+                {**OWN, "extra": make_file("x")},
+                OWN,
+                CopyKind.STALE,
+                "1 files are not from the backup: extra",
+                id="extra",
             ),
             pytest.param(
-                NOW, OWN, CopyKind.STALE, f"the backup is intact, but these files differ from it: {WAL}", id="stale"
+                LIVE_STATE,
+                OWN,
+                CopyKind.STALE,
+                f"the backup is intact, but these files differ from it: {WAL}",
+                id="stale",
             ),
             pytest.param(changed(OWN, WAL, size=2000), OWN, CopyKind.STALE, WAL, id="file that has grown"),
             pytest.param(changed(OWN, CERTIFICATE, mode="644"), OWN, CopyKind.STALE, CERTIFICATE, id="mode"),
@@ -94,8 +104,10 @@ class TestKinds:
         assert evidence in finding.detail
 
     def test_every_kind_is_in_the_table(self) -> None:
-        table = self.test_copy_is_classified_with_evidence.pytestmark[0].args[1]
-        assert {row.values[2] for row in table} == set(CopyKind)
+        (parametrize_mark,) = self.test_copy_is_classified_with_evidence.pytestmark
+        _, rows = parametrize_mark.args
+        tested_kinds = {kind for _, _, kind, _ in (row.values for row in rows)}
+        assert tested_kinds == set(CopyKind)
 
 
 class TestPriorities:
@@ -104,18 +116,22 @@ class TestPriorities:
     @pytest.mark.parametrize(
         ("restored", "backup_now", "kind"),
         [
-            pytest.param(OWN, FLIPPED, CopyKind.FAITHFUL, id="faithful although the backup was damaged later"),
-            pytest.param(OTHER, FLIPPED, CopyKind.SWAPPED, id="swapped before corrupt"),
+            pytest.param(OWN, CORRUPT_WAL, CopyKind.FAITHFUL, id="faithful although the backup was damaged later"),
+            pytest.param(OTHER, CORRUPT_WAL, CopyKind.SWAPPED, id="swapped before corrupt"),
             pytest.param(without(OTHER, WAL), OWN, CopyKind.SWAPPED, id="swapped before incomplete"),
-            pytest.param({**OTHER, "extra": file("x")}, OWN, CopyKind.SWAPPED, id="swapped before stale"),
+            pytest.param({**OTHER, "extra": make_file("x")}, OWN, CopyKind.SWAPPED, id="swapped before stale"),
             pytest.param(nested(OTHER, OTHER), OWN, CopyKind.SWAPPED, id="swapped before nested"),
-            pytest.param(nested(OWN, NOW), FLIPPED, CopyKind.NESTED, id="nested before corrupt"),
-            pytest.param(nested(OWN, without(NOW, WAL)), OWN, CopyKind.NESTED, id="nested before incomplete"),
-            pytest.param(without(FLIPPED, CERTIFICATE), FLIPPED, CopyKind.CORRUPT, id="corrupt before incomplete"),
-            pytest.param(NOW, FLIPPED, CopyKind.CORRUPT, id="corrupt before stale"),
-            pytest.param({**without(OWN, WAL), "x": file("x")}, OWN, CopyKind.INCOMPLETE, id="incomplete before stale"),
+            pytest.param(nested(OWN, LIVE_STATE), CORRUPT_WAL, CopyKind.NESTED, id="nested before corrupt"),
+            pytest.param(nested(OWN, without(LIVE_STATE, WAL)), OWN, CopyKind.NESTED, id="nested before incomplete"),
             pytest.param(
-                nested(without(OWN, WAL), NOW),
+                without(CORRUPT_WAL, CERTIFICATE), CORRUPT_WAL, CopyKind.CORRUPT, id="corrupt before incomplete"
+            ),
+            pytest.param(LIVE_STATE, CORRUPT_WAL, CopyKind.CORRUPT, id="corrupt before stale"),
+            pytest.param(
+                {**without(OWN, WAL), "x": make_file("x")}, OWN, CopyKind.INCOMPLETE, id="incomplete before stale"
+            ),
+            pytest.param(
+                nested(without(OWN, WAL), LIVE_STATE),
                 OWN,
                 CopyKind.STALE,
                 id="a partial nested copy is stale, not nested",
@@ -126,10 +142,12 @@ class TestPriorities:
         assert classify_restored(restored, backup_now).kind is kind
 
     def test_copy_without_certificates_is_stale_rather_than_swapped(self) -> None:
-        bare = without(OWN, CERTIFICATE)
-        backups = {"manager1": bare, "manager2": without(OTHER, CERTIFICATE)}
+        own_without_certificate = without(OWN, CERTIFICATE)
+        backups = {"manager1": own_without_certificate, "manager2": without(OTHER, CERTIFICATE)}
         assert (
-            classify_restored_copy("manager1", without(NOW, CERTIFICATE), backups, bare, "swarm-bk").kind
+            classify_restored_copy(
+                "manager1", without(LIVE_STATE, CERTIFICATE), backups, own_without_certificate, "swarm-bk"
+            ).kind
             is CopyKind.STALE
         )
 

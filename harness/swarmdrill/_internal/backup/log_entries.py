@@ -61,20 +61,15 @@ class SnapshotPosition:
 
 @dataclass(frozen=True)
 class RaftLog:
-    """A manager's Raft log, read from disk. `raft_id` is 0 if the log names no Raft id. `state` holds the term, vote
-    and commit index that were written last.
+    """A manager's Raft log, read from disk. `entries` and `snapshots` are oldest first."""
 
-    `entries` are consecutive, and older ones may exist only in `snapshots`; both are oldest first. The locations
-    are those of an incomplete last write and of records that an engine would not read (`wal.RecordReader`), if any.
-    """
-
-    raft_id: int
+    raft_id: int  # 0 if the log names none
     node_id: str
-    entries: tuple[LogEntry, ...]
-    state: HardState
+    entries: tuple[LogEntry, ...]  # consecutive; older ones may exist only in a snapshot
+    state: HardState  # the one that was written last
     snapshots: tuple[SnapshotPosition, ...]
-    torn_write_location: str = ""
-    lost_records_location: str = ""
+    torn_write_location: str = ""  # the segment and offset of an incomplete last write, if any
+    lost_records_location: str = ""  # the same for records that an engine would not read (`wal.RecordReader`)
 
     @property
     def last(self) -> SnapshotPosition:
@@ -108,18 +103,19 @@ def read_log(segments: Sequence[Segment]) -> RaftLog:
     An entry replaces an earlier one with the same index and discards all entries after it. That is how a follower drops
     entries that its leader does not have.
     """
-    records, log = RecordReader(segments), _LogBuilder()
+    records = RecordReader(segments)
+    log = _LogBuilder()
     for record in records:
         try:
             log.add_record(record)
         except ValueError as problem:
             raise DamagedLog(record.segment, record.offset, str(problem)) from problem
     return RaftLog(
-        log.raft_id,
-        log.node_id,
-        tuple(log.entries),
-        log.state,
-        tuple(log.snapshots),
+        raft_id=log.raft_id,
+        node_id=log.node_id,
+        entries=tuple(log.entries),
+        state=log.state,
+        snapshots=tuple(log.snapshots),
         torn_write_location=records.torn_write_location,
         lost_records_location=records.lost_records_location,
     )
@@ -137,10 +133,11 @@ class _LogBuilder:
         match record.kind:
             case RecordKind.ENTRY:
                 entry = parse("raftpb.Entry", record.data)
-                kind, sealed = _ENTRY_KINDS.get(entry.Type), entry.Data
+                kind = _ENTRY_KINDS.get(entry.Type)
                 if kind is None:
                     raise ValueError(f"entry {entry.Index} is of the unknown kind {entry.Type}")
-                self._add_entry(LogEntry(entry.Index, entry.Term, kind, len(sealed), sealed))
+                ciphertext = entry.Data
+                self._add_entry(LogEntry(entry.Index, entry.Term, kind, len(ciphertext), ciphertext))
             case RecordKind.HARD_STATE:
                 state = parse("raftpb.HardState", record.data)
                 self.state = HardState(state.term, state.vote, state.commit)
@@ -159,7 +156,7 @@ class _LogBuilder:
                 if all(snapshot.index != entry.index - 1 for snapshot in self.snapshots):
                     raise ValueError(f"entry {entry.index} follows entry {self.entries[-1].index}")
                 position = 0
-            del self.entries[max(position, 0) :]
+            del self.entries[max(position, 0) :]  # the entries that this one replaces
         if len(self.entries) >= _MAX_ENTRIES:
             raise ValueError(f"it has more than {_MAX_ENTRIES} entries, too many for a manager's log")
         self.entries.append(entry)

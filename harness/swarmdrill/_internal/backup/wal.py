@@ -25,8 +25,7 @@ _SECTOR_BYTES = 512
 _NOT_ZERO = re.compile(rb"[^\0]")
 # The distance past the log's end that is searched for records. SwarmKit writes no record larger than this.
 _MAX_SEARCH_DISTANCE = 4 << 20
-# The limit on the total size of the candidate records that one search parses.
-_MAX_PARSED_BYTES = 64 << 20
+_MAX_PARSED_BYTES = 64 << 20  # the total size of the candidate records that one search may parse
 # The first bytes of every record after its length: its type field and the tag of its checksum.
 _RECORD_START = re.compile(rb"\x08[\x01-\x05]\x10")
 _TRUNCATED_LENGTH_REASON = "the file ends within a record's length"
@@ -58,12 +57,12 @@ def frames(content: bytes | bytearray, offset: int = 0) -> Iterator[Frame]:
     `offset` is the start of a frame, for a caller that has already read the earlier frames.
     """
     while offset + LENGTH_BYTES <= len(content):
-        (field,) = struct.unpack_from("<Q", content, offset)
-        if not field:
+        (length_field,) = struct.unpack_from("<Q", content, offset)
+        if not length_field:
             return
-        top_byte = field >> 56
-        padding = top_byte & 7 if top_byte & 0x80 else 0
-        frame = Frame(offset, field & ((1 << 56) - 1), padding)
+        top_byte = length_field >> 56
+        padding = (top_byte & 0b111) if top_byte & 0x80 else 0
+        frame = Frame(offset, length_field & ((1 << 56) - 1), padding)
         yield frame
         offset = frame.end_offset
 
@@ -98,32 +97,35 @@ def next_record_offset(content: bytes, offset: int) -> int | None:
     A candidate must have a known type and be followed by zeros or by a record that continues its checksum, so neither
     zeros nor payloads are mistaken for one. After `_MAX_PARSED_BYTES` (about 1 s), the current candidate is accepted.
     """
-    if not (nonzero := _NOT_ZERO.search(content, offset)):
+    nonzero = _NOT_ZERO.search(content, offset)
+    if not nonzero:
         return None
     # Start at a multiple of 8: the one at or before the first non-zero byte, but not before `offset`.
-    first = max(nonzero.start() - nonzero.start() % LENGTH_BYTES, offset + -offset % LENGTH_BYTES)
+    start = max(nonzero.start() - nonzero.start() % LENGTH_BYTES, offset + -offset % LENGTH_BYTES)
     parsed_bytes = 0
-    for match in _RECORD_START.finditer(content, first + LENGTH_BYTES, first + _MAX_SEARCH_DISTANCE):
+    for match in _RECORD_START.finditer(content, start + LENGTH_BYTES, start + _MAX_SEARCH_DISTANCE):
         position = match.start() - LENGTH_BYTES
-        if position % LENGTH_BYTES:
+        is_aligned = position % LENGTH_BYTES == 0
+        frame = next(frames(content, position), None) if is_aligned else None
+        if frame is None or frame.end_offset > len(content):
             continue
-        frame = next(frames(content, position), None)
-        parsed_bytes += frame.size if frame and frame.end_offset <= len(content) else 0
+        parsed_bytes += frame.size
         if parsed_bytes > _MAX_PARSED_BYTES:
             return position
-        if not (candidate := _record_at(content, position)):
+        record = _record_at(content, position)
+        if record is None:
             continue
-        end, record = candidate
-        if next_record := _record_at(content, end):
-            if next_record[1].crc == google_crc32c.extend(record.crc, next_record[1].data):
+        next_record = _record_at(content, frame.end_offset)
+        if next_record is not None:
+            if next_record.crc == google_crc32c.extend(record.crc, next_record.data):
                 return position
-        elif not any(content[end : end + LENGTH_BYTES]):
+        elif not any(content[frame.end_offset : frame.end_offset + LENGTH_BYTES]):  # the zeros that end a log
             return position
     return None
 
 
-def _record_at(content: bytes, offset: int) -> tuple[int, Any] | None:
-    """Return the end offset and the `walpb.Record` that starts at `offset`, or None if none starts there."""
+def _record_at(content: bytes, offset: int) -> Any:
+    """Return the `walpb.Record` that starts at `offset`, or None if none starts there."""
     frame = next(frames(content, offset), None)
     if frame is None or not frame.size or frame.end_offset > len(content):
         return None
@@ -131,7 +133,7 @@ def _record_at(content: bytes, offset: int) -> tuple[int, Any] | None:
         record = parse("walpb.Record", content[offset + LENGTH_BYTES : offset + LENGTH_BYTES + frame.size])
     except InvalidProtobuf:
         return None
-    return (frame.end_offset, record) if record.type in _KINDS and record.crc else None
+    return record if record.type in _KINDS and record.crc else None
 
 
 class RecordKind(IntEnum):
@@ -273,7 +275,9 @@ class _WrongChecksum(Exception):
 
 def _has_empty_sector(frame: Frame, payload: bytes) -> bool:
     """Whether any disk sector within the record is all zeros."""
-    start = frame.offset + LENGTH_BYTES
-    cuts = [0, *range(-start % _SECTOR_BYTES, len(payload), _SECTOR_BYTES), len(payload)]
-    sectors = [payload[begin:end] for begin, end in pairwise(cuts) if begin < end]
+    first_boundary = (
+        -(frame.offset + LENGTH_BYTES) % _SECTOR_BYTES
+    )  # the distance from the payload's start to the next sector
+    boundaries = [0, *range(first_boundary, len(payload), _SECTOR_BYTES), len(payload)]
+    sectors = [payload[begin:end] for begin, end in pairwise(boundaries) if begin < end]
     return any(not any(sector) for sector in sectors)

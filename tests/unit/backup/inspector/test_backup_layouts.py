@@ -13,30 +13,30 @@ from swarmdrill._internal.base.errors import UsageProblem
 
 
 @pytest.fixture
-def state(tmp_path: Path) -> Path:
+def state_directory(tmp_path: Path) -> Path:
     """A state directory."""
     return BackupBuilder().put(tmp_path / "swarm")
 
 
-def test_backups_are_found_at_any_depth_and_under_rotated_names(state: Path) -> None:
+def test_backups_are_found_at_any_depth_and_under_rotated_names(state_directory: Path) -> None:
     """The layout is what cron and logrotate leave, mixed with unrelated files."""
-    deep = state.parent / "host1/2026/12/21/var/lib/docker/swarm"
-    shutil.copytree(state, deep)
-    days = state.parent / "older" / "2026-12-20"
-    days.mkdir(parents=True)
+    deep_copy = state_directory.parent / "host1/2026/12/21/var/lib/docker/swarm"
+    shutil.copytree(state_directory, deep_copy)
+    day_folder = state_directory.parent / "older" / "2026-12-20"
+    day_folder.mkdir(parents=True)
     for name in ("manager2.tar.gz.1", "manager3.tgz~"):
-        pack_state(state, "w:gz").rename(days / name)
-    plain = pack_state(state)
-    (days / "manager4.tar").write_bytes(to_v7_format(plain.read_bytes()))
+        pack_state(state_directory, "w:gz").rename(day_folder / name)
+    plain = pack_state(state_directory)
+    (day_folder / "manager4.tar").write_bytes(to_v7_format(plain.read_bytes()))
     plain.unlink()
-    (days / "manager4.tar.sha256").write_text(f"{'0' * 64}  manager4.tar\n")
-    with tarfile.open(days / "database.tar", "w") as file:
+    (day_folder / "manager4.tar.sha256").write_text(f"{'0' * 64}  manager4.tar\n")
+    with tarfile.open(day_folder / "database.tar", "w") as file:
         file.addfile(tarfile.TarInfo("dump.sql"))
-    shutil.rmtree(state)
-    (state.parent / "latest").symlink_to(deep)
-    states = read_backup(state.parent)
+    shutil.rmtree(state_directory)
+    (state_directory.parent / "latest").symlink_to(deep_copy)
+    states = read_backup(state_directory.parent)
     assert [Path(each.name).name for each in states] == [
-        state.parent.name,
+        state_directory.parent.name,  # the unpacked copy is named after the directory that was read
         "manager2.tar.gz.1",
         "manager3.tgz~",
         "manager4.tar",
@@ -50,58 +50,59 @@ def to_v7_format(archive: bytes) -> bytes:
     for number, block in enumerate(blocks):
         # In a tar header, bytes 148 to 155 hold the checksum, and the magic starts at 257.
         if block[257:262] == b"ustar":
-            old = block[:148] + b" " * 8 + block[156:257] + bytes(255)
-            blocks[number] = old[:148] + b"%06o\0 " % sum(old) + old[156:]
+            v7_header = block[:148] + b" " * 8 + block[156:257] + bytes(255)
+            blocks[number] = v7_header[:148] + b"%06o\0 " % sum(v7_header) + v7_header[156:]
     return b"".join(blocks)
 
 
-def test_a_link_to_a_backup_elsewhere_is_followed(state: Path, tmp_path: Path) -> None:
+def test_a_link_to_a_backup_elsewhere_is_followed(state_directory: Path, tmp_path: Path) -> None:
     links = tmp_path / "links"
     links.mkdir()
-    (links / "current").symlink_to(state)
+    (links / "current").symlink_to(state_directory)
     (links / "up").symlink_to(tmp_path)
     (links / "gone").symlink_to(tmp_path / "gone")
     assert [each.name for each in read_backup(links)] == [f"{links}/current"]
 
 
-def test_unreadable_archive_does_not_hide_the_others(state: Path) -> None:
+def test_unreadable_archive_does_not_hide_the_others(state_directory: Path) -> None:
     for name in ("manager1.tar.gz", "manager2.tar.gz"):
-        pack_state(state, "w:gz").rename(state.parent / name)
-    shutil.rmtree(state)
-    truncated = state.parent / "manager2.tar.gz"
+        pack_state(state_directory, "w:gz").rename(state_directory.parent / name)
+    shutil.rmtree(state_directory)
+    truncated = state_directory.parent / "manager2.tar.gz"
     truncated.write_bytes(truncated.read_bytes()[:-200])
     with pytest.raises(UsageProblem, match=r"manager2.tar.gz is neither"):
-        read_backup(state.parent)
+        read_backup(state_directory.parent)
     unread: list[UsageProblem] = []
-    assert [Path(each.name).name for each in read_backup(state.parent, unread)] == ["manager1.tar.gz"]
+    assert [Path(each.name).name for each in read_backup(state_directory.parent, unread)] == ["manager1.tar.gz"]
     assert "manager2.tar.gz is neither" in str(unread[0])
 
 
-def test_path_can_continue_inside_an_archive(state: Path) -> None:
+def test_path_can_continue_inside_an_archive(state_directory: Path) -> None:
     for name in ("manager1", "manager2"):
-        shutil.copytree(state, state.parent / "all" / name / "swarm")
-    archive = pack_state(state.parent / "all", name=".")
-    both = read_backup(archive)
-    assert [each.name for each in both] == [f"{archive}/manager1/swarm", f"{archive}/manager2/swarm"]
-    assert [read_backup(Path(each.name))[0].name for each in both] == [each.name for each in both]
+        shutil.copytree(state_directory, state_directory.parent / "all" / name / "swarm")
+    archive = pack_state(state_directory.parent / "all", name=".")
+    states = read_backup(archive)
+    assert [each.name for each in states] == [f"{archive}/manager1/swarm", f"{archive}/manager2/swarm"]
+    assert [read_backup(Path(each.name))[0].name for each in states] == [each.name for each in states]
     assert len(read_backup(archive / "manager2")) == 1
     with pytest.raises(UsageProblem, match="contains no swarm state"):
         read_backup(archive / "manager3")
 
 
-def test_incremental_gnu_tar_archive_is_read(state: Path) -> None:
-    """It stores times in the path prefix field, and has its own type for directories."""
-    archive = state.parent / "swarm.tar"
+def test_incremental_gnu_tar_archive_is_read(state_directory: Path) -> None:
+    """An incremental archive stores times in the path prefix field, and has its own type for directories."""
+    archive = state_directory.parent / "swarm.tar"
     with tarfile.open(archive, "w", format=tarfile.GNU_FORMAT) as file:
-        for number, path in enumerate(sorted(state.rglob("*"))):
-            member = tarfile.TarInfo(f"swarm/{path.relative_to(state)}")
+        for number, path in enumerate(sorted(state_directory.rglob("*"))):
+            member = tarfile.TarInfo(f"swarm/{path.relative_to(state_directory)}")
             member.type = b"D" if path.is_dir() else tarfile.REGTYPE
-            content = b"Nit\0\0" if path.is_dir() else path.read_bytes()
+            content = b"Nit\0\0" if path.is_dir() else path.read_bytes()  # a directory's content lists its files
             member.size = len(content)
             header = bytearray(member.tobuf(tarfile.GNU_FORMAT))
             # Write an access time at the start of the prefix field, then recompute the header's checksum.
-            header[345:357], header[148:156] = b"%011o\0" % (1797835396 + number), b" " * 8
+            header[345:357] = b"%011o\0" % (1797835396 + number)
+            header[148:156] = b" " * 8  # the checksum field counts as spaces in the sum
             header[148:156] = b"%06o\0 " % sum(header)
             assert file.fileobj is not None
             file.fileobj.write(bytes(header) + content + bytes(-len(content) % 512))
-    assert read_backup(archive)[0].contents == read_backup(state)[0].contents
+    assert read_backup(archive)[0].contents == read_backup(state_directory)[0].contents

@@ -1,8 +1,6 @@
 """Backups of several managers: consistency, differences, policies and saved statuses.
 
 A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id, a name and a version.
-`write(..., kind=1)` appends a membership change, whose protobuf fields are 2 (1 for a removal), 3 (the Raft id) and 4
-(the member).
 
 In the result, `of_one_moment` means that the backups are consistent, and `twice` names managers with several backups.
 `outcomes` predicts the restore of all backups, and `of_majorities` that of each minimal majority.
@@ -27,10 +25,16 @@ from swarmdrill._internal.base.errors import UsageProblem
 InspectedBackup = tuple[StateFiles, Inspection]
 
 
+def add_manager(builder: BackupBuilder, raft_id: int, node_id: str, address: str = "") -> None:
+    """Append a membership change (entry kind 1) that adds a manager. Field 3 is the Raft id, and 4 the member."""
+    builder.write(encode_message({3: raft_id, 4: member(raft_id, node_id, address)}), kind=1)
+
+
 def make_backup(node: str, changes: int = 1, **options: int) -> InspectedBackup:
     """Return the backup of one of two managers, whose shared log has `changes` service changes."""
     builder = BackupBuilder(node, first="n1", **options)
-    builder.write(encode_message({3: 8, 4: member(8, "n2" if node == "n1" else "n1", "10.0.0.2:2377")}), kind=1)
+    other_node = "n2" if node == "n1" else "n1"
+    add_manager(builder, 8, other_node, "10.0.0.2:2377")
     for number in range(changes):
         builder.change(SERVICE, encode_object(f"s{number}", f"web{number}", number + 4))
     return inspect_written(builder, node)
@@ -42,15 +46,25 @@ def inspect_written(builder: BackupBuilder, name: str = "", *, committed: int | 
     return files, inspect(files, NOW)
 
 
+def make_locked_backup(node: str, *, membership_changed: bool = False) -> InspectedBackup:
+    """Return an autolocked backup whose snapshot lists three managers. A snapshot stores their Raft ids unencrypted."""
+    builder = BackupBuilder(node, first="n1", locked=True)
+    builder.snapshot(index=3, store={}, managers=(7, 8, 9))
+    if membership_changed:
+        builder.write(b"another manager", kind=1)  # kind 1 is a membership change
+    return inspect_written(builder)
+
+
 class TestBackupSet:
     def test_equal_logs_are_consistent(self) -> None:
         backup_set = assess_backup_set([make_backup("n1"), make_backup("n2")])
         assert backup_set is not None
         assert backup_set.is_restorable_together
-        assert (backup_set.without_backup, backup_set.outcomes) == ((), ())
+        assert backup_set.without_backup == ()
+        assert backup_set.outcomes == ()
 
     def test_logs_of_different_length_are_inconsistent(self) -> None:
-        backup_set = assess_backup_set([make_backup("n1", 1), make_backup("n2", 3)])
+        backup_set = assess_backup_set([make_backup("n1", changes=1), make_backup("n2", changes=3)])
         assert backup_set is not None
         assert not backup_set.is_restorable_together
         assert backup_set.newest == "n2"
@@ -59,41 +73,38 @@ class TestBackupSet:
     def test_a_manager_without_a_backup_is_reported(self) -> None:
         one_of_three = BackupBuilder("n1")
         for number in (2, 3):
-            one_of_three.write(encode_message({3: 7 + number, 4: member(7 + number, f"n{number}", "")}), kind=1)
-        backup_set = assess_backup_set([inspect_written(one_of_three), make_backup("n2", 0)])
+            add_manager(one_of_three, 7 + number, f"n{number}")
+        backup_set = assess_backup_set([inspect_written(one_of_three), make_backup("n2", changes=0)])
         assert backup_set is not None
-        assert (backup_set.managers, backup_set.without_backup, backup_set.has_quorum) == (3, ("n3",), True)
+        assert backup_set.managers == 3
+        assert backup_set.without_backup == ("n3",)
+        assert backup_set.has_quorum
 
-    def test_locked_backups_reveal_the_manager_count_but_are_not_compared(self) -> None:
-        """A snapshot stores the managers' Raft ids unencrypted."""
-
-        def locked(node: str, *, later: bool = False) -> InspectedBackup:
-            builder = BackupBuilder(node, first="n1", locked=True)
-            builder.snapshot(3, {}, managers=(7, 8, 9))
-            if later:
-                builder.write(b"another manager", kind=1)
-            return inspect_written(builder)
-
-        backup_set = assess_backup_set([locked("n1")])
+    def test_locked_backup_reveals_the_managers_raft_ids(self) -> None:
+        backup_set = assess_backup_set([make_locked_backup("n1")])
         assert backup_set is not None
-        assert (backup_set.managers, backup_set.has_quorum, backup_set.compared) == (3, False, True)
+        assert backup_set.managers == 3
+        assert not backup_set.has_quorum
+        assert backup_set.compared, "a single backup needs no comparison"
         assert backup_set.without_backup == ("the manager with Raft id 8", "the manager with Raft id 9")
-        # After a later membership change, the snapshot's count is outdated, so the number of managers is unknown (0).
-        unchanged, changed_membership = (
-            assess_backup_set([locked("n1", later=later), locked("n2", later=later)]) for later in (False, True)
-        )
-        assert unchanged is not None
-        assert changed_membership is not None
-        assert (unchanged.is_restorable_together, unchanged.compared, changed_membership.managers) == (True, False, 0)
+
+    def test_contents_of_locked_backups_are_not_compared(self) -> None:
+        backup_set = assess_backup_set([make_locked_backup("n1"), make_locked_backup("n2")])
+        assert backup_set is not None
+        assert backup_set.is_restorable_together
+        assert not backup_set.compared
+
+    def test_manager_count_of_locked_backups_is_unknown_after_a_membership_change(self) -> None:
+        backup_set = assess_backup_set([make_locked_backup(node, membership_changed=True) for node in ("n1", "n2")])
+        assert backup_set is not None
+        assert backup_set.managers == 0  # unknown, because the snapshot's count is outdated
 
     def test_one_of_two_managers_is_no_quorum(self) -> None:
         backup_set = assess_backup_set([make_backup("n1")])
         assert backup_set is not None
-        assert (backup_set.is_restorable_together, backup_set.without_backup, backup_set.has_quorum) == (
-            True,
-            ("n2",),
-            False,
-        )
+        assert backup_set.is_restorable_together
+        assert backup_set.without_backup == ("n2",)
+        assert not backup_set.has_quorum
 
     def test_damaged_backup_counts_as_missing(self) -> None:
         files, before_damage = make_backup("n2")
@@ -104,31 +115,33 @@ class TestBackupSet:
         assert backup_set.without_backup == ("n2",)
 
     def test_duplicate_backups_of_a_manager_prevent_a_prediction(self) -> None:
-        backup_set = assess_backup_set([make_backup("n1"), make_backup("n1", 2), make_backup("n2", 2)])
+        backup_set = assess_backup_set([make_backup("n1"), make_backup("n1", changes=2), make_backup("n2", changes=2)])
         assert backup_set is not None
-        assert (backup_set.is_restorable_together, backup_set.twice, backup_set.outcomes) == (False, ("manager1",), ())
+        assert not backup_set.is_restorable_together
+        assert backup_set.twice == ("manager1",)  # the host name of n1
+        assert backup_set.outcomes == ()
 
     def test_different_logs_of_equal_length_are_inconsistent(self) -> None:
         """This happens after only one manager was restored."""
         other = BackupBuilder("n2")
-        other.write(encode_message({3: 8, 4: member(8, "n1", "10.0.0.2:2377")}), kind=1)
-        other.log.entry(5, 3, 100)
+        add_manager(other, 8, "n1", "10.0.0.2:2377")
+        other.log.entry(index=5, term=3, size=100)  # n1's entry 5 has term 2
         other.last = 5
         backup_set = assess_backup_set([make_backup("n1"), inspect_written(other, "n2")])
         assert backup_set is not None
         assert not backup_set.of_one_moment
 
-    @pytest.mark.parametrize("committed", [None, 5])
+    @pytest.mark.parametrize("committed", [None, 5], ids=["all committed", "commit index lags"])
     def test_matching_logs_with_different_contents_are_inconsistent(self, committed: int | None) -> None:
         """Two managers were forced into new clusters from one backup. One's commit index may lag."""
 
-        def forced(node: str, service: str, committed: int | None = None) -> InspectedBackup:
+        def make_forced_backup(node: str, service: str, committed: int | None = None) -> InspectedBackup:
             builder = BackupBuilder(node, first="n1")
             for name in (service, "same"):
                 builder.change(SERVICE, encode_object(f"s-{name}", name, 4))
             return inspect_written(builder, node, committed=committed)
 
-        backup_set = assess_backup_set([forced("n1", "shop"), forced("n2", "blog", committed)])
+        backup_set = assess_backup_set([make_forced_backup("n1", "shop"), make_forced_backup("n2", "blog", committed)])
         assert backup_set is not None
         assert not backup_set.of_one_moment
         assert backup_set.differing["n2"] == ("service blog", "service shop")
@@ -137,7 +150,7 @@ class TestBackupSet:
         def one_of_three(number: int, changes: int) -> InspectedBackup:
             builder = BackupBuilder(f"n{number}", first="n1")
             for other in {1, 2, 3} - {number}:
-                builder.write(encode_message({3: 7 + other, 4: member(7 + other, f"n{other}", "")}), kind=1)
+                add_manager(builder, 7 + other, f"n{other}")
             for each in range(changes):
                 builder.change(SERVICE, encode_object(f"s{each}", f"web{each}", 4))
             return inspect_written(builder, f"n{number}")
@@ -146,9 +159,13 @@ class TestBackupSet:
             [one_of_three(1, changes=1), one_of_three(2, changes=1), one_of_three(3, changes=3)]
         )
         assert backup_set is not None
-        assert {
-            names: [each.partition(",")[0] for each in outcomes] for names, outcomes in backup_set.of_majorities.items()
-        } == {
+        winning_states = {
+            majority: [
+                outcome.partition(",")[0] for outcome in outcomes
+            ]  # an outcome is "STATE, CONDITION OF THE LOGS"
+            for majority, outcomes in backup_set.of_majorities.items()
+        }
+        assert winning_states == {
             "n1, n2": ["the state of n1 and n2"],
             "n1, n3": ["the state of n3"],
             "n2, n3": ["the state of n3"],
@@ -172,22 +189,24 @@ def test_differences_list_added_removed_and_changed_objects() -> None:
     after = inspect(StateFiles("", builder.all(), NOW), NOW).state
     assert before is not None
     assert after is not None
-    changes = diff_states(before, after)
-    # Label values appear as digests. Number them, so that they can be compared.
-    digests = iter("12")
-    assert [
-        (
-            each.object.name,
-            each.before is None,
-            each.after is None,
-            tuple(re.sub("digest [0-9a-f]+", lambda _: f"digest {next(digests)}", line) for line in each.changed()),
-        )
-        for each in changes
-    ] == [
-        ("password", True, False, ()),
-        ("old", False, True, ()),
-        ("web", False, False, ("version: 3 → 6", "color: digest 1 → digest 2")),
-    ]
+    added, removed, updated = diff_states(before, after)
+
+    assert added.object.name == "password"
+    assert added.before is None
+    assert added.after is not None
+    assert added.changed() == ()
+
+    assert removed.object.name == "old"
+    assert removed.before is not None
+    assert removed.after is None
+    assert removed.changed() == ()
+
+    assert updated.object.name == "web"
+    assert updated.before is not None
+    assert updated.after is not None
+    version_change, label_change = updated.changed()
+    assert version_change == "version: 3 → 6"
+    assert re.fullmatch("color: digest [0-9a-f]+ → digest [0-9a-f]+", label_change)  # label values appear as digests
 
 
 class TestPolicy:
@@ -202,46 +221,59 @@ class TestPolicy:
     """
 
     def violations(
-        self, tmp_path: Path, text: str, *backups: InspectedBackup, later: timedelta = timedelta()
+        self, tmp_path: Path, text: str, *backups: InspectedBackup, elapsed: timedelta = timedelta()
     ) -> list[str]:
-        """Return the backups' violations of the policy `text`, checked at the time `NOW + later`."""
+        """Return the backups' violations of the policy `text`, checked at the time `NOW + elapsed`."""
         (tmp_path / "policy.toml").write_text(text)
         policy = read_policy(tmp_path / "policy.toml")
         inspections = [each for _, each in backups]
         return [
-            str(each) for each in find_policy_violations(policy, inspections, assess_backup_set(backups), NOW + later)
+            str(each) for each in find_policy_violations(policy, inspections, assess_backup_set(backups), NOW + elapsed)
         ]
 
     def test_compliant_backups_have_no_violations(self, tmp_path: Path) -> None:
         assert self.violations(tmp_path, self.FULL_POLICY, make_backup("n1"), make_backup("n2")) == []
 
     @pytest.mark.parametrize(
-        ("backups", "later", "expected"),
+        ("backups", "elapsed", "expected"),
         [
-            ([make_backup("n1")], timedelta(), "there is no good backup of n2"),
-            (
-                [make_backup("n1"), make_backup("n2", 4)],
+            pytest.param([make_backup("n1")], timedelta(), "there is no good backup of n2", id="incomplete"),
+            pytest.param(
+                [make_backup("n1"), make_backup("n2", changes=4)],
                 timedelta(),
                 "the backups are inconsistent or come from different swarms",
+                id="inconsistent",
             ),
-            ([make_backup("n1"), make_backup("n2")], timedelta(hours=30), "n1: it is 30.0 hours old; the limit is 24"),
-            (
+            pytest.param(
+                [make_backup("n1"), make_backup("n2")],
+                timedelta(hours=30),
+                "n1: it is 30.0 hours old; the limit is 24",
+                id="too old",
+            ),
+            pytest.param(
                 [make_backup("n1", days=10), make_backup("n2")],
                 timedelta(),
                 "n1: its certificate is valid for 10.0 days; the minimum is 14",
+                id="certificate expires soon",
             ),
-            ([make_backup("n1", 0), make_backup("n2")], timedelta(), "n1: it has no service web0"),
-            (
+            pytest.param(
+                [make_backup("n1", changes=0), make_backup("n2")],
+                timedelta(),
+                "n1: it has no service web0",
+                id="required service missing",
+            ),
+            pytest.param(
                 [make_backup("n1"), make_backup("n2")],
                 timedelta(days=-1),
                 "n1: its newest file is dated 2026-12-01 12:00, which is in the future",
+                id="dated in the future",
             ),
         ],
     )
     def test_each_violation_is_reported(
-        self, tmp_path: Path, backups: list[InspectedBackup], later: timedelta, expected: str
+        self, tmp_path: Path, backups: list[InspectedBackup], elapsed: timedelta, expected: str
     ) -> None:
-        assert expected in self.violations(tmp_path, self.FULL_POLICY, *backups, later=later)
+        assert expected in self.violations(tmp_path, self.FULL_POLICY, *backups, elapsed=elapsed)
 
     def test_locked_backup_violates_required_contents(self, tmp_path: Path) -> None:
         violations = self.violations(tmp_path, self.FULL_POLICY, inspect_written(BackupBuilder(locked=True), "it"))
@@ -250,15 +282,27 @@ class TestPolicy:
     @pytest.mark.parametrize(
         ("text", "expected"),
         [
-            ("cold = ", "invalid TOML"),
-            ("colt = true", "colt is not a known key; the keys are cold, "),
-            ("cold = 'always'", "cold must be true or false"),
-            ("max-age-hours = '26h'", "max-age-hours must be a number from 0 to 876600, without a unit"),
-            ("[contains]\nstacks = 'shop'", r'contains.stacks must be a list, such as stacks = \["shop"\]'),
-            ("[contains]\nsecrets = [2024]", "contains.secrets must list names in quotes, but has 2024"),
-            ("contains = ['shop']", "contains must be a table"),
-            ("stacks = 'shop'", "stacks must come after a line"),
-            ("[contains]\ncold = true", "cold must come before the line"),
+            pytest.param("cold = ", "invalid TOML", id="syntax"),
+            pytest.param("colt = true", "colt is not a known key; the keys are cold, ", id="unknown key"),
+            pytest.param("cold = 'always'", "cold must be true or false", id="not a boolean"),
+            pytest.param(
+                "max-age-hours = '26h'",
+                "max-age-hours must be a number from 0 to 876600, without a unit",
+                id="number with unit",
+            ),
+            pytest.param(
+                "[contains]\nstacks = 'shop'",
+                r'contains.stacks must be a list, such as stacks = \["shop"\]',
+                id="not a list",
+            ),
+            pytest.param(
+                "[contains]\nsecrets = [2024]",
+                "contains.secrets must list names in quotes, but has 2024",
+                id="not a string",
+            ),
+            pytest.param("contains = ['shop']", "contains must be a table", id="not a table"),
+            pytest.param("stacks = 'shop'", "stacks must come after a line", id="key outside its table"),
+            pytest.param("[contains]\ncold = true", "cold must come before the line", id="key inside the table"),
         ],
     )
     def test_invalid_policy_is_rejected(self, tmp_path: Path, text: str, expected: str) -> None:
@@ -270,17 +314,21 @@ class TestSavedStatus:
     @pytest.fixture
     def changes_since_saved(self, tmp_path: Path) -> Callable[..., list[str]]:
         """Save the status of manager n1's backup, and return a function that lists changes against it."""
-        (tmp_path / "status.json").write_text(statuses_as_json([make_backup("n1")[1]]))
-        return lambda *now: [
-            str(each)
-            for each in describe_changes_since(read_statuses(tmp_path / "status.json"), [each for _, each in now])
-        ]
+        status_file = tmp_path / "status.json"
+        _, saved_inspection = make_backup("n1")
+        status_file.write_text(statuses_as_json([saved_inspection]))
+
+        def list_changes(*current_backups: InspectedBackup) -> list[str]:
+            inspections = [inspection for _, inspection in current_backups]
+            return [str(change) for change in describe_changes_since(read_statuses(status_file), inspections)]
+
+        return list_changes
 
     def test_unchanged_backup_has_no_changes(self, changes_since_saved: Callable[..., list[str]]) -> None:
         assert changes_since_saved(make_backup("n1")) == []
 
     def test_changed_missing_and_new_backups_are_reported(self, changes_since_saved: Callable[..., list[str]]) -> None:
-        assert changes_since_saved(make_backup("n1", 2)) == [
+        assert changes_since_saved(make_backup("n1", changes=2)) == [
             "the backup of node n1 has changed: its last entry changed from 5 to 6, its last committed entry changed"
             " from 5 to 6"
         ]

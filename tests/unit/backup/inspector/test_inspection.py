@@ -1,8 +1,7 @@
 """Inspection of a backup: its identity, replayed state, secrets, encryption keys and change history.
 
 A new `BackupBuilder` has Raft id 7 and three log entries of term 2. `encode_object` takes an id, a name and a version.
-`write(..., kind=1)` appends a membership change, whose protobuf fields are 2 (1 for a removal), 3 (the Raft id) and 4
-(the member). A finding with `Weight.TROUBLE` is a warning.
+A finding with `Weight.TROUBLE` is a warning.
 """
 
 from base64 import b64encode, urlsafe_b64encode
@@ -36,43 +35,47 @@ from swarmdrill._internal.backup.inspector.source import read_backup
 from swarmdrill._internal.backup.inspector.state_files import StateFiles
 from swarmdrill._internal.backup.layout import SNAPSHOTS
 
-NODE_KEY, NODE_CERTIFICATE = "certificates/swarm-node.key", "certificates/swarm-node.crt"
+NODE_KEY = "certificates/swarm-node.key"
+# Protobuf field numbers: the services in a snapshot's store, and the data in a secret, config or encrypted record.
+SNAPSHOT_SERVICES_FIELD = 2
+DATA_FIELD = 2
+
+
+def add_manager(builder: BackupBuilder, raft_id: int, node_id: str, address: str = "") -> None:
+    """Append a membership change (entry kind 1) that adds a manager. Field 3 is the Raft id, and 4 the member."""
+    builder.write(encode_message({3: raft_id, 4: member(raft_id, node_id, address)}), kind=1)
+
+
+def remove_manager(builder: BackupBuilder, raft_id: int) -> None:
+    """Append a membership change (entry kind 1). Field 2 is its type, 1 for a removal, and field 3 the Raft id."""
+    builder.write(encode_message({2: 1, 3: raft_id}), kind=1)
 
 
 def test_intact_backup_is_described_without_findings() -> None:
     builder = BackupBuilder()
-    builder.change(
-        SERVICE,
-        encode_object(
-            # Spec field 2 is the task template with its image, and field 3 the replica count.
-            "s1",
-            "web",
-            3,
-            {2: encode_message({1: encode_message({1: b"nginx"})}), 3: encode_message({1: 2})},
-        ),
-    )
+    task_template = encode_message({1: encode_message({1: b"nginx"})})  # a container with this image
+    replicated_mode = encode_message({1: 2})  # two replicas
+    builder.change(SERVICE, encode_object("s1", "web", version=3, spec={2: task_template, 3: replicated_mode}))
     inspection = inspect_written(builder)
     assert inspection.findings == ()
     assert inspection.is_good
     assert inspection.node == "manager1"
     assert inspection.identity is not None
-    assert (inspection.identity.node_id, inspection.identity.cluster_id, inspection.identity.role) == (
-        "n1",
-        "swarm1",
-        "manager",
-    )
+    assert inspection.identity.node_id == "n1"
+    assert inspection.identity.cluster_id == "swarm1"
+    assert inspection.identity.role == "manager"
     assert inspection.address == "10.0.0.1:2377"
-    assert (inspection.hot, inspection.locked) == (False, False)
+    assert not inspection.hot
+    assert not inspection.locked
     assert inspection.log is not None
-    assert (inspection.log.last_index, inspection.log.last_term, inspection.log.committed, inspection.log.snapshot) == (
-        4,
-        2,
-        4,
-        0,
-    )
+    assert inspection.log.last_index == 4
+    assert inspection.log.last_term == 2
+    assert inspection.log.committed == 4
+    assert inspection.log.snapshot == 0
     assert inspection.state is not None
     (service,) = inspection.state.of_kind(ObjectKind.SERVICE)
-    assert (service.version, service.details) == (3, {"image": "nginx", "replicas": 2, "mode": "replicated"})
+    assert service.version == 3
+    assert service.details == {"image": "nginx", "replicas": 2, "mode": "replicated"}
     assert [(each.node_id, each.address) for each in inspection.state.members] == [("n1", "10.0.0.1:2377")]
 
 
@@ -100,16 +103,16 @@ class TestState:
         builder.change(SERVICE, encode_object("s1", "first", 3))
         builder.change(SERVICE, encode_object("s2", "second", 4))
         files = StateFiles("it", builder.all(), NOW)
-        state = state_at(files, 4)
+        state = state_at(files, log_index=4)
         assert state is not None
         assert [each.name for each in state.of_kind(ObjectKind.SERVICE)] == ["first"]
         with pytest.raises(LookupError, match="covers only entries 0 to 5"):
-            state_at(files, 6)
+            state_at(files, log_index=6)
 
     def test_starts_from_the_newest_intact_snapshot(self) -> None:
         builder = BackupBuilder()
         builder.change(SERVICE, encode_object("s1", "old", 3))
-        builder.snapshot(4, {2: encode_object("s3", "in the snapshot", 3)})
+        builder.snapshot(index=4, store={SNAPSHOT_SERVICES_FIELD: encode_object("s3", "in the snapshot", 3)})
         builder.change(SERVICE, encode_object("s2", "later", 4))
         # Two newer snapshots that are unusable: one is corrupt and one is empty.
         for index, content in ((5, b"\x08\x01\x12\x02xy"), (6, b"")):
@@ -122,9 +125,9 @@ class TestState:
 
     def test_applies_membership_changes(self) -> None:
         builder = BackupBuilder()
-        builder.write(encode_message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
-        builder.write(encode_message({3: 9, 4: member(9, "n3", "10.0.0.3:2377")}), kind=1)
-        builder.write(encode_message({2: 1, 3: 8}), kind=1)
+        add_manager(builder, 8, "n2", "10.0.0.2:2377")
+        add_manager(builder, 9, "n3", "10.0.0.3:2377")
+        remove_manager(builder, raft_id=8)
         inspection = inspect_written(builder)
         assert inspection.state is not None
         assert [each.node_id for each in inspection.state.members] == ["n1", "n3"]
@@ -134,16 +137,14 @@ class TestSecrets:
     def test_digests_are_equal_only_for_equal_contents(self) -> None:
         builder = BackupBuilder()
         for id_, kind, content in (("x1", SECRET, b"a"), ("x2", SECRET, b"a"), ("x3", CONFIG, b"b")):
-            builder.change(kind, encode_object(id_, id_, 3, {2: content}))
+            builder.change(kind, encode_object(id_, id_, 3, {DATA_FIELD: content}))
         inspection = inspect_written(builder)
         assert inspection.state is not None
-        one, same, other = (
-            *inspection.state.of_kind(ObjectKind.SECRET),
-            *inspection.state.of_kind(ObjectKind.CONFIG),
-        )
-        assert one.details == same.details
-        assert one.details["bytes"] == other.details["bytes"] == 1
-        assert one.details["digest"] != other.details["digest"]
+        secret, equal_secret = inspection.state.of_kind(ObjectKind.SECRET)
+        (config,) = inspection.state.of_kind(ObjectKind.CONFIG)
+        assert secret.details == equal_secret.details
+        assert secret.details["bytes"] == config.details["bytes"] == 1
+        assert secret.details["digest"] != config.details["digest"]
 
     def test_locked_backup_shows_only_log_metadata(self) -> None:
         inspection = inspect_written(BackupBuilder(locked=True))
@@ -165,10 +166,16 @@ class TestSecrets:
 
 class TestKeys:
     def test_pending_key_decrypts_entries_written_during_rotation(self) -> None:
-        builder, key = BackupBuilder(), node_certificate("n1", "manager", 60)[1]
-        builder.write(encode_change(SERVICE, encode_object("s1", "late", 4)), key=b"p" * 32)
-        dek, pending = (b64encode(encode_message({2: each})) for each in (DEK, b"p" * 32))
-        builder.files[NODE_KEY] = with_headers(key, raft_dek=dek, raft_dek_pending=pending)
+        """The log's current key (DEK) and the pending one are both stored in headers of the node's private key."""
+        pending_key = b"p" * 32
+        builder = BackupBuilder()
+        builder.write(encode_change(SERVICE, encode_object("s1", "late", 4)), key=pending_key)
+        _, private_key = node_certificate("n1", "manager", 60)
+        builder.files[NODE_KEY] = with_headers(
+            private_key,
+            raft_dek=b64encode(encode_message({DATA_FIELD: DEK})),
+            raft_dek_pending=b64encode(encode_message({DATA_FIELD: pending_key})),
+        )
         assert names(inspect_written(builder), ObjectKind.SERVICE) == ["late"]
 
     def test_fips_entries_are_decrypted_with_fernet(self) -> None:
@@ -187,9 +194,10 @@ def test_history_lists_every_change() -> None:
         encode_change(SERVICE, encode_object("s1", "web", 4), UPDATED)
         + encode_change(CONFIG, encode_object("k1", "page", 4))
     )
-    builder.write(encode_message({3: 8, 4: member(8, "n2", "10.0.0.2:2377")}), kind=1)
-    builder.write(encode_message({2: 1, 3: 8}), kind=1)
-    builder.write(encode_change(SERVICE, encode_object("s2", "late", 5)), key=b"x" * 32)
+    add_manager(builder, 8, "n2", "10.0.0.2:2377")
+    remove_manager(builder, raft_id=8)
+    builder.write(encode_change(SERVICE, encode_object("s2", "late", 5)), key=b"x" * 32)  # an unknown key
+    # A swarm object has a name, a Raft member has a node id, and an entry that cannot be decrypted has neither.
     history = [
         (each.index, str(each.kind), getattr(each.object, "name", "") or getattr(each.object, "node_id", ""))
         for each in read_changes(StateFiles("it", builder.all(), NOW))
@@ -209,7 +217,7 @@ def test_history_lists_every_change() -> None:
 
 def test_history_includes_entries_before_the_snapshot_and_uncommitted_ones() -> None:
     builder = BackupBuilder()
-    builder.snapshot(3, {})
+    builder.snapshot(index=3, store={})
     builder.change(SERVICE, encode_object("s1", "web", 4))
     history = read_changes(StateFiles("it", builder.all(committed=3), NOW))
     assert [(each.index, each.committed) for each in history] == [(1, True), (2, True), (3, True), (4, False)]

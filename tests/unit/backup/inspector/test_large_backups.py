@@ -16,7 +16,7 @@ from swarmdrill._internal.base.errors import UsageProblem
 
 MEGABYTE = 1 << 20
 # The size that etcd preallocates for a WAL segment.
-SEGMENT = 64_000_000
+SEGMENT_BYTES = 64_000_000
 
 
 def write_tar(archive: Path, files: dict[str, bytes], mode: str = "w") -> Path:
@@ -40,15 +40,16 @@ def read_within_64_mb(backup: Path) -> list[str]:
     tracemalloc.start()
     try:
         states = read_backup(backup)
-        assert tracemalloc.get_traced_memory()[1] < 64 * MEGABYTE
+        _, peak_bytes = tracemalloc.get_traced_memory()
+        assert peak_bytes < 64 * MEGABYTE
         return [Path(each.name).name for each in states]
     finally:
         tracemalloc.stop()
 
 
-@pytest.mark.parametrize("compression", ["", "zst"])
+@pytest.mark.parametrize("compression", ["", "zst"], ids=["plain", "zstd"])
 def test_nested_archives_are_streamed(tmp_path: Path, compression: str) -> None:
-    inner = [write_manager_archive(tmp_path, f"n{number}", SEGMENT) for number in (1, 2)]
+    inner = [write_manager_archive(tmp_path, f"n{number}", SEGMENT_BYTES) for number in (1, 2)]
     outer = tmp_path / f"all.tar.{compression}".rstrip(".")
     write_tar(outer, {path.name: path.read_bytes() for path in inner})
     if compression:
@@ -98,8 +99,11 @@ def test_corrupted_archive_is_read_or_rejected_in_one_line(
 ) -> None:
     archive = write_tar(tmp_path_factory.mktemp("any") / "it.tar", INTACT_FILES, TAR_MODES[compression])
     content = bytearray(archive.read_bytes())
+    # Overwrite up to three bytes, then truncate the file anywhere.
     for _ in range(data.draw(st.integers(1, 3))):
-        content[data.draw(st.integers(0, len(content) - 1))] = data.draw(st.integers(0, 255))
+        new_byte = data.draw(st.integers(0, 255))
+        offset = data.draw(st.integers(0, len(content) - 1))
+        content[offset] = new_byte
     archive.write_bytes(content[: data.draw(st.integers(0, len(content)))])
     assert "\n" not in read_error(archive)
 

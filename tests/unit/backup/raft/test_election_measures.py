@@ -14,7 +14,7 @@ from swarmdrill._internal.backup.raft.election_measures import (
 from swarmdrill._internal.backup.raft.elections import ElectionTimeline
 
 
-def with_peer(moments: str) -> ElectionTimeline:
+def make_timeline(moments: str) -> ElectionTimeline:
     """Return a fixed election timeline of managers a and b, plus manager c with the events `moments`.
 
     An event is "MILLISECONDS KIND TERM [PEER]". Manager a requests votes in terms 3 and 4.
@@ -40,18 +40,28 @@ def with_peer(moments: str) -> ElectionTimeline:
     ],
 )
 def test_vote_request_is_answered_only_by_a_matching_response(moments: str, answered: dict[int, bool]) -> None:
-    assert {each.term: each.answered for each in vote_requests(with_peer(moments)) if each.peer == "c"} == answered
+    """`answered` says, by term, whether manager c answered the request of manager a."""
+    requests_to_c = [request for request in vote_requests(make_timeline(moments)) if request.peer == "c"]
+    assert {request.term: request.answered for request in requests_to_c} == answered
 
 
 def test_first_wait_is_measured_from_the_candidates_own_start() -> None:
-    timeline = with_peer("2000 START 3, 12000 CANDIDATE 4")
-    assert (start_skew_seconds(timeline), first_election_delay(timeline)) == (2.0, 11.0)
+    timeline = make_timeline("2000 START 3, 12000 CANDIDATE 4")
+    assert start_skew_seconds(timeline) == 2.0  # b starts at 0 s, and c at 2 s
+    assert first_election_delay(timeline) == 11.0  # a starts at 0.5 s, and is a candidate at 11.5 s
+
+
+def test_first_wait_is_unknown_without_a_candidate() -> None:
     assert first_election_delay(ElectionTimeline.parse("leaders a\na old, 0 START 2")) is None
 
 
-@pytest.mark.parametrize("starts", [(0.0, 0.0, 0.0), (0.0, 0.4, 2.5), (30.0, 0.0)])
+@pytest.mark.parametrize(
+    "starts", [(0.0, 0.0, 0.0), (0.0, 0.4, 2.5), (30.0, 0.0)], ids=["simultaneous", "staggered", "one starts too late"]
+)
 def test_expected_wait_equals_the_mean_over_all_timeouts(starts: tuple[float, ...]) -> None:
     # An election timeout is 10 to 19 seconds. The manager whose start plus timeout is lowest campaigns first.
-    draws = product(range(10, 20), repeat=len(starts))
-    waits = [min(zip(starts, drawn, strict=True), key=sum)[1] for drawn in draws]
+    waits = []
+    for timeouts in product(range(10, 20), repeat=len(starts)):
+        _, first_candidates_timeout = min(zip(starts, timeouts, strict=True), key=sum)
+        waits.append(first_candidates_timeout)
     assert expected_election_delay(starts) == pytest.approx(mean(waits))

@@ -13,18 +13,17 @@ import pytest
 from swarmdrill._internal.backup.raft.live_restore import predict_live_restore
 from swarmdrill._internal.backup.raft.model import LogPosition, ReplicaFate, StartOutcome, electable_managers, predict
 
-# The arguments are the term, the last entry's term and index, the commit index, and a name for the state.
-OLD = LogPosition(2, 2, 24, 24, "old")
+OLD = LogPosition(term=2, last_term=2, last_index=24, commit=24, state_name="old")
 # A cold backup restarts the managers, so there is one election between backup and restore.
-NEWEST = LogPosition(3, 3, 46, 46, "newest")
+NEWEST = LogPosition(term=3, last_term=3, last_index=46, commit=46, state_name="newest")
 
 
-def managers(*logs: LogPosition) -> dict[str, LogPosition]:
+def logs_by_manager(*logs: LogPosition) -> dict[str, LogPosition]:
     """Return the log positions keyed by manager name, from manager1 on."""
     return {f"manager{number}": log for number, log in enumerate(logs, 1)}
 
 
-def usual(logs: Mapping[str, LogPosition]) -> set[tuple[str, ReplicaFate]]:
+def usual_outcomes_of(logs: Mapping[str, LogPosition]) -> set[tuple[str, ReplicaFate]]:
     """Return the winning state and the worst fate for each outcome that the model predicts as usual."""
     return {(outcome.state_name, outcome.fate) for outcome in predict(logs).usual_outcomes}
 
@@ -35,10 +34,10 @@ class TestAllStopped:
     @pytest.mark.parametrize(
         "logs",
         [
-            managers(OLD, NEWEST, NEWEST),
-            managers(OLD, OLD, NEWEST, NEWEST),
-            managers(OLD, OLD, NEWEST, NEWEST, NEWEST),
-            managers(OLD, OLD, OLD, NEWEST, NEWEST, NEWEST),
+            logs_by_manager(OLD, NEWEST, NEWEST),
+            logs_by_manager(OLD, OLD, NEWEST, NEWEST),
+            logs_by_manager(OLD, OLD, NEWEST, NEWEST, NEWEST),
+            logs_by_manager(OLD, OLD, OLD, NEWEST, NEWEST, NEWEST),
         ],
         ids=len,
     )
@@ -48,11 +47,11 @@ class TestAllStopped:
         assert not prediction.allows("old")
 
     def test_old_state_wins_if_all_are_restored(self) -> None:
-        assert predict(managers(OLD, OLD, OLD)).possible_outcomes == {StartOutcome("old", ReplicaFate.ALIKE)}
+        assert predict(logs_by_manager(OLD, OLD, OLD)).possible_outcomes == {StartOutcome("old", ReplicaFate.ALIKE)}
 
     def test_one_election_since_the_backup_lets_either_state_win(self) -> None:
-        logs = managers(OLD, OLD, NEWEST)
-        assert usual(logs) == {("newest", ReplicaFate.ALIKE), ("old", ReplicaFate.DIVERGED)}
+        logs = logs_by_manager(OLD, OLD, NEWEST)
+        assert usual_outcomes_of(logs) == {("newest", ReplicaFate.ALIKE), ("old", ReplicaFate.DIVERGED)}
         prediction = predict(logs)
         assert prediction.allows("old")
         assert prediction.allows("newest")
@@ -62,25 +61,28 @@ class TestAllStopped:
 
     def test_managers_logs_never_converge_if_the_old_state_wins(self) -> None:
         """A manager that has committed more entries keeps them."""
-        prediction = predict(managers(OLD, OLD, NEWEST))
+        prediction = predict(logs_by_manager(OLD, OLD, NEWEST))
         assert not prediction.allows(StartOutcome("old", ReplicaFate.ALIKE))
         assert f"old, {ReplicaFate.FROZEN}" in prediction.describe()
 
     def test_old_winner_freezes_a_follower_if_there_was_no_election_since_the_backup(self) -> None:
-        assert usual(managers(OLD, OLD, replace(NEWEST, term=2, last_term=2))) == {
+        assert usual_outcomes_of(logs_by_manager(OLD, OLD, replace(NEWEST, term=2, last_term=2))) == {
             ("newest", ReplicaFate.ALIKE),
             ("old", ReplicaFate.FROZEN),
         }
 
     def test_newest_state_wins_after_several_elections_since_the_backup(self) -> None:
         newest = replace(NEWEST, term=4, last_term=4)
-        assert usual(managers(OLD, OLD, newest)) == {("newest", ReplicaFate.ALIKE)}
-        assert usual(managers(OLD, OLD, OLD, newest, newest)) == {("newest", ReplicaFate.ALIKE)}
+        assert usual_outcomes_of(logs_by_manager(OLD, OLD, newest)) == {("newest", ReplicaFate.ALIKE)}
+        assert usual_outcomes_of(logs_by_manager(OLD, OLD, OLD, newest, newest)) == {("newest", ReplicaFate.ALIKE)}
 
     def test_lone_newest_log_can_still_lose_against_many_old_ones(self) -> None:
         newest = replace(NEWEST, term=4, last_term=4)
-        assert usual(managers(OLD, OLD, OLD, newest)) == {("newest", ReplicaFate.ALIKE), ("old", ReplicaFate.FROZEN)}
-        assert usual(managers(OLD, OLD, OLD, OLD, newest)) == {
+        assert usual_outcomes_of(logs_by_manager(OLD, OLD, OLD, newest)) == {
+            ("newest", ReplicaFate.ALIKE),
+            ("old", ReplicaFate.FROZEN),
+        }
+        assert usual_outcomes_of(logs_by_manager(OLD, OLD, OLD, OLD, newest)) == {
             ("newest", ReplicaFate.ALIKE),
             ("old", ReplicaFate.FROZEN),
         }
@@ -88,25 +90,29 @@ class TestAllStopped:
     def test_a_term_without_entries_does_not_protect_the_newest_log(self) -> None:
         # The leader that steps down has an entry of term 3 and does not vote for a log that ends in term 2.
         newest = replace(NEWEST, term=4, last_term=2)
-        assert usual(managers(OLD, OLD, newest)) == {("newest", ReplicaFate.ALIKE), ("old", ReplicaFate.FROZEN)}
+        assert usual_outcomes_of(logs_by_manager(OLD, OLD, newest)) == {
+            ("newest", ReplicaFate.ALIKE),
+            ("old", ReplicaFate.FROZEN),
+        }
 
     def test_only_the_newer_of_two_uneven_backups_can_be_elected(self) -> None:
         shorter = replace(OLD, last_index=22, commit=22)
-        assert electable_managers(managers(shorter, OLD, NEWEST)) == ("manager2", "manager3")
+        assert electable_managers(logs_by_manager(shorter, OLD, NEWEST)) == ("manager2", "manager3")
 
     def test_uncommitted_entries_are_overwritten(self) -> None:
-        tail = replace(OLD, last_index=26, state_name="newest")
-        assert ("old", ReplicaFate.ALIKE) in usual(managers(OLD, OLD, tail))
+        with_uncommitted_entries = replace(OLD, last_index=26, state_name="newest")
+        assert ("old", ReplicaFate.ALIKE) in usual_outcomes_of(logs_by_manager(OLD, OLD, with_uncommitted_entries))
 
     def test_oldest_of_three_rolling_backups_cannot_win(self) -> None:
-        first, second, third = OLD, LogPosition(3, 3, 35, 35, "second"), LogPosition(4, 4, 46, 46, "third")
-        logs = managers(first, second, third)
+        second = LogPosition(term=3, last_term=3, last_index=35, commit=35, state_name="second")
+        third = LogPosition(term=4, last_term=4, last_index=46, commit=46, state_name="third")
+        logs = logs_by_manager(OLD, second, third)
         assert electable_managers(logs) == ("manager2", "manager3")
-        assert usual(logs) == {("second", ReplicaFate.DIVERGED), ("third", ReplicaFate.ALIKE)}
+        assert usual_outcomes_of(logs) == {("second", ReplicaFate.DIVERGED), ("third", ReplicaFate.ALIKE)}
         assert not predict(logs).allows("old")
 
     def test_single_manager_keeps_its_state(self) -> None:
-        assert predict(managers(OLD)).possible_outcomes == {StartOutcome("old", ReplicaFate.ALIKE)}
+        assert predict(logs_by_manager(OLD)).possible_outcomes == {StartOutcome("old", ReplicaFate.ALIKE)}
 
     def test_prediction_without_managers_raises(self) -> None:
         with pytest.raises(ValueError, match="no manager"):
@@ -115,69 +121,88 @@ class TestAllStopped:
 
 class TestMembership:
     def test_no_leader_if_only_a_minority_starts(self) -> None:
-        three = frozenset({"manager1", "manager2", "manager3"})
-        prediction = predict({"manager1": replace(OLD, members=three)})
+        members = frozenset({"manager1", "manager2", "manager3"})
+        prediction = predict({"manager1": replace(OLD, members=members)})
         assert prediction.possible_outcomes == {StartOutcome("", ReplicaFate.LEADERLESS)}
 
     def test_backup_of_two_members_excludes_the_third_manager(self) -> None:
-        two = replace(OLD, members=frozenset({"manager1", "manager2"}))
-        prediction = predict(managers(two, two, NEWEST))
+        old_with_two_members = replace(OLD, members=frozenset({"manager1", "manager2"}))
+        prediction = predict(logs_by_manager(old_with_two_members, old_with_two_members, NEWEST))
         assert prediction.allows(StartOutcome("old", ReplicaFate.LEFT_OUT))
         # The other two do not know manager3, so it gets only one vote of three.
-        assert electable_managers(managers(two, two, NEWEST)) == ("manager1", "manager2")
+        assert electable_managers(logs_by_manager(old_with_two_members, old_with_two_members, NEWEST)) == (
+            "manager1",
+            "manager2",
+        )
 
     def test_a_backup_of_one_member_elects_itself(self) -> None:
-        one = replace(OLD, members=frozenset({"manager1"}))
-        assert electable_managers(managers(one, NEWEST, NEWEST)) == ("manager1", "manager2", "manager3")
+        old_with_one_member = replace(OLD, members=frozenset({"manager1"}))
+        assert electable_managers(logs_by_manager(old_with_one_member, NEWEST, NEWEST)) == (
+            "manager1",
+            "manager2",
+            "manager3",
+        )
 
 
 class TestExplanation:
     def test_explanation_names_logs_terms_and_disagreeing_managers(self) -> None:
-        why = predict(managers(OLD, OLD, NEWEST)).reasoning
-        assert "manager3: newest, 46 entries up to term 3, 46 committed" in why
-        assert "manager1 and manager2 can be elected. It leads in term 3, and no manager has a higher term." in why
-        assert "The log of manager3 has different entries in that term" in why
+        reasoning = predict(logs_by_manager(OLD, OLD, NEWEST)).reasoning
+        assert "manager3: newest, 46 entries up to term 3, 46 committed" in reasoning
+        assert (
+            "manager1 and manager2 can be elected. It leads in term 3, and no manager has a higher term." in reasoning
+        )
+        assert "The log of manager3 has different entries in that term" in reasoning
 
     def test_explanation_names_managers_that_cannot_be_elected(self) -> None:
-        assert "manager1 cannot be elected" in predict(managers(OLD, NEWEST, NEWEST)).reasoning
+        assert "manager1 cannot be elected" in predict(logs_by_manager(OLD, NEWEST, NEWEST)).reasoning
 
 
 class TestWhileTheOthersRun:
-    """`predict_live_restore` takes the logs, the leader, the restored managers and their earlier match indexes."""
+    """Some managers are restored while the rest keep running. A match index is a log's end before the restore."""
 
-    RESTORED_FOLLOWER = managers(OLD, NEWEST, NEWEST)
+    RESTORED_FOLLOWER = logs_by_manager(OLD, NEWEST, NEWEST)
 
     def test_a_follower_panics_until_the_leader_changes(self) -> None:
-        prediction = predict_live_restore(self.RESTORED_FOLLOWER, "manager3", ["manager1"], {"manager1": 46})
+        prediction = predict_live_restore(
+            self.RESTORED_FOLLOWER, leader="manager3", restored=["manager1"], match_indexes={"manager1": 46}
+        )
         assert prediction.usual_outcomes == {StartOutcome("newest", ReplicaFate.PANIC)}
         assert prediction.allows(StartOutcome("newest", ReplicaFate.ALIKE))
         assert "tocommit(46) is out of range [lastIndex(24)]" in prediction.reasoning
         assert "until the leader changes" in prediction.reasoning
 
     def test_follower_that_lost_no_entries_does_not_panic(self) -> None:
-        prediction = predict_live_restore(self.RESTORED_FOLLOWER, "manager3", ["manager1"], {"manager1": 24})
+        prediction = predict_live_restore(
+            self.RESTORED_FOLLOWER, leader="manager3", restored=["manager1"], match_indexes={"manager1": 24}
+        )
         assert prediction.possible_outcomes == {StartOutcome("newest", ReplicaFate.ALIKE)}
 
     def test_follower_that_lost_only_uncommitted_entries_does_not_panic(self) -> None:
-        logs = managers(OLD, NEWEST, replace(NEWEST, commit=24))
-        assert predict_live_restore(logs, "manager3", ["manager1"], {"manager1": 46}).usual_outcomes == {
-            StartOutcome("newest", ReplicaFate.ALIKE)
-        }
+        logs = logs_by_manager(OLD, NEWEST, replace(NEWEST, commit=24))
+        assert predict_live_restore(
+            logs, leader="manager3", restored=["manager1"], match_indexes={"manager1": 46}
+        ).usual_outcomes == {StartOutcome("newest", ReplicaFate.ALIKE)}
 
     def test_restored_leader_catches_up(self) -> None:
-        prediction = predict_live_restore(self.RESTORED_FOLLOWER, "manager1", ["manager1"], {})
+        prediction = predict_live_restore(
+            self.RESTORED_FOLLOWER, leader="manager1", restored=["manager1"], match_indexes={}
+        )
         assert prediction.possible_outcomes == {StartOutcome("newest", ReplicaFate.ALIKE)}
 
     def test_too_many_restored_followers_make_the_leader_step_down(self) -> None:
-        logs = managers(OLD, OLD, NEWEST)
-        matched = {"manager1": 46, "manager2": 46}
-        prediction = predict_live_restore(logs, "manager3", list(matched), matched)
+        logs = logs_by_manager(OLD, OLD, NEWEST)
+        match_indexes = {"manager1": 46, "manager2": 46}
+        prediction = predict_live_restore(
+            logs, leader="manager3", restored=list(match_indexes), match_indexes=match_indexes
+        )
         assert StartOutcome("newest", ReplicaFate.PANIC) in prediction.usual_outcomes
         assert prediction.allows(StartOutcome("old", ReplicaFate.DIVERGED))
         assert "steps down" in prediction.reasoning
 
     def test_unknown_leader_or_missing_match_index_raises(self) -> None:
         with pytest.raises(ValueError, match="manager9, the leader"):
-            predict_live_restore(self.RESTORED_FOLLOWER, "manager9", ["manager1"], {"manager1": 46})
+            predict_live_restore(
+                self.RESTORED_FOLLOWER, leader="manager9", restored=["manager1"], match_indexes={"manager1": 46}
+            )
         with pytest.raises(ValueError, match="what manager1 had before"):
-            predict_live_restore(self.RESTORED_FOLLOWER, "manager3", ["manager1"], {})
+            predict_live_restore(self.RESTORED_FOLLOWER, leader="manager3", restored=["manager1"], match_indexes={})

@@ -22,7 +22,7 @@ from swarmdrill._internal.backup.raft.simulated_cluster import DEFAULT_TIMING
 from swarmdrill._internal.backup.raft.simulation import NEWEST, RestoreCase, simulate_restart
 
 # With 2 of 3 managers restored, the newest state won 7 of 20 trials.
-SEVEN_OF_TWENTY = MeasuredOdds(3, 2, 7, 20)
+SEVEN_OF_TWENTY = MeasuredOdds(managers=3, restored=2, newest=7, trials=20)
 
 
 class TestMeasured:
@@ -33,7 +33,10 @@ class TestMeasured:
             {"managers": 5, "restored": 3, "newest": 4, "trials": 4, "elections": 2},
         ]
         file.write_text(json.dumps(trials))
-        assert read_measured_odds(file) == (SEVEN_OF_TWENTY, MeasuredOdds(5, 3, 4, 4, 2))
+        assert read_measured_odds(file) == (
+            SEVEN_OF_TWENTY,
+            MeasuredOdds(managers=5, restored=3, newest=4, trials=4, elections=2),
+        )
 
     def test_unknown_field_raises(self, tmp_path: Path) -> None:
         file = tmp_path / "measured.json"
@@ -50,34 +53,34 @@ class TestMeasured:
 
 
 class TestChance:
-    """`newest_win_chance` takes the numbers of managers, restored managers, elections since the backup, and trials."""
-
     @pytest.mark.parametrize("managers", MANAGER_COUNTS)
     def test_newest_state_always_wins_if_a_minority_is_restored_and_never_if_all_are(self, managers: int) -> None:
-        assert newest_win_chance(managers, 0, 1, 1) == 1
-        assert newest_win_chance(managers, managers // 2, 1, 1) == 1
-        assert newest_win_chance(managers, managers, 1, 1) == 0
+        assert newest_win_chance(managers, restored=0, elections=1, trials=1) == 1
+        assert newest_win_chance(managers, restored=managers // 2, elections=1, trials=1) == 1
+        assert newest_win_chance(managers, restored=managers, elections=1, trials=1) == 0
 
     def test_chance_is_simulated_for_a_restored_majority(self) -> None:
-        assert 0 < newest_win_chance(3, 2, 1, 60) < 1
-        assert newest_win_chance(3, 2, 2, 30) > 0.9
+        assert 0 < newest_win_chance(managers=3, restored=2, elections=1, trials=60) < 1
+        assert newest_win_chance(managers=3, restored=2, elections=2, trials=30) > 0.9
 
 
 class TestPicture:
     def test_the_same_input_gives_the_same_bytes(self) -> None:
-        first, second = (render_svg(draw_figure([SEVEN_OF_TWENTY], 2), "a description") for _ in range(2))
+        first, second = (render_svg(draw_figure([SEVEN_OF_TWENTY], trials=2), "a description") for _ in range(2))
         assert first == second
 
     def test_svg_has_a_title_a_description_and_a_label_for_each_curve(self) -> None:
-        root = ET.fromstring(render_svg(draw_figure([SEVEN_OF_TWENTY], 2), "a description"))
+        root = ET.fromstring(render_svg(draw_figure([SEVEN_OF_TWENTY], trials=2), "a description"))
         assert root.get("role") == "img"
-        assert [root[0].text, root[1].text] == ["How likely the newest state is to win", "a description"]
+        title, description, *_ = root
+        assert title.text == "How likely the newest state is to win"
+        assert description.text == "a description"
         labels = [element.text for element in root.iter("{http://www.w3.org/2000/svg}text")]
-        assert [labels.count(f"of {managers}") for managers in MANAGER_COUNTS] == [2] * 5
+        assert [labels.count(f"of {managers}") for managers in MANAGER_COUNTS] == [2] * 5  # one in each panel
         assert "measured, 95 % interval" in labels
 
     def test_measurements_are_not_mentioned_if_there_are_none(self) -> None:
-        root = ET.fromstring(render_svg(draw_figure([], 2), describe_figure([])))
+        root = ET.fromstring(render_svg(draw_figure([], trials=2), describe_figure([])))
         assert "measured" not in "".join(root.itertext()).lower()
 
     def test_description_has_the_95_percent_confidence_interval(self) -> None:
@@ -99,5 +102,5 @@ def test_early_stopping_gives_the_same_odds_as_full_simulation(managers: int, re
         simulate_restart(case.newest_entries(), case.log_positions(), random.Random(f"1 {trial}"), timing)
         for trial in range(30)
     ]
-    won = sum(run.outcome.state_name == NEWEST for run in runs)
-    assert newest_win_chance(managers, restored, elections, 30, 1.0) == won / 30
+    newest_wins = sum(run.outcome.state_name == NEWEST for run in runs)
+    assert newest_win_chance(managers, restored, elections, trials=30, head_start_seconds=1.0) == newest_wins / 30

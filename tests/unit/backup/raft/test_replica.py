@@ -1,11 +1,11 @@
 """The Raft simulation's manager follows the rules of etcd's raft library that decide a restore's outcome, including the
 two that make it panic.
 
-`RaftMessage` takes a kind, sender, recipient and term, then the index and term of a log entry. `ReplicatedLog` takes
-entries and a commit index. `try_append` takes the previous entry's index and term, entries and a commit index.
+The manager under test is called "one". Its peers are "two" and "three".
 """
 
 import random
+from typing import Any
 
 import pytest
 
@@ -22,22 +22,27 @@ from swarmdrill._internal.backup.raft.replicated_log import Entry, Panic, Replic
 MEMBERS = ("one", "two", "three")
 
 
+def incoming(kind: RaftMessageKind, **fields: Any) -> RaftMessage:
+    """Return a message to manager "one". `index` and `log_term` identify a log entry, and `term` is the sender's."""
+    return RaftMessage(kind, recipient="one", **fields)
+
+
 def entries_of(*terms: int) -> list[Entry]:
     """Return one log entry for each of the given terms."""
     return [Entry(term, f"entry {index}") for index, term in enumerate(terms, 1)]
 
 
-def replica(*terms: int, term: int = 0, committed: int = 0, members: tuple[str, ...] = MEMBERS) -> Replica:
+def make_follower(*terms: int, term: int = 0, committed: int = 0, members: tuple[str, ...] = MEMBERS) -> Replica:
     """Return manager "one", a follower with one log entry per term in `terms`. `term` defaults to the last entry's."""
     log = ReplicatedLog(entries_of(*terms), committed)
     return Replica("one", members, log, term or log.last_term, random.Random(1))
 
 
-def leader(*terms: int) -> Replica:
+def make_leader(*terms: int) -> Replica:
     """Return manager "one", just elected in the next term. Its log ends with a new leader's empty entry."""
-    manager = replica(*terms)
+    manager = make_follower(*terms)
     manager.campaign()
-    manager.step(RaftMessage(RaftMessageKind.VOTE_ANSWER, "two", "one", manager.term))
+    manager.step(incoming(RaftMessageKind.VOTE_ANSWER, sender="two", term=manager.term))
     manager.outbox.clear()
     return manager
 
@@ -50,180 +55,215 @@ def responses_to(manager: Replica, message: RaftMessage) -> list[RaftMessage]:
 
 class TestLog:
     def test_entries_that_differ_in_their_term_are_replaced(self) -> None:
-        log = ReplicatedLog(entries_of(1, 1, 2, 2), 2)
-        assert log.try_append(2, 1, [Entry(3, "new")], 3)
+        log = ReplicatedLog(entries_of(1, 1, 2, 2), commit_index=2)
+        assert log.try_append(index=2, term=1, entries=[Entry(3, "new")], commit=3)
         assert log.entries_from(3) == (Entry(3, "new"),)
         assert log.commit_index == 3
 
     def test_entry_with_the_same_index_and_term_is_kept_regardless_of_content(self) -> None:
-        log = ReplicatedLog(entries_of(1, 2), 1)
-        assert log.try_append(1, 1, [Entry(2, "other"), Entry(2, "next")], 3)
+        log = ReplicatedLog(entries_of(1, 2), commit_index=1)
+        assert log.try_append(index=1, term=1, entries=[Entry(2, "other"), Entry(2, "next")], commit=3)
         assert log.entries_from() == (*entries_of(1, 2), Entry(2, "next"))
 
     def test_append_without_a_matching_entry_is_rejected(self) -> None:
-        assert not ReplicatedLog(entries_of(1, 1), 2).try_append(3, 1, [Entry(2)], 4)
+        assert not ReplicatedLog(entries_of(1, 1), commit_index=2).try_append(
+            index=3, term=1, entries=[Entry(2)], commit=4
+        )
 
     def test_a_committed_entry_is_never_replaced(self) -> None:
         with pytest.raises(Panic, match=r"entry 2 conflict with committed entry \[committed\(2\)\]"):
-            ReplicatedLog(entries_of(1, 1), 2).try_append(1, 1, [Entry(2)], 2)
+            ReplicatedLog(entries_of(1, 1), commit_index=2).try_append(index=1, term=1, entries=[Entry(2)], commit=2)
 
     def test_commit_beyond_the_last_entry_panics(self) -> None:
         with pytest.raises(Panic, match=r"tocommit\(46\) is out of range \[lastIndex\(2\)\]"):
-            ReplicatedLog(entries_of(1, 1), 1).commit_to(46)
+            ReplicatedLog(entries_of(1, 1), commit_index=1).commit_to(46)
 
     def test_commit_index_never_decreases(self) -> None:
-        log = ReplicatedLog(entries_of(1, 1), 2)
+        log = ReplicatedLog(entries_of(1, 1), commit_index=2)
         log.commit_to(1)
         assert log.commit_index == 2
 
     @pytest.mark.parametrize("committed", [-1, 3])
     def test_commit_index_out_of_range_raises(self, committed: int) -> None:
         with pytest.raises(ValueError, match="out of range"):
-            ReplicatedLog(entries_of(1, 1), committed)
+            ReplicatedLog(entries_of(1, 1), commit_index=committed)
 
     @pytest.mark.parametrize(
-        ("last_index", "last_term", "newer"), [(2, 2, True), (3, 2, True), (1, 3, True), (1, 2, False), (9, 1, False)]
+        ("last_index", "last_term", "is_up_to_date"),
+        [
+            pytest.param(2, 2, True, id="same"),
+            pytest.param(3, 2, True, id="longer"),
+            pytest.param(1, 3, True, id="shorter with a later term"),
+            pytest.param(1, 2, False, id="shorter"),
+            pytest.param(9, 1, False, id="longer with an earlier term"),
+        ],
     )
-    def test_up_to_date_compares_term_then_index(self, last_index: int, last_term: int, newer: bool) -> None:
-        assert ReplicatedLog(entries_of(1, 2), 0).is_up_to_date(last_index, last_term) is newer
+    def test_up_to_date_compares_term_then_index(self, last_index: int, last_term: int, is_up_to_date: bool) -> None:
+        assert ReplicatedLog(entries_of(1, 2), commit_index=0).is_up_to_date(last_index, last_term) is is_up_to_date
 
 
 class TestElection:
     def test_time_outs_are_ten_to_nineteen_ticks(self) -> None:
         timeouts = {
-            Replica("one", MEMBERS, ReplicatedLog([], 0), 0, random.Random(seed)).timeout_ticks for seed in range(300)
+            Replica("one", MEMBERS, ReplicatedLog([], commit_index=0), 0, random.Random(seed)).timeout_ticks
+            for seed in range(300)
         }
         assert timeouts == set(range(10, 20))
 
     def test_follower_becomes_candidate_after_its_timeout(self) -> None:
-        manager = replica(1, 1)
+        manager = make_follower(1, 1)
         for _ in range(manager.timeout_ticks):
             assert manager.role is ReplicaRole.FOLLOWER
             manager.tick()
-        assert (manager.role, manager.term) == (ReplicaRole.CANDIDATE, 2)
+        assert manager.role is ReplicaRole.CANDIDATE
+        assert manager.term == 2
         assert [(message.kind, message.recipient, message.index, message.log_term) for message in manager.outbox] == [
             (RaftMessageKind.VOTE, "two", 2, 1),
             (RaftMessageKind.VOTE, "three", 2, 1),
         ]
 
     def test_sole_member_elects_itself(self) -> None:
-        manager = replica(1, members=("one",))
+        manager = make_follower(1, members=("one",))
         manager.campaign()
         assert manager.is_leader
         assert manager.log.entries_from(2) == (Entry(2),)
         assert manager.log.commit_index == 2
 
     def test_a_majority_of_refusals_ends_a_candidacy(self) -> None:
-        manager = replica(1)
+        manager = make_follower(1)
         manager.campaign()
         for peer in manager.peers:
             assert manager.role is ReplicaRole.CANDIDATE
-            manager.step(RaftMessage(RaftMessageKind.VOTE_ANSWER, peer, "one", 2, reject=True))
+            manager.step(incoming(RaftMessageKind.VOTE_ANSWER, sender=peer, term=2, reject=True))
         assert manager.role is ReplicaRole.FOLLOWER
 
     @pytest.mark.parametrize(
         ("index", "log_term", "granted"), [(2, 1, True), (1, 1, False), (1, 2, True)], ids=["same", "older", "newer"]
     )
     def test_votes_for_a_log_that_is_at_least_as_new(self, index: int, log_term: int, granted: bool) -> None:
-        manager = replica(1, 1)
-        [answer] = responses_to(manager, RaftMessage(RaftMessageKind.VOTE, "two", "one", 2, index, log_term))
-        assert (answer.kind, answer.reject, manager.term) == (RaftMessageKind.VOTE_ANSWER, not granted, 2)
+        manager = make_follower(1, 1)
+        [answer] = responses_to(
+            manager, incoming(RaftMessageKind.VOTE, sender="two", term=2, index=index, log_term=log_term)
+        )
+        assert answer.kind is RaftMessageKind.VOTE_ANSWER
+        assert answer.reject is not granted
+        assert manager.term == 2
 
     def test_votes_for_only_one_candidate_per_term(self) -> None:
-        manager = replica(1)
-        responses_to(manager, RaftMessage(RaftMessageKind.VOTE, "two", "one", 2, 1, 1))
-        assert responses_to(manager, RaftMessage(RaftMessageKind.VOTE, "three", "one", 2, 1, 1))[0].reject
-        assert not responses_to(manager, RaftMessage(RaftMessageKind.VOTE, "two", "one", 2, 1, 1))[0].reject
+        manager = make_follower(1)
+        responses_to(manager, incoming(RaftMessageKind.VOTE, sender="two", term=2, index=1, log_term=1))
+        assert responses_to(manager, incoming(RaftMessageKind.VOTE, sender="three", term=2, index=1, log_term=1))[
+            0
+        ].reject
+        assert not responses_to(manager, incoming(RaftMessageKind.VOTE, sender="two", term=2, index=1, log_term=1))[
+            0
+        ].reject
 
     def test_a_candidate_of_a_lower_term_gets_no_answer(self) -> None:
-        assert responses_to(replica(1, term=5), RaftMessage(RaftMessageKind.VOTE, "two", "one", 4, 9, 4)) == []
+        assert (
+            responses_to(
+                make_follower(1, term=5), incoming(RaftMessageKind.VOTE, sender="two", term=4, index=9, log_term=4)
+            )
+            == []
+        )
 
     def test_follower_with_a_leader_ignores_candidates_for_ten_ticks(self) -> None:
-        manager = replica(1)
-        manager.step(RaftMessage(RaftMessageKind.HEARTBEAT, "two", "one", 2))
-        candidacy = RaftMessage(RaftMessageKind.VOTE, "three", "one", 3, 9, 2)
+        manager = make_follower(1)
+        manager.step(incoming(RaftMessageKind.HEARTBEAT, sender="two", term=2))
+        candidacy = incoming(RaftMessageKind.VOTE, sender="three", term=3, index=9, log_term=2)
         for _ in range(ELECTION_TICKS - 1):
             manager.tick()
         assert responses_to(manager, candidacy) == []
-        manager.timeout_ticks = ELECTION_TICKS + 1
+        manager.timeout_ticks = ELECTION_TICKS + 1  # so that it does not campaign itself at the tenth tick
         manager.tick()
         assert not responses_to(manager, candidacy)[0].reject
 
     def test_leader_of_a_lower_term_steps_down_after_a_response(self) -> None:
-        [answer] = responses_to(replica(1, term=5), RaftMessage(RaftMessageKind.APPEND, "two", "one", 4, 1, 1))
+        [answer] = responses_to(
+            make_follower(1, term=5), incoming(RaftMessageKind.APPEND, sender="two", term=4, index=1, log_term=1)
+        )
         assert (answer.kind, answer.term) == (RaftMessageKind.APPEND_ANSWER, 5)
-        old = leader(1)
-        old.step(RaftMessage(RaftMessageKind.APPEND_ANSWER, "two", "one", 5))
-        assert (old.role, old.term, old.leader) == (ReplicaRole.FOLLOWER, 5, "")
+        stale_leader = make_leader(1)
+        stale_leader.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=5))
+        assert stale_leader.role is ReplicaRole.FOLLOWER
+        assert stale_leader.term == 5
+        assert stale_leader.leader == ""
 
     def test_a_leader_that_nobody_answers_steps_down(self) -> None:
-        manager = leader(1)
+        manager = make_leader(1)
         for _ in range(ELECTION_TICKS):
             assert manager.is_leader
             manager.tick()
         assert manager.role is ReplicaRole.FOLLOWER
 
     def test_leader_stays_while_one_of_two_followers_responds(self) -> None:
-        manager = leader(1)
+        manager = make_leader(1)
         for _ in range(5 * ELECTION_TICKS):
             manager.tick()
-            manager.step(RaftMessage(RaftMessageKind.HEARTBEAT_ANSWER, "three", "one", manager.term))
+            manager.step(incoming(RaftMessageKind.HEARTBEAT_ANSWER, sender="three", term=manager.term))
         assert manager.is_leader
 
 
 class TestReplication:
     def test_leader_commits_entries_that_a_majority_has(self) -> None:
-        manager = leader(1, 1)
+        manager = make_leader(1, 1)
         assert manager.log.commit_index == 0
-        manager.step(RaftMessage(RaftMessageKind.APPEND_ANSWER, "two", "one", manager.term, 3))
+        manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=manager.term, index=3))
         assert manager.log.commit_index == 3
 
     def test_older_term_entry_is_committed_only_with_a_current_term_entry(self) -> None:
-        manager = leader(1, 1)
-        manager.step(RaftMessage(RaftMessageKind.APPEND_ANSWER, "two", "one", manager.term, 2))
+        manager = make_leader(1, 1)
+        manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=manager.term, index=2))
         assert manager.log.commit_index == 0
 
     def test_leader_retries_from_where_the_logs_agree(self) -> None:
-        manager = leader(1, 1, 1, 1)
+        manager = make_leader(1, 1, 1, 1)
         [retry] = responses_to(
-            manager, RaftMessage(RaftMessageKind.APPEND_ANSWER, "two", "one", 2, 4, 1, reject=True, reject_hint=2)
+            manager,
+            incoming(
+                RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=4, log_term=1, reject=True, reject_hint=2
+            ),
         )
-        assert (retry.index, retry.log_term, len(retry.entries)) == (2, 1, 3)
+        assert (retry.index, retry.log_term) == (2, 1)
+        assert len(retry.entries) == 3  # entries 3 and 4, and the leader's empty entry
 
     def test_follower_that_committed_more_responds_with_its_commit_index(self) -> None:
-        manager = replica(1, 1, 2, 2, committed=4)
-        [answer] = responses_to(manager, RaftMessage(RaftMessageKind.APPEND, "two", "one", 3, 2, 1, (Entry(3),)))
-        assert (answer.index, answer.reject) == (4, False)
+        manager = make_follower(1, 1, 2, 2, committed=4)
+        [answer] = responses_to(
+            manager, incoming(RaftMessageKind.APPEND, sender="two", term=3, index=2, log_term=1, entries=(Entry(3),))
+        )
+        assert answer.index == 4
+        assert not answer.reject
         assert manager.log.entries_from() == tuple(entries_of(1, 1, 2, 2))
 
     def test_leader_accepts_a_match_beyond_its_log_and_never_lowers_it(self) -> None:
-        manager = leader(1, 1)
-        manager.step(RaftMessage(RaftMessageKind.APPEND_ANSWER, "two", "one", 2, 46))
+        manager = make_leader(1, 1)
+        manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=46))
         assert manager.progress["two"] == FollowerProgress(
             next_index=47, match_index=46, is_replicating=True, recently_active=True
         )
-        refusal = RaftMessage(RaftMessageKind.APPEND_ANSWER, "two", "one", 2, 46, 0, reject=True)
+        refusal = incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=46, log_term=0, reject=True)
         assert responses_to(manager, refusal) == []
-        assert responses_to(manager, RaftMessage(RaftMessageKind.HEARTBEAT_ANSWER, "two", "one", 2)) == []
+        assert responses_to(manager, incoming(RaftMessageKind.HEARTBEAT_ANSWER, sender="two", term=2)) == []
 
     def test_heartbeat_commit_is_capped_at_the_followers_match(self) -> None:
-        manager = leader(1, 1)
-        manager.step(RaftMessage(RaftMessageKind.APPEND_ANSWER, "two", "one", 2, 3))
+        manager = make_leader(1, 1)
+        manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=3))
         manager.outbox.clear()
         manager.tick()
         assert {message.recipient: message.commit for message in manager.outbox} == {"two": 3, "three": 0}
 
     def test_a_follower_that_lost_committed_entries_panics_at_a_heartbeat(self) -> None:
         with pytest.raises(Panic, match="tocommit"):
-            replica(1, 1).step(RaftMessage(RaftMessageKind.HEARTBEAT, "two", "one", 1, commit=3))
+            make_follower(1, 1).step(incoming(RaftMessageKind.HEARTBEAT, sender="two", term=1, commit=3))
 
     def test_unreachable_follower_gets_no_more_entries_until_it_responds(self) -> None:
-        manager = leader(1)
-        manager.step(RaftMessage(RaftMessageKind.APPEND_ANSWER, "two", "one", 2, 2))
+        manager = make_leader(1)
+        manager.step(incoming(RaftMessageKind.APPEND_ANSWER, sender="two", term=2, index=2))
         manager.report_unreachable("two")
         manager.propose("lost")
         manager.outbox.clear()
         manager.propose("not sent")
         assert [message.recipient for message in manager.outbox if message.recipient == "two"] == []
-        [sent] = responses_to(manager, RaftMessage(RaftMessageKind.HEARTBEAT_ANSWER, "two", "one", 2))
+        [sent] = responses_to(manager, incoming(RaftMessageKind.HEARTBEAT_ANSWER, sender="two", term=2))
         assert [entry.content for entry in sent.entries] == ["lost", "not sent"]

@@ -1,8 +1,7 @@
 """The Raft simulation of a restore produces only outcomes that the Raft model's rules allow, and every outcome that the
 model calls usual. An outcome says whose state wins, and whether the managers' logs converge.
 
-`RestoreCase(3, 2)` restores 2 of 3 managers, one election after the backup. `LogPosition` takes the term, the last
-entry's term and index, the commit index, and a name for the state.
+By default, a `RestoreCase` has one election between backup and restore.
 """
 
 import random
@@ -15,13 +14,22 @@ from swarmdrill._internal.backup.raft.model import LogPosition, ReplicaFate, Sta
 from swarmdrill._internal.backup.raft.replica import Replica
 from swarmdrill._internal.backup.raft.replicated_log import Entry, ReplicatedLog
 from swarmdrill._internal.backup.raft.simulated_cluster import DEFAULT_TIMING, SimulatedCluster, SimulationTiming
-from swarmdrill._internal.backup.raft.simulation import BACKED_UP, NEWEST, RestoreCase, classify_log, simulate_restart
+from swarmdrill._internal.backup.raft.simulation import (
+    BACKED_UP,
+    NEWEST,
+    RestoreCase,
+    SimulatedRun,
+    classify_log,
+    simulate_restart,
+)
 
 # Ticks of different managers are further apart than a message takes: elections do not overlap.
-IDEAL = SimulationTiming(start_skew_seconds=0.9, network_seconds=0.00001, disk_seconds=0.00002)
+IDEAL_TIMING = SimulationTiming(start_skew_seconds=0.9, network_seconds=0.00001, disk_seconds=0.00002)
 
 
-def restarts(case, trials, timing=DEFAULT_TIMING, seed=1):
+def simulate_restarts(
+    case: RestoreCase, trials: int, timing: SimulationTiming = DEFAULT_TIMING, seed: int = 1
+) -> list[SimulatedRun]:
     """Simulate the case's restart `trials` times, and return the results."""
     return [
         simulate_restart(case.newest_entries(), case.log_positions(), random.Random(f"{seed} {n}"), timing)
@@ -29,19 +37,22 @@ def restarts(case, trials, timing=DEFAULT_TIMING, seed=1):
     ]
 
 
-def count_outcomes(case, trials, timing=DEFAULT_TIMING, seed=1):
-    return Counter(run.outcome for run in restarts(case, trials, timing, seed))
+def count_outcomes(
+    case: RestoreCase, trials: int, timing: SimulationTiming = DEFAULT_TIMING, seed: int = 1
+) -> Counter[StartOutcome]:
+    return Counter(run.outcome for run in simulate_restarts(case, trials, timing, seed))
 
 
 @st.composite
 def clusters(draw: st.DrawFn) -> tuple[list[Entry], dict[str, LogPosition]]:
     """Generate managers whose logs are prefixes of the same entries, with arbitrary terms."""
-    term_draws = draw(st.lists(st.integers(0, 5), min_size=2, max_size=20))
-    entries, term = [], 1
-    for term_draw in term_draws:
-        is_new_leader = term_draw >= 4  # a new leader, after 0 or 1 elections that failed
-        term += term_draw - 3 if is_new_leader else 0
-        entries.append(Entry(term, "" if is_new_leader else f"entry {len(entries) + 1}"))
+    # Most entries stay in their term. A step of 1 is a new leader, and 2 a new leader after a failed election.
+    term_steps = draw(st.lists(st.sampled_from([0, 0, 0, 0, 1, 2]), min_size=2, max_size=20))
+    entries: list[Entry] = []
+    term = 1
+    for step in term_steps:
+        term += step
+        entries.append(Entry(term, "" if step else f"entry {len(entries) + 1}"))  # a leader's first entry is empty
     lengths = draw(st.lists(st.integers(1, len(entries)), min_size=1, max_size=3))
     logs = {}
     for number in range(draw(st.integers(1, 7))):
@@ -53,7 +64,7 @@ def clusters(draw: st.DrawFn) -> tuple[list[Entry], dict[str, LogPosition]]:
     return entries, logs
 
 
-CONDITIONS = st.builds(
+TIMINGS = st.builds(
     SimulationTiming,
     start_skew_seconds=st.sampled_from([0.01, 0.5, 5.0]),
     network_seconds=st.sampled_from([0.001, 0.05]),
@@ -64,12 +75,12 @@ CONDITIONS = st.builds(
 
 class TestAgainstTheModel:
     @settings(max_examples=200)
-    @given(clusters(), CONDITIONS, st.integers(0, 10**6))
+    @given(clusters(), TIMINGS, st.integers(0, 10**6))
     def test_model_allows_every_simulated_outcome(
-        self, cluster: tuple[list[Entry], dict[str, LogPosition]], conditions: SimulationTiming, seed: int
+        self, cluster: tuple[list[Entry], dict[str, LogPosition]], timing: SimulationTiming, seed: int
     ) -> None:
         entries, logs = cluster
-        run = simulate_restart(entries, logs, random.Random(seed), conditions)
+        run = simulate_restart(entries, logs, random.Random(seed), timing)
         prediction = predict(logs)
         assert prediction.allows(run.outcome), prediction.reasoning
 
@@ -77,9 +88,9 @@ class TestAgainstTheModel:
         """The newest log has committed only a leader's empty entry beyond the backup, so the logs can converge."""
         entries = [*(Entry(1, f"entry {n}") for n in range(14)), Entry(2), Entry(3), Entry(3, "a"), Entry(3, "b")]
         positions = [
-            LogPosition(3, 3, 18, 15, NEWEST),
-            *[LogPosition(1, 1, 1, 1, "oldest")] * 3,
-            LogPosition(1, 1, 14, 14, BACKED_UP),
+            LogPosition(term=3, last_term=3, last_index=18, commit=15, state_name=NEWEST),
+            *[LogPosition(term=1, last_term=1, last_index=1, commit=1, state_name="oldest")] * 3,
+            LogPosition(term=1, last_term=1, last_index=14, commit=14, state_name=BACKED_UP),
         ]
         logs = {f"manager{number}": log for number, log in enumerate(positions)}
         run = simulate_restart(
@@ -91,79 +102,97 @@ class TestAgainstTheModel:
         assert run.outcome == StartOutcome(BACKED_UP, ReplicaFate.ALIKE)
         assert predict(logs).allows(run.outcome)
         # With a real entry committed too, they cannot.
-        assert not predict(logs | {"manager0": LogPosition(3, 3, 18, 17, NEWEST)}).allows(run.outcome)
+        assert not predict(
+            logs | {"manager0": LogPosition(term=3, last_term=3, last_index=18, commit=17, state_name=NEWEST)}
+        ).allows(run.outcome)
 
-    @pytest.mark.parametrize("uneven", [0, 1])
+    @pytest.mark.parametrize("backup_length_step", [0, 1])
     @pytest.mark.parametrize("elections", [0, 1, 2])
     @pytest.mark.parametrize(("managers", "restored"), [(3, 1), (3, 2), (4, 3), (5, 2), (5, 3), (5, 4)])
     def test_ideal_conditions_produce_exactly_the_usual_outcomes(
-        self, managers: int, restored: int, elections: int, uneven: int
+        self, managers: int, restored: int, elections: int, backup_length_step: int
     ) -> None:
-        case = RestoreCase(managers, restored, elections, backup_length_step=uneven)
-        assert set(count_outcomes(case, 40, IDEAL)) == predict(case.log_positions()).usual_outcomes
+        case = RestoreCase(managers, restored, elections, backup_length_step=backup_length_step)
+        assert set(count_outcomes(case, trials=40, timing=IDEAL_TIMING)) == predict(case.log_positions()).usual_outcomes
 
     def test_slow_network_produces_an_unusual_outcome(self) -> None:
         slow = SimulationTiming(start_skew_seconds=0.1, network_seconds=0.05, disk_seconds=0.001)
-        counts = count_outcomes(RestoreCase(3, 2, elections=1, failed_elections=1), 150, slow)
+        counts = count_outcomes(
+            RestoreCase(managers=3, restored=2, elections=1, failed_elections=1), trials=150, timing=slow
+        )
         assert StartOutcome(NEWEST, ReplicaFate.STUCK) in counts
 
 
 class TestOdds:
     def test_first_candidate_wins_after_one_election(self) -> None:
-        runs = restarts(RestoreCase(3, 2), 100, IDEAL)
+        runs = simulate_restarts(RestoreCase(managers=3, restored=2), trials=100, timing=IDEAL_TIMING)
+        # manager3 is the one that was not restored.
         assert {(run.first_candidate == "manager3", run.outcome.state_name) for run in runs} == {
             (True, NEWEST),
             (False, BACKED_UP),
         }
 
     def test_newest_state_wins_a_third_of_trials_with_two_of_three_restored(self) -> None:
-        counts = count_outcomes(RestoreCase(3, 2), 600)
+        counts = count_outcomes(RestoreCase(managers=3, restored=2), trials=600)
         # A third of 600 trials is 200, with a standard deviation of about 12.
         assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(200, abs=40)
 
     def test_newest_state_always_wins_after_two_elections(self) -> None:
-        assert count_outcomes(RestoreCase(3, 2, elections=2), 100, IDEAL) == Counter(
-            {StartOutcome(NEWEST, ReplicaFate.ALIKE): 100}
-        )
+        assert count_outcomes(
+            RestoreCase(managers=3, restored=2, elections=2), trials=100, timing=IDEAL_TIMING
+        ) == Counter({StartOutcome(NEWEST, ReplicaFate.ALIKE): 100})
 
     @pytest.mark.nightly
     def test_newest_state_wins_two_thirds_of_trials_with_uneven_backups(self) -> None:
-        counts = count_outcomes(RestoreCase(3, 2, backup_length_step=1), 600)
+        counts = count_outcomes(RestoreCase(managers=3, restored=2, backup_length_step=1), trials=600)
         assert counts[StartOutcome(NEWEST, ReplicaFate.ALIKE)] == pytest.approx(400, abs=40)
 
     def test_the_same_seed_gives_the_same_counts(self) -> None:
-        case = RestoreCase(5, 3)
-        assert count_outcomes(case, 20) == count_outcomes(case, 20) != count_outcomes(case, 20, seed=2)
+        case = RestoreCase(managers=5, restored=3)
+        assert (
+            count_outcomes(case, trials=20)
+            == count_outcomes(case, trials=20)
+            != count_outcomes(case, trials=20, seed=2)
+        )
 
     def test_an_election_takes_ten_to_twenty_seconds(self) -> None:
-        seconds = [run.seconds_to_leader for run in restarts(RestoreCase(3, 0), 50, IDEAL)]
+        seconds = [
+            run.seconds_to_leader
+            for run in simulate_restarts(RestoreCase(managers=3, restored=0), trials=50, timing=IDEAL_TIMING)
+        ]
         assert 10 <= min(seconds) < 12 < max(seconds) < 21
 
     @pytest.mark.parametrize(
-        "wrong",
+        "arguments",
         [
             {"managers": 3, "restored": 4},
             {"managers": 3, "restored": 1, "elections": 0, "failed_elections": 1},
             {"managers": 3, "restored": 2, "backup_length_step": 9},
         ],
+        ids=["more restored than exist", "only failed elections", "backups differ too much"],
     )
-    def test_impossible_restore_parameters_raise(self, wrong: dict[str, int]) -> None:
+    def test_impossible_restore_parameters_raise(self, arguments: dict[str, int]) -> None:
         with pytest.raises(ValueError, match=r"cannot|end with"):
-            RestoreCase(**wrong)
+            RestoreCase(**arguments)
 
     def test_log_that_is_not_a_prefix_raises(self) -> None:
         with pytest.raises(ValueError, match="not the beginning"):
-            simulate_restart([Entry(1)], {"one": LogPosition(2, 2, 1, 1, "")}, random.Random(1))
+            simulate_restart(
+                [Entry(1)],
+                {"one": LogPosition(term=2, last_term=2, last_index=1, commit=1, state_name="")},
+                random.Random(1),
+            )
 
 
 class TestTime:
     def test_manager_receives_no_messages_before_its_start(self) -> None:
-        case = RestoreCase(3, 0)
+        case = RestoreCase(managers=3, restored=0)
         late = SimulationTiming(start_skew_seconds=300)
         cluster = SimulatedCluster.from_logs(case.newest_entries(), case.log_positions(), random.Random(1), late)
         cluster.run(lambda: cluster.first_candidate != "")
         until = cluster.now + 5
         cluster.run(lambda: cluster.now > until)
+        # All start in term 2. A manager that had received the vote request would be in a higher term.
         assert [name for name, each in cluster.replicas.items() if each.term > 2] == [cluster.first_candidate]
 
     def test_simulation_ends_leaderless_at_its_time_limit(self) -> None:
@@ -172,7 +201,7 @@ class TestTime:
 
 
 def single_manager() -> tuple[tuple[Entry, ...], dict[str, LogPosition]]:
-    case = RestoreCase(1, 0)
+    case = RestoreCase(managers=1, restored=0)
     return case.newest_entries(), case.log_positions()
 
 
@@ -182,10 +211,12 @@ class TestFate:
     @pytest.mark.parametrize(
         ("entries", "expected"),
         [
-            ([Entry(1, "a"), Entry(3), Entry(3, "b")], ReplicaFate.ALIKE),
-            ([Entry(1, "a"), Entry(3), Entry(3, "other")], ReplicaFate.DIVERGED),
-            ([Entry(1, "a"), Entry(2), Entry(3, "b")], ReplicaFate.FROZEN),
-            ([Entry(1, "a")], ReplicaFate.FROZEN),
+            pytest.param([Entry(1, "a"), Entry(3), Entry(3, "b")], ReplicaFate.ALIKE, id="identical"),
+            pytest.param(
+                [Entry(1, "a"), Entry(3), Entry(3, "other")], ReplicaFate.DIVERGED, id="other content in the same term"
+            ),
+            pytest.param([Entry(1, "a"), Entry(2), Entry(3, "b")], ReplicaFate.FROZEN, id="entry of another term"),
+            pytest.param([Entry(1, "a")], ReplicaFate.FROZEN, id="shorter"),
         ],
     )
     def test_follower_log_is_classified_against_the_leaders(self, entries: list[Entry], expected: ReplicaFate) -> None:
@@ -195,9 +226,12 @@ class TestFate:
 class TestWhileTheOthersRun:
     """Simulate the cases that `predict_live_restore` predicts."""
 
-    def cluster(self) -> tuple[SimulatedCluster, str]:
-        case = RestoreCase(3, 0)
-        cluster = SimulatedCluster.from_logs(case.newest_entries(), case.log_positions(), random.Random(3), IDEAL)
+    def start_cluster(self) -> tuple[SimulatedCluster, str]:
+        """Return a settled cluster of three managers, and the name of its leader."""
+        case = RestoreCase(managers=3, restored=0)
+        cluster = SimulatedCluster.from_logs(
+            case.newest_entries(), case.log_positions(), random.Random(3), IDEAL_TIMING
+        )
         cluster.run(lambda: cluster.leader() != "")
         cluster.settle()
         return cluster, cluster.leader()
@@ -209,22 +243,24 @@ class TestWhileTheOthersRun:
         until = cluster.now + 3
         cluster.run(lambda: cluster.now > until)
         del cluster.panic_messages[name]
-        old = ReplicatedLog(cluster.replicas[name].log.entries_from()[:length], length)
-        cluster.replicas[name] = Replica(name, tuple(cluster.replicas), old, old.last_term, random.Random(1))
+        restored_log = ReplicatedLog(cluster.replicas[name].log.entries_from()[:length], length)
+        cluster.replicas[name] = Replica(
+            name, tuple(cluster.replicas), restored_log, restored_log.last_term, random.Random(1)
+        )
 
     def test_a_restored_follower_panics_at_the_first_heartbeat(self) -> None:
-        cluster, leader = self.cluster()
+        cluster, leader = self.start_cluster()
         follower = next(name for name in cluster.replicas if name != leader)
-        self.restore(cluster, follower, 20)
+        self.restore(cluster, follower, length=20)
         started = cluster.now
         cluster.run(lambda: follower in cluster.panic_messages)
         assert "is out of range [lastIndex(20)]" in cluster.panic_messages[follower]
-        assert cluster.now - started < 1.1
+        assert cluster.now - started < 1.1  # a heartbeat is sent every second
 
     def test_restored_follower_catches_up_under_a_new_leader(self) -> None:
-        cluster, leader = self.cluster()
+        cluster, leader = self.start_cluster()
         follower = next(name for name in cluster.replicas if name != leader)
-        self.restore(cluster, follower, 20)
+        self.restore(cluster, follower, length=20)
         cluster.panic_messages[leader] = "stopped, before its heartbeat"
         cluster.run(lambda: cluster.leader() not in ("", leader))
         cluster.settle()
@@ -233,8 +269,8 @@ class TestWhileTheOthersRun:
         assert classify_log(cluster.replicas[cluster.leader()].log, cluster.replicas[follower].log) is ReplicaFate.ALIKE
 
     def test_restored_leader_catches_up_under_a_new_leader(self) -> None:
-        cluster, leader = self.cluster()
-        self.restore(cluster, leader, 20)
+        cluster, leader = self.start_cluster()
+        self.restore(cluster, leader, length=20)
         cluster.run(lambda: cluster.leader() not in ("", leader))
         cluster.settle()
         leader_log = cluster.replicas[cluster.leader()].log

@@ -54,8 +54,7 @@ _ZIP_MAGICS = (b"PK\x03\x04", b"PK\x05\x06", b"PK\x07\x08", b"PK00")
 # Zip files that hold a program or a document.
 _PROGRAM_SUFFIXES = {".jar", ".war", ".ear", ".whl", ".egg", ".apk", ".nupkg"}
 _DOCUMENT_SUFFIXES = {".docx", ".xlsx", ".pptx", ".odt", ".ods"}
-# The id of the "extended timestamp" extra field of a zip member.
-_ZIP_UNIX_TIME = 0x5455
+_EXTENDED_TIMESTAMP_ID = 0x5455  # one of the extra fields of a zip member
 
 
 class ArchiveTooLarge(ValueError):
@@ -67,8 +66,8 @@ class ArchiveTooLarge(ValueError):
 
 
 def _open_zstandard(file: BinaryIO) -> AbstractContextManager[Any]:
-    # The window of `zstd --long=31`.
-    return zstandard.ZstdDecompressor(max_window_size=1 << 31).stream_reader(file, read_across_frames=True)
+    decompressor = zstandard.ZstdDecompressor(max_window_size=1 << 31)  # the window of `zstd --long=31`
+    return decompressor.stream_reader(file, read_across_frames=True)
 
 
 # Decompressors by magic number.
@@ -209,7 +208,7 @@ class ZipMember:
         self.size = header.file_size
         self.link_target = ""
         self.is_folder = name.endswith("/")
-        self.is_file = not self.is_folder and not stat.S_ISLNK(header.external_attr >> 16)
+        self.is_file = not self.is_folder and not stat.S_ISLNK(header.external_attr >> 16)  # the Unix mode
 
     def open(self) -> BufferedReader:
         """Open the file. Raises UnsupportedFormat if it needs a password or an unknown compression method."""
@@ -225,12 +224,12 @@ class ZipMember:
 def _zip_modification_time(header: zipfile.ZipInfo) -> float:
     """Return the modification time. The standard field has no time zone, so the extended one is preferred."""
     extra = header.extra
-    while len(extra) >= 9:
-        kind, size, flags, seconds = struct.unpack_from("<HHBI", extra)
-        if kind == _ZIP_UNIX_TIME and flags & 1:
+    while len(extra) >= struct.calcsize("<HHBI"):
+        field_id, size, flags, seconds = struct.unpack_from("<HHBI", extra)
+        if field_id == _EXTENDED_TIMESTAMP_ID and flags & 1:  # bit 0: the field has a modification time
             return float(seconds)
         extra = extra[4 + size :]
-    return time.mktime((*header.date_time, 0, 0, -1))
+    return time.mktime((*header.date_time, 0, 0, -1))  # as local time; -1 means that daylight saving is unknown
 
 
 def _normalize_member_path(name: str) -> str:
@@ -243,13 +242,13 @@ def _normalize_member_path(name: str) -> str:
 
 def stream_members(archive: Archive | BufferedReader) -> Iterator[TarMember | ZipMember]:
     """Yield the members of an archive or an open stream. Raises one of ARCHIVE_ERRORS, also for a wrong checksum."""
-    unpacked = 0
+    unpacked_bytes = 0
     with nullcontext(archive) if isinstance(archive, BufferedReader) else archive.open("rb") as file:
         is_zip = file.peek(4).startswith(_ZIP_MAGICS)
         all_members: Iterator[TarMember | ZipMember] = _zip_members(file) if is_zip else _tar_members(file)
         for number, member in enumerate(all_members):
-            unpacked += member.size
-            if number > _MAX_MEMBERS or unpacked > _MAX_UNPACKED_BYTES:
+            unpacked_bytes += member.size
+            if number > _MAX_MEMBERS or unpacked_bytes > _MAX_UNPACKED_BYTES:
                 limit = f"{_MAX_UNPACKED_BYTES >> 30} GiB and {_MAX_MEMBERS:,} files"
                 raise ArchiveTooLarge(
                     f"larger than any state directory at {member.path} (the limits are {limit})", member.path
@@ -268,17 +267,17 @@ def _zip_members(file: BufferedReader) -> Iterator[ZipMember]:
         raise zipfile.BadZipFile(problem) from None
 
 
-def _tar_members(archive: BufferedReader) -> Iterator[TarMember]:
-    with _open_tar(archive) as (stream, file):
-        for header in file:
-            # tarfile would keep every header, so that members can be looked up by name.
-            file.members.clear()  # type: ignore[attr-defined]
-            yield TarMember(file, header)
-        # The checksum comes after the end of the compressed data.
-        trailing = 0
+def _tar_members(file: BufferedReader) -> Iterator[TarMember]:
+    with _open_tar(file) as (stream, archive):
+        for header in archive:
+            # Free the headers, which tarfile would otherwise keep for look-ups by name.
+            archive.members.clear()  # type: ignore[attr-defined]
+            yield TarMember(archive, header)
+        # Read to the end, because only then does the decompressor verify its checksum.
+        trailing_bytes = 0
         while chunk := stream.read(_MAX_READ_BYTES):
-            trailing += len(chunk)
-            if trailing > _MAX_TRAILING_BYTES:
+            trailing_bytes += len(chunk)
+            if trailing_bytes > _MAX_TRAILING_BYTES:
                 raise ValueError("it is followed by unexpected data")
 
 
@@ -289,7 +288,6 @@ class _BoundedReader:
         self.seek, self.tell, self._stream = stream.seek, stream.tell, stream
 
     def read(self, size: int = -1) -> bytes:
-        """Read `size` bytes. Raises ValueError if that is unbounded or too large."""
         if not 0 <= size <= _MAX_READ_BYTES:
             raise ValueError("a file name is too long")
         return self._stream.read(size)

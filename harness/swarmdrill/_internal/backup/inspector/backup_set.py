@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import combinations
+from typing import NamedTuple
 
 from swarmdrill._internal.backup.inspector.inspection import Inspection, state_at
 from swarmdrill._internal.backup.inspector.objects import ObjectKind, StoredObject
@@ -21,8 +22,7 @@ from swarmdrill._internal.backup.log_entries import EntryKind, RaftLog
 from swarmdrill._internal.backup.raft.model import LogPosition, predict
 from swarmdrill._internal.base.messages import message
 
-# With more managers, there are too many majorities to list the outcome of each.
-_MAX_MANAGERS = 5
+_MAX_MANAGERS = 5  # with more, there are too many majorities to list the outcome of each
 
 
 @dataclass(frozen=True)
@@ -66,59 +66,60 @@ class BackupSet:
         return not self.managers or self.managers - len(self.without_backup) > self.managers // 2
 
 
+class _Backup(NamedTuple):
+    files: StateFiles
+    inspection: Inspection
+
+
 def assess_backup_set(
     inspected_backups: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes] = ()
 ) -> BackupSet | None:
     """Assess whether the inspected backups can be restored together. Return None if none has a readable log."""
-    readable = [(files, each) for files, each in inspected_backups if each.identity and each.log]
+    readable = [_Backup(files, each) for files, each in inspected_backups if each.identity and each.log]
     if not readable:
         return None
-    by_node_id = {each.identity.node_id: each for _, each in readable if each.identity}
-    logs = {files.log.node_id: files.log for files, _ in readable}
-    newest_files, newest = max(readable, key=lambda pair: pair[0].log.newness)
-    highest_commit = max(log.state.commit for log in logs.values())
-    duplicates = [node for node, number in Counter(files.log.node_id for files, _ in readable).items() if number > 1]
-    swarm_ids = {each.identity.cluster_id for _, each in readable if each.identity}
-    newest_state = newest.state
-    manager_ids = newest_state.manager_ids if newest_state else set(by_node_id)
-    # Without a readable state, as in a locked backup, only the snapshot's unencrypted Raft ids show the managers.
-    voter_ids = set() if newest_state else _voter_ids(newest_files)
-    nodes_without_backup = {node for node in manager_ids if node not in by_node_id or not by_node_id[node].is_good}
-    voters_without_backup = {
-        f"the manager with Raft id {id_:x}" for id_ in voter_ids - {files.log.raft_id for files, _ in readable}
-    }
-    is_consistent = (
-        _logs_are_prefixes(newest_files.log, logs.values())
-        and all(log.last_index >= highest_commit for log in logs.values())
-        and _states_match([(files, each.state) for files, each in readable if each.state], unlock_keys)
-    )
-    should_predict = not (is_consistent or duplicates or len(swarm_ids) > 1)
-    model_logs = _log_positions(readable, unlock_keys) if should_predict else {}
-    names_without_backup = [_node_name(node, newest_state) for node in nodes_without_backup]
+    inspections = [backup.inspection for backup in readable]
+    logs = [backup.files.log for backup in readable]
+    newest_files, newest = max(readable, key=lambda backup: backup.files.log.newness)
+    # Find the managers without a good backup. If the state is locked, only the snapshot's Raft ids show the managers.
+    by_node_id = {each.identity.node_id: each for each in inspections if each.identity}
+    manager_ids = newest.state.manager_ids if newest.state else set(by_node_id)
+    voter_ids = set() if newest.state else _voter_ids(newest_files)
+    good_node_ids = {node for node, inspection in by_node_id.items() if inspection.is_good}
+    without_backup = [_node_name(node, newest.state) for node in manager_ids - good_node_ids]
+    without_backup += [f"the manager with Raft id {id_:x}" for id_ in voter_ids - {log.raft_id for log in logs}]
+    # Check that the backups are consistent, using one log per node.
+    node_logs = {log.node_id: log for log in logs}.values()
+    highest_commit = max(log.state.commit for log in node_logs)
+    shortest_log_end = min(log.last_index for log in node_logs)
+    logs_agree = _logs_are_prefixes(newest_files.log, node_logs) and shortest_log_end >= highest_commit
+    is_consistent = logs_agree and _states_match(readable, unlock_keys)
+    # If they are not, predict which state wins. That requires one backup per node, all from the same swarm.
+    duplicated_nodes = [node for node, count in Counter(log.node_id for log in logs).items() if count > 1]
+    swarm_ids = {each.identity.cluster_id for each in inspections if each.identity}
+    should_predict = not is_consistent and not duplicated_nodes and len(swarm_ids) == 1
+    log_positions = _log_positions(readable, unlock_keys) if should_predict else {}
+    differing = {}
+    if should_predict and newest.state:
+        older = [each for each in inspections if each is not newest]
+        differing = {each.name: _differing_objects(each.state, newest.state) for each in older}
     return BackupSet(
         newest=newest.name,
-        twice=tuple(sorted(_node_name(node, newest_state) for node in duplicates)),
+        twice=tuple(sorted(_node_name(node, newest.state) for node in duplicated_nodes)),
         of_one_swarm=len(swarm_ids) == 1,
         of_one_moment=is_consistent,
-        pending=newest_files.log.last_index - min(log.last_index for log in logs.values()) if is_consistent else 0,
-        managers=len(manager_ids) if newest_state else len(voter_ids),
-        without_backup=tuple(sorted([*names_without_backup, *voters_without_backup])),
-        compared=len(readable) < 2 or all(each.state for _, each in readable),
-        outcomes=_predict_outcomes(model_logs),
-        of_majorities=_outcomes_by_majority(model_logs, len(manager_ids)),
-        differing={
-            each.name: _differing_objects(each.state, newest_state)
-            for _, each in readable
-            if model_logs and newest_state and each is not newest  # no `model_logs`: nothing to predict
-        },
+        pending=newest_files.log.last_index - shortest_log_end if is_consistent else 0,
+        managers=len(manager_ids) if newest.state else len(voter_ids),
+        without_backup=tuple(sorted(without_backup)),
+        compared=len(inspections) < 2 or all(each.state for each in inspections),
+        outcomes=_predict_outcomes(log_positions),
+        of_majorities=_outcomes_by_majority(log_positions, len(manager_ids)),
+        differing=differing,
     )
 
 
 def _voter_ids(files: StateFiles) -> frozenset[int]:
-    """Return the voters' Raft ids from the snapshot of a backup that autolock protects.
-
-    The set is empty if there is no snapshot, or if the membership changed after it.
-    """
+    """Return the voters' Raft ids from the newest snapshot; empty without one, or if the membership changed later."""
     snapshots, _ = parse_snapshots(files.below(SNAPSHOTS))
     if not snapshots:
         return frozenset()
@@ -131,19 +132,21 @@ def _logs_are_prefixes(newest: RaftLog, logs: Iterable[RaftLog]) -> bool:
     return all(one == other for log in logs for one, other in common_entries(log, newest))
 
 
-def _states_match(states: Sequence[tuple[StateFiles, StoredState]], unlock_keys: Sequence[bytes]) -> bool:
+def _states_match(backups: Sequence[_Backup], unlock_keys: Sequence[bytes]) -> bool:
     """Return whether the backups have the same state at the last entry that all know to be committed.
 
-    A log that begins after that entry is skipped. Comparing logs is not enough: two managers that were forced into new
-    clusters from one backup can have entries with the same indexes, terms and sizes, but different contents.
+    Locked backups and logs that begin after that entry are skipped. Comparing logs is not enough: two managers forced
+    into new clusters from one backup can have entries with the same indexes, terms and sizes, but different contents.
     """
-    common_index = min((state.index for _, state in states), default=0)
-    rewound = []
-    for files, state in states:
+    latest_states = [(files, inspection.state) for files, inspection in backups if inspection.state]
+    common_index = min((state.index for _, state in latest_states), default=0)
+    states = []
+    for files, latest in latest_states:
         with suppress(LookupError):
-            at_index = state if state.index == common_index else state_at(files, common_index, unlock_keys=unlock_keys)
-            rewound += [at_index] if at_index else []
-    return all(not diff_states(rewound[0], each) and each.manager_ids == rewound[0].manager_ids for each in rewound[1:])
+            state = latest if latest.index == common_index else state_at(files, common_index, unlock_keys=unlock_keys)
+            if state:
+                states.append(state)
+    return all(not diff_states(states[0], each) and each.manager_ids == states[0].manager_ids for each in states[1:])
 
 
 def _differing_objects(state: StoredState | None, newest: StoredState) -> tuple[str, ...]:
@@ -157,27 +160,24 @@ def _node_name(node: str, state: StoredState | None) -> str:
     return next((each.name for each in nodes if each.id == node and each.name), node)
 
 
-def _log_positions(
-    readable_backups: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]
-) -> dict[str, LogPosition]:
+def _log_positions(backups: Sequence[_Backup], unlock_keys: Sequence[bytes]) -> dict[str, LogPosition]:
     """Return each log's position by backup name, as the input for predicting who wins the election after a restore."""
     # Group the backups whose logs end at the same entry and hold the same state. A prediction names the winning group.
-    groups: list[list[tuple[StateFiles, Inspection]]] = []
-    for files, each in readable_backups:
+    groups: list[list[_Backup]] = []
+    for backup in backups:
         for group in groups:
-            first_files, _ = group[0]
-            states = [(copy, inspection.state) for copy, inspection in (group[0], (files, each)) if inspection.state]
-            if first_files.log.newness == files.log.newness and _states_match(states, unlock_keys):
-                group.append((files, each))
+            first = group[0]
+            if first.files.log.newness == backup.files.log.newness and _states_match([first, backup], unlock_keys):
+                group.append(backup)
                 break
         else:
-            groups.append([(files, each)])
+            groups.append([backup])
     positions = {}
     for group in groups:
-        state_name = str(message("the state of {names}", names=[each.name for _, each in group]))
-        for files, each in group:
-            log = files.log
-            positions[each.name] = LogPosition(log.state.term, *log.newness, log.state.commit, state_name)
+        state_name = str(message("the state of {names}", names=[backup.inspection.name for backup in group]))
+        for files, inspection in group:
+            log, name = files.log, inspection.name
+            positions[name] = LogPosition(log.state.term, log.last_term, log.last_index, log.state.commit, state_name)
     return positions
 
 
@@ -235,4 +235,4 @@ def diff_states(before: StoredState, after: StoredState) -> tuple[ChangedObject,
 
 
 def _version_and_update_time(stored_object: StoredObject | None) -> object:
-    return stored_object and (stored_object.version, stored_object.updated)
+    return (stored_object.version, stored_object.updated) if stored_object else None

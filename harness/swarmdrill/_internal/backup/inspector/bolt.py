@@ -5,24 +5,24 @@ page size and, at its end, a 64-bit FNV-1a checksum. bbolt uses the newer of the
 """
 
 import struct
-from functools import reduce
 
 _HEADER_BYTES = 16
 _MAGIC, _VERSION = 0xED0CDAED, 2
 # Magic number, version, page size, flags; root and its sequence; free list, pages in use, transaction, checksum.
 _META = struct.Struct("<IIIIQQQQQQ")
-# The page size is that of the machine that wrote the file.
-_PAGE_SIZES = (4096, 8192, 16384, 32768, 65536)
+_PAGE_SIZES = (4096, 8192, 16384, 32768, 65536)  # bbolt uses that of the machine that wrote the file
 # The number of bytes that `require_complete_database` needs from the start of the file.
 META_PAGES_BYTES = 2 * max(_PAGE_SIZES)
 
 
 def require_complete_database(first_bytes: bytes, file_size: int) -> None:
     """Raise ValueError unless a file of `file_size` bytes that starts with `first_bytes` is a complete database."""
-    meta_pages = [each for at in (0, *_PAGE_SIZES) if (each := _parse_meta_page(first_bytes, at + _HEADER_BYTES))]
+    # The first meta page is at offset 0. The second starts one page later, but the page size is not known yet.
+    candidates = [_parse_meta_page(first_bytes, offset + _HEADER_BYTES) for offset in (0, *_PAGE_SIZES)]
+    meta_pages = [page for page in candidates if page]
     if not meta_pages:
         raise ValueError("it is not a database")
-    _, used_bytes = max(meta_pages)
+    _, used_bytes = max(meta_pages)  # the page with the latest transaction
     if file_size < used_bytes:
         raise ValueError(f"it has only {file_size} of {used_bytes} bytes")
 
@@ -39,4 +39,7 @@ def _parse_meta_page(content: bytes, offset: int) -> tuple[int, int] | None:
 
 def fnv1a(content: bytes) -> int:
     """Return the 64-bit FNV-1a hash, which bbolt uses as the checksum of a meta page."""
-    return reduce(lambda value, byte: (value ^ byte) * 0x100000001B3 & (1 << 64) - 1, content, 0xCBF29CE484222325)
+    value = 0xCBF29CE484222325  # FNV's offset basis
+    for byte in content:
+        value = ((value ^ byte) * 0x100000001B3) % 2**64  # FNV's prime
+    return value

@@ -33,10 +33,10 @@ def list_dependencies(objects: Sequence[StoredObject]) -> tuple[Dependency, ...]
     for task in (each for each in objects if each.kind is ObjectKind.TASK and each.details["node"]):
         tasks_by_service.setdefault(task.details["service"], []).append(task)
     # (kind, name) of a dependency -> the names of the services that use it, and of their nodes
-    users: dict[tuple[str, str], tuple[set[str], set[str]]] = {}
+    users_by_dependency: dict[tuple[str, str], tuple[set[str], set[str]]] = {}
     for service in (each for each in objects if each.kind is ObjectKind.SERVICE):
         for kind, name in (*service.mounts, ("image", str(service.details["image"]))):
-            services, nodes = users.setdefault((kind, name), (set(), set()))
+            services, nodes = users_by_dependency.setdefault((kind, name), (set(), set()))
             services.add(service.name)
             if kind != "image":
                 node_ids = _nodes_of_last_started_tasks(tasks_by_service.get(service.id, ()))
@@ -44,16 +44,13 @@ def list_dependencies(objects: Sequence[StoredObject]) -> tuple[Dependency, ...]
     return tuple(
         Dependency(kind, name, tuple(sorted(services)), tuple(sorted(nodes)))
         for listed_kind in ("volume", "bind", "image")
-        for (kind, name), (services, nodes) in sorted(users.items())
+        for (kind, name), (services, nodes) in sorted(users_by_dependency.items())
         if kind == listed_kind and name
     )
 
 
 def _nodes_of_last_started_tasks(tasks: Iterable[StoredObject]) -> Iterator[str]:
-    """Yield the node on which each replica last ran.
-
-    A backup of a stopped engine can also hold replacement tasks that never started.
-    """
+    """Yield the node on which each replica last ran. A stopped engine's backup can also hold tasks that never ran."""
 
     def rank(task: StoredObject) -> tuple[bool, bool, float]:
         state = task.details["state"]

@@ -25,7 +25,7 @@ class Weight(StrEnum):
     """The severity of a finding. A fatal one prevents a restore."""
 
     FATAL = "fatal"
-    TROUBLE = "trouble"
+    TROUBLE = "trouble"  # a warning
     NOTE = "note"
 
 
@@ -87,13 +87,13 @@ def _check_damaged_files(files: StateFiles) -> Iterator[Finding]:
             bolt.require_complete_database(beginning, files.size(TASKS_DATABASE))
 
     database_effect = message("Docker would exit at startup; delete the file and Docker recreates it")
-    for path, effect, read in (
+    for path, effect, parser in (
         (identity.CERTIFICATE_FILE, message("the node cannot authenticate"), identity.read_identity),
         (identity.SETTINGS_FILE, message("Docker would start outside any swarm"), identity.read_settings),
         (identity.MANAGERS_FILE, message("Docker would start outside any swarm"), identity.read_managers),
         (TASKS_DATABASE, database_effect, check_database),
     ):
-        if path in files.contents and (problem := _parse_error(read, files.contents[path])):
+        if path in files.contents and (problem := _parse_error(parser, files.contents[path])):
             yield Finding(Weight.FATAL, message("{path} is damaged: {problem}", path=path, problem=problem), effect)
 
 
@@ -137,6 +137,7 @@ def _check_certificate(
         yield Finding(
             Weight.FATAL, message("it is a backup of a worker"), message("workers do not store the swarm's state")
         )
+    # Each check has a file, a function that matches it against the certificate, and the effect of a mismatch.
     checks: list[tuple[str, Callable[[bytes, bytes], bool], Message]] = [
         (identity.ROOT_CA_FILE, identity.is_issued_by, message("the swarm's other nodes do not trust it"))
     ]
@@ -184,15 +185,12 @@ def check_log_end(files: StateFiles, log: RaftLog) -> Iterator[Finding]:
 
 def check_advertised_address(address: str, raft_address: str) -> Iterator[Finding]:
     """Yield a finding if the advertised address and the Raft address name different hosts."""
-    hosts = [each.rpartition(":")[0] or each for each in (address, raft_address)]
-    if all(hosts) and hosts[0] != hosts[1]:
-        yield Finding(
-            Weight.TROUBLE,
-            message(
-                "its address is {one} in {path} but {other} in the swarm",
-                path=identity.SETTINGS_FILE,
-                one=hosts[0],
-                other=hosts[1],
-            ),
-            message("its address has changed, or the file is another manager's"),
+    advertised_host, raft_host = (each.rpartition(":")[0] or each for each in (address, raft_address))  # without port
+    if advertised_host and raft_host and advertised_host != raft_host:
+        problem = message(
+            "its address is {one} in {path} but {other} in the swarm",
+            path=identity.SETTINGS_FILE,
+            one=advertised_host,
+            other=raft_host,
         )
+        yield Finding(Weight.TROUBLE, problem, message("its address has changed, or the file is another manager's"))

@@ -20,9 +20,8 @@ WORKER_ROLE = "worker"
 _ROLES = {"swarm-manager": "manager", "swarm-worker": WORKER_ROLE}
 # The errors that cryptography and json raise for malformed input.
 PARSE_ERRORS = (ValueError, TypeError, RecursionError, UnsupportedAlgorithm, x509.InvalidVersion)
-# Matches SwarmKit's own PEM headers. Proc-Type and DEK-Info must stay: engines up to 18.06 encrypt keys as OpenSSL
-# does.
-_HEADERS = re.compile(rb"^(?!Proc-Type|DEK-Info)[\w-]+: [^\n]*\n", re.MULTILINE)
+# PEM headers except Proc-Type and DEK-Info, which must stay: engines up to 18.06 encrypt keys as OpenSSL does.
+_SWARMKIT_PEM_HEADERS = re.compile(rb"^(?!Proc-Type|DEK-Info)[\w-]+: [^\n]*\n", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -37,7 +36,6 @@ class Identity:
 
     @property
     def lifetime(self) -> timedelta:
-        """The length of the certificate's validity period."""
         return self.valid_until - self.valid_from
 
 
@@ -53,11 +51,11 @@ def read_identity(certificate: bytes) -> Identity:
 
     role = subject_field(NameOID.ORGANIZATIONAL_UNIT_NAME)
     return Identity(
-        subject_field(NameOID.COMMON_NAME),
-        subject_field(NameOID.ORGANIZATION_NAME),
-        _ROLES.get(role, role),
-        parsed.not_valid_before_utc,
-        parsed.not_valid_after_utc,
+        node_id=subject_field(NameOID.COMMON_NAME),
+        cluster_id=subject_field(NameOID.ORGANIZATION_NAME),
+        role=_ROLES.get(role, role),
+        valid_from=parsed.not_valid_before_utc,
+        valid_until=parsed.not_valid_after_utc,
     )
 
 
@@ -98,11 +96,11 @@ def _is_direct_issuer(issuer: x509.Certificate, certificate: x509.Certificate) -
 
 def key_matches_certificate(private_key: bytes, certificate: bytes, unlock_key: bytes = b"") -> bool:
     """Whether a private key matches the certificate. `unlock_key` decrypts it. Raises one of PARSE_ERRORS."""
-    # SwarmKit adds PEM headers of its own, which other parsers reject.
-    key = load_pem_private_key(_HEADERS.sub(b"", private_key).replace(b"-----\n\n", b"-----\n"), unlock_key or None)
-    of_key, of_certificate = key.public_key(), x509.load_pem_x509_certificate(certificate).public_key()
+    pem = _SWARMKIT_PEM_HEADERS.sub(b"", private_key).replace(b"-----\n\n", b"-----\n")  # other parsers reject them
+    derived_key = load_pem_private_key(pem, password=unlock_key or None).public_key()
+    certified_key = x509.load_pem_x509_certificate(certificate).public_key()
     encoding = Encoding.DER, PublicFormat.SubjectPublicKeyInfo
-    return of_key.public_bytes(*encoding) == of_certificate.public_bytes(*encoding)
+    return derived_key.public_bytes(*encoding) == certified_key.public_bytes(*encoding)
 
 
 def read_settings(content: bytes) -> Mapping[str, object]:
@@ -130,9 +128,5 @@ def advertised_address(settings: Mapping[str, object]) -> str:
 
 def infer_docker_version(settings: Mapping[str, object]) -> str:
     """Infer from the settings' keys which Docker versions wrote them (moby docs/api/version-history.md)."""
-    versions_by_key = (
-        ("DataPathPort", "19.03 or newer"),
-        ("DefaultAddressPool", "18.09"),
-        ("LocalAddr", "1.13 to 18.06"),
-    )
-    return next((engine for key, engine in versions_by_key if key in settings), "")
+    versions_by_key = {"DataPathPort": "19.03 or newer", "DefaultAddressPool": "18.09", "LocalAddr": "1.13 to 18.06"}
+    return next((versions for key, versions in versions_by_key.items() if key in settings), "")

@@ -79,8 +79,8 @@ class Inspection:
     def exact_engine(self) -> str:
         """The Docker version that the swarm's state records for this node; empty if the state cannot be read."""
         nodes = self.state.of_kind(ObjectKind.NODE) if self.state else ()
-        own = (each for each in nodes if self.identity and each.id == self.identity.node_id)
-        return next((str(each.details["engine"]) for each in own), "")
+        own_nodes = (each for each in nodes if self.identity and each.id == self.identity.node_id)
+        return next((str(each.details["engine"]) for each in own_nodes), "")
 
     @property
     def node(self) -> str:
@@ -99,18 +99,18 @@ def inspect(files: StateFiles, now: datetime, *, unlock_keys: Sequence[bytes] = 
     log = inspector.read_log()
     state = inspector.replay_state(log) if log else None
     return Inspection(
-        files.name,
-        _fingerprint(files),
-        files.written,
-        inspector.identity,
-        identity.infer_docker_version(inspector.settings),
-        identity.advertised_address(inspector.settings),
-        findings.is_hot_copy(files),
-        inspector.keyring.is_locked,
-        inspector.log_extent(log) if log else None,
-        state,
-        tuple(inspector.findings),
-        list_dependencies(state.objects) if state else (),
+        name=files.name,
+        digest=_fingerprint(files),
+        written=files.written,
+        identity=inspector.identity,
+        engine=identity.infer_docker_version(inspector.settings),
+        address=identity.advertised_address(inspector.settings),
+        hot=findings.is_hot_copy(files),
+        locked=inspector.keyring.is_locked,
+        log=inspector.log_extent(log) if log else None,
+        state=state,
+        findings=tuple(inspector.findings),
+        depends_on=list_dependencies(state.objects) if state else (),
     )
 
 
@@ -120,9 +120,9 @@ def state_at(files: StateFiles, log_index: int, *, unlock_keys: Sequence[bytes] 
     Raises LookupError if the log lacks the index.
     """
     try:
-        keys = read_keys(files.contents.get(identity.PRIVATE_KEY_FILE, b""), unlock_keys)
+        keyring = read_keys(files.contents.get(identity.PRIVATE_KEY_FILE, b""), unlock_keys)
         snapshots, _ = parse_snapshots(files.below(SNAPSHOTS))
-        return Replay(files.log, snapshots, keys).state(log_index) if files.segments else None
+        return Replay(files.log, snapshots, keyring).state(log_index) if files.segments else None
     except (DamagedLog, InvalidUnlockKey, DecryptionFailed, InvalidProtobuf):
         return None
 
@@ -130,9 +130,9 @@ def state_at(files: StateFiles, log_index: int, *, unlock_keys: Sequence[bytes] 
 def read_changes(files: StateFiles, *, unlock_keys: Sequence[bytes] = ()) -> Iterator[Change]:
     """Yield every change that is still in a manager's log, or nothing if it is unreadable (`inspect` says why)."""
     try:
-        keys = read_keys(files.contents.get(identity.PRIVATE_KEY_FILE, b""), unlock_keys)
-        if files.segments and (keys.keys or not keys.is_locked):
-            yield from Replay(files.log, (), keys).history()
+        keyring = read_keys(files.contents.get(identity.PRIVATE_KEY_FILE, b""), unlock_keys)
+        if files.segments and (keyring.keys or not keyring.is_locked):
+            yield from Replay(files.log, snapshots=(), keyring=keyring).history()
     except (DamagedLog, InvalidUnlockKey):
         return
 
@@ -161,7 +161,8 @@ class _Inspector:
             self.settings = identity.read_settings(files.contents.get(identity.SETTINGS_FILE, b""))
         except identity.PARSE_ERRORS:
             self.settings = {}
-        unlock_key = None if self.keyring.is_locked and not self.keyring.keys else self.keyring.unlock_key
+        self._is_still_locked = self.keyring.is_locked and not self.keyring.keys
+        unlock_key = None if self._is_still_locked else self.keyring.unlock_key
         self.findings += findings.check_state_files(files, self.identity, now, unlock_key)
         self.snapshots, self._damaged_snapshots = parse_snapshots(files.below(SNAPSHOTS))
         self._snapshot_index = self.snapshots[0].index if self.snapshots else 0
@@ -220,7 +221,7 @@ class _Inspector:
             )
         if not self._log_matches_snapshot(log):
             return None
-        if self.keyring.is_locked and not self.keyring.keys:
+        if self._is_still_locked:
             if not any(finding.weight is Weight.FATAL for finding in self.findings):
                 self._add_finding(
                     Weight.NOTE,
@@ -250,10 +251,10 @@ class _Inspector:
     def _log_matches_snapshot(self, log: RaftLog) -> bool:
         """Whether snapshot and log fit together as Docker requires (etcd wal.go ReadAll, raft.go loadState)."""
         snapshot_index = self._snapshot_index
-        first = log.entries[0].index if log.entries else log.last_index + 1
-        if first > snapshot_index + 1:
+        first_index = log.entries[0].index if log.entries else log.last_index + 1
+        if first_index > snapshot_index + 1:
             self._add_fatal(
-                message("the entries {first} to {last} are missing", first=snapshot_index + 1, last=first - 1),
+                message("the entries {first} to {last} are missing", first=snapshot_index + 1, last=first_index - 1),
                 message("neither the log nor an intact snapshot contains them, so the state cannot be rebuilt"),
             )
         elif snapshot_index and snapshot_index not in {each.index for each in log.snapshots}:

@@ -93,12 +93,12 @@ def status_of(backup: Inspection) -> Status:
     """Return the facts that identify this backup, for `inspect --status`."""
     log, state = backup.log, backup.state
     return Status(
-        backup.identity.node_id if backup.identity else "",
-        log.last_term if log else 0,
-        log.last_index if log else 0,
-        log.committed if log else 0,
-        tuple(sorted(member.node_id for member in state.members)) if state else None,
-        backup.digest,
+        node_id=backup.identity.node_id if backup.identity else "",
+        last_term=log.last_term if log else 0,
+        last_index=log.last_index if log else 0,
+        committed=log.committed if log else 0,
+        members=tuple(sorted(member.node_id for member in state.members)) if state else None,
+        digest=backup.digest,
     )
 
 
@@ -125,23 +125,23 @@ def read_statuses(file: Path) -> tuple[Status, ...]:
 
 def describe_changes_since(saved_statuses: Sequence[Status], backups: Sequence[Inspection]) -> Iterator[Message]:
     """Yield the differences from the saved statuses, or nothing if every backup's digest is unchanged."""
-    # Pair saved and current statuses by digest first, then by node. `current` keeps those that are not paired yet.
-    current = list(map(status_of, backups))
+    # Pair each saved status with a current one: by digest first, then by node.
+    unpaired = [status_of(backup) for backup in backups]
     changed = []
     for saved in saved_statuses:
-        if same := next((each for each in current if each.digest == saved.digest), None):
-            current.remove(same)
+        if identical := next((each for each in unpaired if each.digest == saved.digest), None):
+            unpaired.remove(identical)
         else:
             changed.append(saved)
     for saved in changed:
-        if successor := next((each for each in current if each.node_id == saved.node_id), None):
-            current.remove(successor)
+        if successor := next((each for each in unpaired if each.node_id == saved.node_id), None):
+            unpaired.remove(successor)
             changes = _describe_status_changes(saved, successor)
             yield message("the backup of node {node} has changed: {changes:,}", node=saved.node_id, changes=changes)
         else:
             yield message("the backup of node {node} is missing", node=saved.node_id)
-    if current:
-        yield message("the saved status has no backup of {nodes}", nodes=sorted(each.node_id for each in current))
+    if unpaired:
+        yield message("the saved status has no backup of {nodes}", nodes=sorted(each.node_id for each in unpaired))
 
 
 def _describe_status_changes(saved: Status, current: Status) -> list[Message]:

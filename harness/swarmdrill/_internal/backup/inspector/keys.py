@@ -67,8 +67,7 @@ class Keyring:
         raise DecryptionFailed("no key in this backup decrypts it")
 
 
-# Cached, because every entry of a log is decrypted with the same key.
-_secret_box = lru_cache(maxsize=8)(SecretBox)
+_secret_box = lru_cache(maxsize=8)(SecretBox)  # cached, because every entry of a log is decrypted with the same key
 
 
 def extract_unlock_keys(text: str) -> tuple[str, ...]:
@@ -97,13 +96,13 @@ def read_keys(private_key: bytes, unlock_keys: Sequence[bytes] = ()) -> Keyring:
     encoded_keys = [headers[name] for name in _KEY_HEADERS if name in headers]
     try:
         records = [b64decode(value, validate=True) for value in encoded_keys]
-        if not any(parse("MaybeEncryptedRecord", record).algorithm for record in records):
+        if all(parse("MaybeEncryptedRecord", record).algorithm == Cipher.NONE for record in records):  # no autolock
             return Keyring(_decrypt_keys(records, Keyring()))
         if not unlock_keys:
             return Keyring(is_locked=True)
         for key in unlock_keys:
             with suppress(DecryptionFailed):
-                return Keyring(_decrypt_keys(records, Keyring((key,))), is_locked=True, unlock_key=key)
+                return Keyring(_decrypt_keys(records, Keyring(keys=(key,))), is_locked=True, unlock_key=key)
     except ValueError:  # a damaged header; decrypting the log then fails and is reported
         return Keyring()
     raise InvalidUnlockKey("the unlock key does not match this backup")

@@ -20,12 +20,12 @@ def scan_latest(
 ) -> Iterable[ScanResult]:
     """Scan the backups and apply `select_latest` to them.
 
-    To save time, old archives are not read if every manager has a newer good backup. Their content could not change the
-    selection.
+    To save time, old archives are skipped if every manager has a newer good backup: they could not be selected then.
     """
-    # A pipe cannot be scanned a second time.
+    # Skipping is a guess that may need a second scan, which a pipe does not allow.
     if STDIN not in backups and not any(map(Path.is_fifo, backups)):
-        old_archives, exclusions = OldArchives(lambda archive: scan(archive, None, exclude)), Exclusions(exclude)
+        exclusions = Exclusions(exclude)
+        old_archives = OldArchives(lambda archive: scan(archive, budget=None, exclude=exclude))
         old_archives.choose_from(each for each in backups if not exclusions.matches(each))
         to_read = [each for each in backups if each not in old_archives.unread]
         results = (each for backup in to_read for each in scan(backup, None, exclude, old_archives))
@@ -35,14 +35,15 @@ def scan_latest(
         managers = [each for each in selected if isinstance(each, StateFiles) and not each.is_worker]
         inspected = [(files, inspect(files, now, unlock_keys=unlock_keys)) for files in managers]
         # The margin allows for a difference between the clocks of the nodes and of the storage.
-        newest_unread = max(old_archives.unread.values()) + SAME_RUN_WINDOW.total_seconds()
-        if newest_unread < _superseded_before(inspected, unlock_keys):
+        newest_unread_time = max(old_archives.unread.values()) + SAME_RUN_WINDOW.total_seconds()
+        if newest_unread_time < _failure_cutoff_time(inspected, unlock_keys):
             note = message(
                 "Older archives not read, because every manager has a newer good backup: {count}",
                 count=len(old_archives.unread),
             )
             return [SkippedFile(str(min(old_archives.unread)), note), *selected]
-    return select_latest((each for backup in backups for each in scan(backup, None, exclude)), now, unlock_keys)
+    all_results = (each for backup in backups for each in scan(backup, budget=None, exclude=exclude))
+    return select_latest(all_results, now, unlock_keys)
 
 
 def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Sequence[bytes]) -> Iterator[ScanResult]:
@@ -51,29 +52,28 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
     A backup has failed if it is unreadable or cannot be restored. It is skipped with a note only if every manager has a
     good backup whose files are newer than it.
     """
-    # Keep only the newest backup of each node.
     newest_by_node: dict[str, StateFiles] = {}
     failures: list[UnreadableBackup] = []
-    for each in results:
-        if isinstance(each, SkippedFile):
-            yield each
-        elif isinstance(each, UnreadableBackup):
-            failures.append(each)
-        elif not (node := each.node_id):
-            failures += _failure_if_fatal(each, now, unlock_keys)
+    for result in results:
+        if isinstance(result, SkippedFile):
+            yield result
+        elif isinstance(result, UnreadableBackup):
+            failures.append(result)
+        elif not (node := result.node_id):  # its certificate is missing or damaged
+            failures += _failure_if_fatal(result, now, unlock_keys)
         elif node not in newest_by_node:
-            newest_by_node[node] = each
+            newest_by_node[node] = result
         else:
-            older, newest_by_node[node] = sorted(
-                (newest_by_node[node], each), key=lambda files: (files.written, _backup_time_upper_bound(files))
-            )
-            # A backup that lacks its newest files looks older than it is.
-            if not older.is_worker and _backup_time_upper_bound(older) >= newest_by_node[node].written.timestamp():
+            pair = (newest_by_node[node], result)
+            older, newer = sorted(pair, key=lambda files: (files.written, _backup_time_upper_bound(files)))
+            newest_by_node[node] = newer
+            # A failed backup that lacks its newest files looks older than it is, so check `older` if it may be newer.
+            if not older.is_worker and _backup_time_upper_bound(older) >= newer.written.timestamp():
                 failures += _failure_if_fatal(older, now, unlock_keys)
     for node in [node for node, files in newest_by_node.items() if files.is_worker]:
         yield newest_by_node.pop(node)
     # Skip the nodes that the newest backup of all no longer lists as managers.
-    chosen = []
+    manager_backups = []
     if newest_by_node:
         newest = inspect(max(newest_by_node.values(), key=lambda files: files.written), now, unlock_keys=unlock_keys)
         manager_ids = newest.state.manager_ids if newest.state and newest.is_good else set(newest_by_node)
@@ -86,22 +86,19 @@ def select_latest(results: Iterable[ScanResult], now: datetime, unlock_keys: Seq
                 note = message("Skipped the backup of a former manager: {file}", file=files.name)
                 yield SkippedFile(files.name, note)
             else:
-                chosen.append((files, inspection))
+                manager_backups.append((files, inspection))
                 yield files
     # Report each failure, unless every manager has a good backup that is newer.
-    superseded_before = _superseded_before(chosen, unlock_keys) if failures else -math.inf
+    cutoff_time = _failure_cutoff_time(manager_backups, unlock_keys) if failures else -math.inf
     for failure in failures:
-        if failure.modified_at < superseded_before:
+        if failure.modified_at < cutoff_time:
             yield SkippedFile(failure.path, message("Skipped an older, unusable backup: {file}", file=failure.path))
         else:
             yield failure
 
 
-def _superseded_before(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:
-    """Return the Unix time before which failed backups can be skipped.
-
-    Every manager has a good backup from that time or later. Return minus infinity if a manager has no good backup.
-    """
+def _failure_cutoff_time(newest: Sequence[tuple[StateFiles, Inspection]], unlock_keys: Sequence[bytes]) -> float:
+    """Return the Unix time since which every manager has a good backup, or minus infinity if one has none."""
     backup_set = assess_backup_set(newest, unlock_keys)
     if backup_set and backup_set.managers and not backup_set.without_backup:
         return min(files.written for files, _ in newest).timestamp()

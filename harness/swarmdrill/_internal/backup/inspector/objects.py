@@ -15,8 +15,7 @@ from typing import Any
 
 from swarmdrill._internal.backup.protobuf import parse
 
-# Digests are cut to this many hex digits, which is enough to tell contents apart.
-_DIGEST_DIGITS = 16
+_DIGEST_DIGITS = 16  # enough hex digits to tell contents apart
 _DOCKER_LABEL_PREFIX = "com.docker."
 Detail = str | int | bool
 
@@ -83,17 +82,17 @@ def read_object(kind: ObjectKind, message: bytes, digest_key: bytes = b"") -> St
     if kind in (ObjectKind.SECRET, ObjectKind.CONFIG):
         details = _content_details(stored.spec.data, digest_key)
     else:
-        details = _DETAILS[kind](stored) if kind in _DETAILS else {}
+        details = _DETAIL_READERS[kind](stored) if kind in _DETAIL_READERS else {}
     return StoredObject(
-        kind,
-        stored.id,
-        name or annotations.name,
-        stored.meta.version.index,
-        _to_datetime(stored.meta.created_at.seconds),
-        _to_datetime(stored.meta.updated_at.seconds),
-        _labels(annotations, kind, digest_key),
-        details,
-        tuple(_mounts(stored)) if kind is ObjectKind.SERVICE else (),
+        kind=kind,
+        id=stored.id,
+        name=name or annotations.name,
+        version=stored.meta.version.index,
+        created=_to_datetime(stored.meta.created_at.seconds),
+        updated=_to_datetime(stored.meta.updated_at.seconds),
+        labels=_labels(annotations, kind, digest_key),
+        details=details,
+        mounts=tuple(_mounts(stored)) if kind is ObjectKind.SERVICE else (),
     )
 
 
@@ -121,12 +120,13 @@ def _to_datetime(seconds: int) -> datetime | None:
 
 def _labels(annotations: Any, kind: ObjectKind, key: bytes) -> dict[str, str]:
     """Return the labels. Values may be secret, so all but node labels and Docker's own become digests."""
-    return {
-        label.key: label.value.decode(errors="backslashreplace")
-        if kind is ObjectKind.NODE or label.key.startswith(_DOCKER_LABEL_PREFIX)
-        else f"digest {_digest(label.value, key)}"
-        for label in annotations.labels
-    }
+    labels = {}
+    for label in annotations.labels:
+        if kind is ObjectKind.NODE or label.key.startswith(_DOCKER_LABEL_PREFIX):
+            labels[label.key] = label.value.decode(errors="backslashreplace")
+        else:
+            labels[label.key] = f"digest {_digest(label.value, key)}"
+    return labels
 
 
 def _enum_name(names: Mapping[int, str], number: int) -> str:
@@ -214,7 +214,7 @@ def _cluster_details(cluster: Any) -> dict[str, Detail]:
     }
 
 
-_DETAILS: Mapping[ObjectKind, Callable[[Any], dict[str, Detail]]] = {
+_DETAIL_READERS: Mapping[ObjectKind, Callable[[Any], dict[str, Detail]]] = {
     ObjectKind.NODE: _node_details,
     ObjectKind.SERVICE: _service_details,
     ObjectKind.TASK: _task_details,

@@ -38,22 +38,21 @@ class OldArchives:
 
     def choose_from(self, paths: Iterable[Path]) -> None:
         """Add to `unread` those of `paths` that lie between two archives of their job with the same nodes."""
-        jobs: dict[tuple[str, ...], dict[Path, float]] = defaultdict(dict)
+        mtimes_by_job: dict[tuple[str, ...], dict[Path, float]] = defaultdict(dict)
         for path in filter(has_definite_archive_name, paths):
             with suppress(OSError):  # the scan reports it
                 if path.is_file():
-                    jobs[tuple(_DATE.split(str(path)))][path] = path.stat().st_mtime
+                    job = tuple(_DATE.split(str(path)))  # the parts of the path around its dates
+                    mtimes_by_job[job][path] = path.stat().st_mtime
         read_nodes = cache(self._read_nodes)
-        for times in jobs.values():
-            oldest_first = sorted(sorted(times), key=times.__getitem__)
-            # Drop the archives that are always read, except the oldest. It stays as an end point, which is not skipped.
+        for mtimes in mtimes_by_job.values():
+            oldest_first = sorted(mtimes, key=lambda path: (mtimes[path], path))
+            # The ends of `candidates` are never skipped, so it ends at the oldest of the `_ALWAYS_READ` newest ones.
             candidates = oldest_first[: -(_ALWAYS_READ - 1)]
-            self.unread |= {path: times[path] for path in _between_same_nodes(candidates, read_nodes)}
+            self.unread |= {path: mtimes[path] for path in _between_same_nodes(candidates, read_nodes)}
 
     def _read_nodes(self, archive: Path) -> _Nodes:
-        """Return the swarm nodes whose backups an archive contains. The set is empty if the archive is damaged, or if
-        its contents are newer than its own modification time.
-        """
+        """Return the nodes backed up in an archive; empty if it is damaged or its mtime is older than its contents."""
         nodes = set()
         for each in self._scan_archive(archive):
             if isinstance(each, UnreadableBackup):
@@ -70,10 +69,10 @@ def _between_same_nodes(archives: Sequence[Path], read_nodes: Callable[[Path], _
     """Yield the archives that lie between two with the same nodes. A change of nodes is found by bisection."""
     if len(archives) < 3:
         return
-    first, last = read_nodes(archives[0]), read_nodes(archives[-1])
-    if first and first == last:
+    first_nodes, last_nodes = read_nodes(archives[0]), read_nodes(archives[-1])
+    if first_nodes and first_nodes == last_nodes:
         yield from archives[1:-1]
-    elif first or last:  # otherwise this may be another kind of job, such as database dumps
+    elif first_nodes or last_nodes:  # otherwise this may be another kind of job, such as database dumps
         middle = len(archives) // 2
         yield from _between_same_nodes(archives[: middle + 1], read_nodes)
         yield from _between_same_nodes(archives[middle:], read_nodes)

@@ -14,10 +14,8 @@ from swarmdrill._internal.base.documents.text_file import load_toml
 from swarmdrill._internal.base.errors import UsageProblem
 from swarmdrill._internal.base.messages import Message, message
 
-# The tolerated clock difference between two computers.
-_MAX_CLOCK_SKEW = timedelta(minutes=10)
-# A century of hours.
-MAX_POLICY_HOURS = 876_600
+_MAX_CLOCK_SKEW = timedelta(minutes=10)  # between two computers
+MAX_POLICY_HOURS = 876_600  # a century
 Limit = Annotated[float, Field(ge=0, le=MAX_POLICY_HOURS, allow_inf_nan=False)]
 
 
@@ -63,13 +61,14 @@ def read_policy(file: Path) -> Policy:
     try:
         return Policy.model_validate(load_toml(file))
     except ValidationError as problem:
-        errors = [_describe(each) for each in problem.errors()]
+        errors = [_describe_error(each) for each in problem.errors()]
         raise UsageProblem(message("{file}: invalid policy: {wrong:;}", file=file, wrong=errors)) from problem
 
 
-def _describe(error: Mapping[str, Any]) -> Message:
+def _describe_error(error: Mapping[str, Any]) -> Message:
     """Describe a validation error in TOML terms."""
-    keys, value = [each for each in error["loc"] if isinstance(each, str)], error["input"]
+    keys = [each for each in error["loc"] if isinstance(each, str)]  # without list indexes
+    value = error["input"]
     key_path = ".".join(keys)
     if error["type"] == "extra_forbidden":
         top_level_keys = [_with_dashes(name) for name in Policy.model_fields]
@@ -98,9 +97,9 @@ def find_policy_violations(
     policy: Policy, inspections: Sequence[Inspection], backup_set: BackupSet | None, now: datetime
 ) -> Iterator[Message]:
     """Yield the requirements that the backups violate. One that cannot be checked counts as violated."""
-    for each in inspections:
-        for breach in _check_backup(policy, each, now):
-            yield message("{backup}: {breach}", backup=each.name, breach=breach)
+    for backup in inspections:
+        for violation in _check_backup(policy, backup, now):
+            yield message("{backup}: {breach}", backup=backup.name, breach=violation)
     if policy.complete:
         if not (backup_set and backup_set.managers):  # `managers` is 0 if their number is unknown
             yield message("cannot check that every manager has a backup: none can be opened")

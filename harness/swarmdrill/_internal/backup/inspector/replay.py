@@ -19,8 +19,8 @@ from swarmdrill._internal.backup.protobuf import InvalidProtobuf, parse
 
 _SNAPSHOT_NAME = re.compile(r"[0-9a-f]{16}-(?P<index>[0-9a-f]{16})\.snap")
 # The types of a Raft membership change (raftpb.ConfChangeType).
-_ADDED, _REMOVED, _UPDATED = 0, 1, 2
-_KINDS = {str(kind): kind for kind in ObjectKind}
+_MEMBER_ADDED, _MEMBER_REMOVED, _MEMBER_UPDATED = 0, 1, 2
+_OBJECT_KINDS = {str(kind): kind for kind in ObjectKind}
 # Each object's protobuf message, by kind and id.
 _EncodedObjects = dict[tuple[ObjectKind, str], bytes]
 
@@ -108,7 +108,7 @@ class Replay:
     """Replays a Raft log on top of a snapshot. `snapshots` are the intact ones, newest first."""
 
     def __init__(self, log: RaftLog, snapshots: Sequence[StoredSnapshot], keyring: Keyring) -> None:
-        self._log, self._snapshots, self._keys = log, snapshots, keyring
+        self._log, self._snapshots, self._keyring = log, snapshots, keyring
 
     def state(self, log_index: int | None = None) -> StoredState:
         """Return the state at index `log_index`, by default the last entry that is known to be committed.
@@ -125,26 +125,27 @@ class Replay:
 
     def protobuf_messages(self) -> Mapping[tuple[ObjectKind, str], bytes]:
         """Return each committed object's protobuf message by kind and id, secrets included. Raises as `state` does."""
-        return self._replay_to(self._log.state.commit)[0]
+        encoded, _ = self._replay_to(self._log.state.commit)
+        return encoded
 
     def ca_key(self) -> bytes:
         """Return the private key of the swarm's CA in PEM, or b"" with an external CA. Raises as `state` does."""
-        encoded, _ = self._replay_to(self._log.state.commit)
+        encoded = self.protobuf_messages()
         clusters = (parse("Cluster", each) for (kind, _), each in encoded.items() if kind is ObjectKind.CLUSTER)
         return next((bytes(each.root_ca.ca_key) for each in clusters), b"")
 
     def _replay_to(self, end: int) -> tuple[_EncodedObjects, dict[int, Member]]:
         """Return the objects, and the members by Raft id, at index `end`."""
-        first = self._log.entries[0].index if self._log.entries else self._log.last_index + 1
+        first_index = self._log.entries[0].index if self._log.entries else self._log.last_index + 1
         # Start from the newest snapshot that is not past `end`, and that the log continues without a gap.
-        base = next((each for each in self._snapshots if first - 1 <= each.index <= end), None)
-        if not 0 <= end <= self._log.last_index or (base is None and first > 1):
-            usable = [each.index for each in self._snapshots if each.index >= first - 1]
-            oldest = 0 if first <= 1 else min(usable, default=first - 1)
+        snapshot = next((each for each in self._snapshots if first_index - 1 <= each.index <= end), None)
+        if not 0 <= end <= self._log.last_index or (snapshot is None and first_index > 1):
+            usable_snapshots = [each.index for each in self._snapshots if each.index >= first_index - 1]
+            oldest = 0 if first_index <= 1 else min(usable_snapshots, default=first_index - 1)
             raise LookupError(f"its log covers only entries {oldest} to {self._log.last_index}")
-        encoded, members = self._load_snapshot(base)
-        for entry in self._nonempty_entries(base.index if base else 0, end):
-            content = self._keys.decrypt(entry.sealed)
+        encoded, members = self._load_snapshot(snapshot)
+        for entry in self._nonempty_entries(snapshot.index if snapshot else 0, end):
+            content = self._keyring.decrypt(entry.sealed)
             if entry.kind is EntryKind.STATE:
                 for change, kind, message in _store_actions(content):
                     key = kind, _object_id(message)
@@ -162,25 +163,24 @@ class Replay:
         for entry in self._nonempty_entries(0, self._log.last_index):
             committed = entry.index <= self._log.state.commit
             try:
-                changed = self._decode_entry(entry, members)
+                changes = self._decode_entry(entry, members)
             except (DecryptionFailed, InvalidProtobuf):
-                changed = [(ChangeKind.SEALED, None)]
-            yield from (Change(entry.index, kind, what, committed) for kind, what in changed)
+                changes = [(ChangeKind.SEALED, None)]
+            yield from (Change(entry.index, kind, target, committed) for kind, target in changes)
 
     def _decode_entry(
         self, entry: LogEntry, members: dict[int, Member]
     ) -> list[tuple[ChangeKind, StoredObject | Member | None]]:
         """Return an entry's changes, and update `members`. Raises DecryptionFailed or InvalidProtobuf."""
-        content = self._keys.decrypt(entry.sealed)
+        content = self._keyring.decrypt(entry.sealed)
         if entry.kind is EntryKind.STATE:
             return [(change, read_object(kind, message)) for change, kind, message in _store_actions(content)]
         before = dict(members)
         _apply_membership_change(members, parse("raftpb.ConfChange", content))
-        return [
-            *((ChangeKind.REMOVED, before[gone]) for gone in before.keys() - members.keys()),
-            *((ChangeKind.CREATED, members[new]) for new in members.keys() - before.keys()),
-            *((ChangeKind.UPDATED, members[one]) for one in members.keys() & before if members[one] != before[one]),
-        ]
+        removed = [(ChangeKind.REMOVED, before[id_]) for id_ in before.keys() - members.keys()]
+        created = [(ChangeKind.CREATED, members[id_]) for id_ in members.keys() - before.keys()]
+        updated = [(ChangeKind.UPDATED, members[id_]) for id_ in members.keys() & before if members[id_] != before[id_]]
+        return [*removed, *created, *updated]
 
     def _nonempty_entries(self, begin: int, end: int) -> Iterator[LogEntry]:
         """Return the entries after `begin` up to `end`, except empty ones such as a new leader's first."""
@@ -189,7 +189,7 @@ class Replay:
     def _load_snapshot(self, snapshot: StoredSnapshot | None) -> tuple[_EncodedObjects, dict[int, Member]]:
         if snapshot is None:
             return {}, {}
-        content = parse("Snapshot", self._keys.decrypt(snapshot.ciphertext))
+        content = parse("Snapshot", self._keyring.decrypt(snapshot.ciphertext))
         stored = ((kind, message) for kind in ObjectKind for message in getattr(content.store, f"{kind}s"))
         objects = {(kind, _object_id(message)): message for kind, message in stored}
         return objects, {member.raft_id: _decode_member(member) for member in content.membership.members}
@@ -202,16 +202,17 @@ def _object_id(message: bytes) -> str:
 def _store_actions(request: bytes) -> Iterator[tuple[ChangeKind, ObjectKind, bytes]]:
     """Yield the store actions of a Raft request. Raises InvalidProtobuf if it is malformed or of an unknown kind."""
     for action in parse("InternalRaftRequest", request).action:
-        change, target = _CHANGE_KINDS.get(action.action), action.WhichOneof("one")
+        change = _CHANGE_KINDS.get(action.action)
+        target = action.WhichOneof("one")  # the name of the field that is set, such as "service"
         if target is None or change is None:
             raise InvalidProtobuf("an entry changes an unknown kind of object")
-        yield change, _KINDS[target], getattr(action, target)
+        yield change, _OBJECT_KINDS[target], getattr(action, target)
 
 
 def _apply_membership_change(members: dict[int, Member], change: Any) -> None:
-    if change.Type == _REMOVED:
+    if change.Type == _MEMBER_REMOVED:
         members.pop(change.NodeID, None)
-    elif change.Type in (_ADDED, _UPDATED):
+    elif change.Type in (_MEMBER_ADDED, _MEMBER_UPDATED):
         member = _decode_member(parse("RaftMember", change.Context))
         members[member.raft_id or change.NodeID] = member
 

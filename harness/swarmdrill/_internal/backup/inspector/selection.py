@@ -21,18 +21,17 @@ def skip_spare_copies(results: Iterable[ScanResult], location: Path) -> Iterator
     to a different swarm than all properly named backups. Without a properly named backup, nothing is skipped.
     """
     results = list(results)
-    named_identities = [
-        each.identity for each in results if isinstance(each, StateFiles) and not _lacks_backup_name(each, location)
-    ]
-    nodes = {each.node_id for each in named_identities if each}
-    swarms = {each.cluster_id for each in named_identities if each}
+    backups = [each for each in results if isinstance(each, StateFiles)]
+    named_identities = [each.identity for each in backups if not _lacks_backup_name(each, location)]
+    named_nodes = {identity.node_id for identity in named_identities if identity}
+    named_swarms = {identity.cluster_id for identity in named_identities if identity}
     for each in results:
         if (
             isinstance(each, StateFiles)
-            and swarms
+            and named_swarms
             and _lacks_backup_name(each, location)
             and each.identity
-            and (each.identity.node_id in nodes or each.identity.cluster_id not in swarms)
+            and (each.identity.node_id in named_nodes or each.identity.cluster_id not in named_swarms)
         ):
             note = message("Skipped an extra backup that is not named like an archive: {file}", file=each.name)
             yield SkippedFile(each.name, note)
@@ -63,11 +62,13 @@ def skip_worker_backups(
     state = inspect(max(managers, key=lambda files: files.written), now, unlock_keys=unlock_keys).state
     manager_ids = state.manager_ids if state else set()
     nodes = state.of_kind(ObjectKind.NODE) if state else ()
+    # The short host names that belong only to workers.
     worker_hosts = {each.name.partition(".")[0] for each in nodes if each.name and each.id not in manager_ids}
     worker_hosts -= {each.name.partition(".")[0] for each in nodes if each.id in manager_ids}
     for each in results:
         if isinstance(each, StateFiles) and each.is_worker:
-            is_skipped = each.node_id not in manager_ids and not any(_is_later_run(each, other) for other in managers)
+            was_manager = each.node_id in manager_ids or any(_is_later_run(each, manager) for manager in managers)
+            is_skipped = not was_manager
             path = each.name
         elif isinstance(each, UnreadableBackup) and each.similar_backup:
             # The file only resembles a backup. It is a worker's if it names a worker that the similar backup doesn't.

@@ -29,7 +29,8 @@ _CALENDAR_WORDS = """
     maandag dinsdag woensdag donderdag vrijdag zaterdag zondag
 """
 _DATE_WORDS = {
-    *(word[:length] for word in _CALENDAR_WORDS.split() for length in (3, None)),
+    *_CALENDAR_WORDS.split(),
+    *(word[:3] for word in _CALENDAR_WORDS.split()),
     *("tues", "thur", "thurs", "sept", "mo", "di", "mi", "do", "fr", "sa", "so"),
     *("am", "pm", "utc", "gmt", "cet", "cest", "bst", "jst", "est", "edt", "cst", "cdt", "mst", "mdt", "pst", "pdt"),
 }
@@ -49,10 +50,9 @@ _TIMESTAMPS = re.compile(
 )
 _TOKEN = re.compile(r"[^\W_]+")
 _HASH = re.compile(r"[\da-f]{6,}|(?=.*\d[a-f])[\da-f]{4,5}", re.IGNORECASE)
-# Docker names anonymous volumes with 64 hexadecimal digits.
-_VOLUME_ID = re.compile(r"[\da-f]{64}")
+_VOLUME_ID = re.compile(r"[\da-f]{64}")  # the name that Docker gives an anonymous volume
 # In a random name, as from mktemp, digits and both cases alternate more often than in a word with a number.
-_RANDOM_LENGTH, _RANDOM_CHANGES = 6, 3
+_MIN_RANDOM_LENGTH, _MIN_CLASS_CHANGES = 6, 3
 
 
 def name_words(path: str, *, host_numbers: bool = False) -> Words:
@@ -60,28 +60,28 @@ def name_words(path: str, *, host_numbers: bool = False) -> Words:
 
     With `host_numbers`, a number at the end of a word is kept, so that node1 and node2 differ.
     """
-    return tuple(word for word in _words(_EXTENSIONS.sub(" ", path), host_numbers) if word not in _ROTATION_WORDS)
+    return tuple(word for word in _split_words(_EXTENSIONS.sub(" ", path), host_numbers) if word not in _ROTATION_WORDS)
 
 
-def _words(text: str, host_numbers: bool = False) -> Iterator[str]:
+def _split_words(text: str, host_numbers: bool = False) -> Iterator[str]:
     """Yield the lower-case words, without dates, hashes and random names. `host_numbers` keeps the 1 of node1."""
     if not host_numbers:
         text = _TIMESTAMPS.sub(" ", _VOLUME_ID.sub(" digest ", text))
     for token in _TOKEN.findall(text):
         if not (_HASH.fullmatch(token) or _looks_random(token)):
             for word, number in re.findall(r"(\D+)(\d*)", token.casefold()):
-                if word not in _DATE_WORDS and not (host_numbers and word in ("t", "z")):
+                if word not in _DATE_WORDS and not (host_numbers and word in ("t", "z")):  # as in 20261229T0300Z
                     yield word + number if host_numbers else word
 
 
 def _looks_random(token: str) -> bool:
     character_classes = ["digit" if each.isdigit() else "upper" if each.isupper() else "lower" for each in token]
-    changes = sum(one != other and (one, other) != ("upper", "lower") for one, other in pairwise(character_classes))
-    return len(token) >= _RANDOM_LENGTH and changes >= _RANDOM_CHANGES
+    changes = [(a, b) for a, b in pairwise(character_classes) if a != b and (a, b) != ("upper", "lower")]  # as in Word
+    return len(token) >= _MIN_RANDOM_LENGTH and len(changes) >= _MIN_CLASS_CHANGES
 
 
-def _without_each_word(words: Words) -> Iterator[tuple[Words, Words]]:
-    """Yield, for each word, the words before it and the words after it."""
+def _word_contexts(words: Words) -> Iterator[tuple[Words, Words]]:
+    """Yield each word's context: the words before it and the words after it."""
     return ((words[:at], words[at + 1 :]) for at in range(len(words)))
 
 
@@ -93,10 +93,9 @@ class BackupSeries:
         # The words of a name -> a backup's path. The second index keeps extensions, for names unlike an archive's.
         self._by_name = dict[Words, str]()
         self._by_name_and_extension = dict[Words, str]()
-        # The backups' paths without archive extensions.
-        self._stems = set[str]()
-        # Finds names that differ in one word: (words before, words after) -> node id -> the word between -> path
-        self._variants = defaultdict[tuple[Words, Words], dict[str, dict[str, str]]](lambda: defaultdict(dict))
+        self._stems = set[str]()  # the backups' paths without archive extensions
+        # Finds names that differ in one word: the word's context (words before, words after) -> node id -> word -> path
+        self._paths_by_context = defaultdict[tuple[Words, Words], dict[str, dict[str, str]]](lambda: defaultdict(dict))
         # `StateFiles.other_files` (a checksum of file names) -> the time and path of the newest such archive
         self._by_paths_checksum = dict[int, tuple[float, str]]()
 
@@ -110,7 +109,8 @@ class BackupSeries:
     def add(self, files: StateFiles) -> None:
         """Add a backup to the indexes. For an archive inside another, both names count."""
         source, _ = files.place
-        for path in map(str, (source, source.outer) if isinstance(source, InnerArchive) else (source,)):
+        paths = [str(source), str(source.outer)] if isinstance(source, InnerArchive) else [str(source)]
+        for path in paths:
             self._stems.add(_EXTENSIONS.sub("", path))
             if path == self._location:
                 continue
@@ -118,10 +118,10 @@ class BackupSeries:
             words = name_words(name)
             self._by_name[words] = path
             if not has_definite_archive_name(Path(path)):
-                self._by_name_and_extension[tuple(_words(name))] = path
-            for word, around in zip(words, _without_each_word(words), strict=True):
-                if any(around):
-                    self._variants[around][files.node_id][word] = path
+                self._by_name_and_extension[tuple(_split_words(name))] = path
+            for word, context in zip(words, _word_contexts(words), strict=True):
+                if any(context):  # the name has other words
+                    self._paths_by_context[context][files.node_id][word] = path
         if files.other_files:
             newest = (files.written.timestamp(), str(source))
             previous = self._by_paths_checksum.get(files.other_files, newest)
@@ -131,8 +131,9 @@ class BackupSeries:
         """Return the path of a backup from another run of the job that wrote `file`, or "" if there is none."""
         name = file.path.removeprefix(self._location + "/")
         if not file.is_archive:
-            is_possible = self._by_name_and_extension and not Path(name).name.startswith(".")
-            return self._by_name_and_extension.get(tuple(_words(name)), "") if is_possible else ""
+            if not self._by_name_and_extension or Path(name).name.startswith("."):
+                return ""
+            return self._by_name_and_extension.get(tuple(_split_words(name)), "")
         if _EXTENSIONS.sub("", file.path) in self._stems:
             return ""  # the same run in another format, such as an encrypted copy
         words = name_words(name)
@@ -142,14 +143,18 @@ class BackupSeries:
 
     def _match_except_varying_word(self, words: Words) -> str:
         """Return a backup whose name matches `words` except for a word that varies among its node's backups."""
-        by_node = (paths for around in _without_each_word(words) for paths in self._variants.get(around, {}).values())
-        return next((max(paths.values()) for paths in by_node if len(paths) > 1), "")
+        for context in _word_contexts(words):
+            for paths_by_word in self._paths_by_context.get(context, {}).values():  # one mapping per node
+                if len(paths_by_word) > 1:
+                    return max(paths_by_word.values())
+        return ""
 
     def _match_by_file_names(self, file: UnidentifiedFile, words: Words) -> str:
         """Return an earlier backup that has the same non-state file names as `file`, and shares one of `words`."""
         written, path = self._by_paths_checksum.get(file.paths_checksum, (file.modified_at, ""))
         is_later = file.modified_at - written > SAME_RUN_WINDOW.total_seconds()
-        return path if is_later and set(words) & set(name_words(path.removeprefix(self._location + "/"))) else ""
+        shared_words = set(words) & set(name_words(path.removeprefix(self._location + "/")))
+        return path if is_later and shared_words else ""
 
 
 def find_stateless_siblings(
@@ -157,6 +162,7 @@ def find_stateless_siblings(
 ) -> dict[PurePosixPath, PurePosixPath]:
     """Map each folder without a state directory to a similarly named sibling that contains one of the state `roots`."""
     with_state = {folder for root in roots for folder in (root, *root.parents)}
-    names = {(each.parent, name_words(each.name)): each for each in sorted(with_state) if each.name}
-    candidates = (each for each in sorted(folders - with_state) if each.parent in with_state)
-    return {each: sibling for each in candidates if (sibling := names.get((each.parent, name_words(each.name))))}
+    by_parent_and_words = {(each.parent, name_words(each.name)): each for each in sorted(with_state) if each.name}
+    stateless = [each for each in sorted(folders - with_state) if each.parent in with_state]
+    siblings = {each: by_parent_and_words.get((each.parent, name_words(each.name))) for each in stateless}
+    return {folder: sibling for folder, sibling in siblings.items() if sibling}

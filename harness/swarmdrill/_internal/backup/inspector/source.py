@@ -1,6 +1,6 @@
 """Find the state directories in a backup: a directory, an archive or a pipe. Nothing is written to disk.
 
-A state directory is a copy of /var/lib/docker/swarm. Its `place` is the backup that holds it and its path in there.
+A state directory is a copy of /var/lib/docker/swarm. `StateFiles.place` is its backup and its path in there.
 """
 
 import math
@@ -35,7 +35,7 @@ _DOCKER_STORAGE_FOLDERS = _STORAGE_DRIVER_FOLDERS | _OTHER_DATA_FOLDERS
 # Inside an archive, files below these are not tested for being archives. `docker save` keeps layers in blobs/.
 _SKIPPED_FOLDERS = {*_DOCKER_STORAGE_FOLDERS, "blobs"}
 # The name of the first part that split(1) or 7-Zip writes, such as m.tar.aa or m.tar.001.
-_FIRST_SPLIT_PART = re.compile(r"(.*(?:[._-]|part))(?:aa+|0+[01])", re.DOTALL)
+_FIRST_SPLIT_PART = re.compile(r"(?P<prefix>.*(?:[._-]|part))(?:aa+|0+[01])", re.DOTALL)
 
 _Result = ScanResult | UnidentifiedFile
 
@@ -72,7 +72,7 @@ def read_backup(backup: Path, unread: list[UsageProblem] | None = None) -> tuple
     states = tuple(each for each in results if isinstance(each, StateFiles))
     problems = [each.problem for each in results if isinstance(each, UnreadableBackup)]
     if unread is not None:
-        unread += problems if states else problems[1:]
+        unread += problems if states else problems[1:]  # without any state, the first problem is raised instead
     if problems and (unread is None or not states):
         raise problems[0]
     return states
@@ -91,8 +91,8 @@ def scan(
         yield _exclusion_note(backup)
         return
     reader = _Reader(budget, exclusions, old_archives=old_archives)
-    # The path may continue inside an archive, as in all.tar/manager1.
-    if not backup.exists() and (archive := next(filter(Path.is_file, backup.parents), None)):
+    archive = None if backup.exists() else next(filter(Path.is_file, backup.parents), None)
+    if archive:  # the path continues inside an archive, as in all.tar/manager1
         results: Iterable[_Result] = (each for each in reader.read(archive) if _belongs_to_path(each, backup))
     else:
         results = reader.read(backup)
@@ -100,8 +100,8 @@ def scan(
     unidentified: list[UnidentifiedFile] = []
     has_failure = False
     for each in results:
-        if not isinstance(each, SkippedFile) and exclusions.matches_below(backup, path := _path_of(each)):
-            yield _exclusion_note(path)
+        if not isinstance(each, SkippedFile) and exclusions.matches_below(backup, _path_of(each)):
+            yield _exclusion_note(_path_of(each))
         elif isinstance(each, UnidentifiedFile):
             unidentified.append(each)
         else:
@@ -111,8 +111,9 @@ def scan(
             yield each
     # If there are backups, judge the files without state by their resemblance to them. Otherwise report an error.
     if series:
-        for archive in old_archives.unread if old_archives and unidentified else ():
-            series.add_unread(archive)
+        if old_archives and unidentified:
+            for old_archive in old_archives.unread:
+                series.add_unread(old_archive)
         classified = (_classify_stateless_file(each, series.find_similar_backup(each)) for each in unidentified)
         yield from filter(None, classified)
     elif unreadable := [(each, each.problem) for each in unidentified if each.problem]:
@@ -150,27 +151,26 @@ def _no_state_error(backup: Path | str) -> UsageProblem:
 
 
 def _path_of(result: _Result) -> Path:
-    return Path(str(result.place[0]), result.place[1]) if isinstance(result, StateFiles) else Path(result.path)
+    if not isinstance(result, StateFiles):
+        return Path(result.path)
+    source, state_directory = result.place
+    return Path(str(source), state_directory)
 
 
 def _belongs_to_path(result: _Result, path: Path) -> bool:
-    """Return whether a result belongs to a path inside an archive."""
+    """Return whether a result lies below `path`, or is a failed or unidentified file that contains `path`."""
     result_path = _path_of(result)
     return result_path.is_relative_to(path) or (not isinstance(result, StateFiles) and path.is_relative_to(result_path))
 
 
 @dataclass
 class _Listing:
-    """The entries of a directory tree, except state files.
+    """The entries of a directory tree, except state files."""
 
-    `expected_backups` are the links to directories, and the files that are archives by name. `folders` are the
-    directories, relative to the top, that have a file at any depth.
-    """
-
-    expected_backups: list[Path] = field(default_factory=list)
+    expected_backups: list[Path] = field(default_factory=list)  # links to directories, and files named like archives
     other_files: list[Path] = field(default_factory=list)
     excluded: list[Path] = field(default_factory=list)
-    folders: set[PurePosixPath] = field(default_factory=set)
+    folders: set[PurePosixPath] = field(default_factory=set)  # those with a file at any depth, relative to the top
 
 
 @dataclass(frozen=True)
@@ -232,7 +232,7 @@ class _Reader:
                 if not isinstance(each, UnidentifiedFile):
                     paths_with_backup.update((path, *path.parents))
                 yield each
-        state_roots = {PurePosixPath(each.place[1]) for each in states}
+        state_roots = {PurePosixPath(each.place[1]) for each in states}  # relative to `top`
         # A folder without state is a failed backup if it is named like a sibling with state and is not older.
         for folder, sibling in find_stateless_siblings(state_roots, listing.folders).items():
             changed_at = (top / folder).stat().st_ctime
@@ -244,11 +244,11 @@ class _Reader:
         listing, file_count = _Listing(), 0
         data_roots: list[Path] = []  # copies of the whole /var/lib/docker
         for folder, subfolders, names in os.walk(top, onerror=_raise_walk_error):
-            here, relative_folder = Path(folder), PurePosixPath(Path(folder).relative_to(top).as_posix())
+            here = Path(folder)
+            relative_folder = PurePosixPath(here.relative_to(top).as_posix())
             ignored = {"lost+found"}  # only root can read it
-            if _STORAGE_DRIVER_FOLDERS.intersection(subfolders) or (
-                "swarm" in subfolders and _DOCKER_STORAGE_FOLDERS.intersection(subfolders)
-            ):
+            has_swarm_and_storage = "swarm" in subfolders and _DOCKER_STORAGE_FOLDERS.intersection(subfolders)
+            if has_swarm_and_storage or _STORAGE_DRIVER_FOLDERS.intersection(subfolders):
                 data_roots.append(here)
                 ignored |= _DOCKER_STORAGE_FOLDERS
             subfolders[:] = [each for each in subfolders if each not in ignored]
@@ -286,7 +286,7 @@ def _read_pipe(path: Path) -> archives.PipedArchive:
         return archives.PipedArchive(str(path), archives.read_into_memory(pipe))
 
 
-def _may_be_archive(path: Path) -> bool:
+def _has_possible_archive_name(path: Path) -> bool:
     return archives.has_archive_name(path) and ".log" not in path.suffixes
 
 
@@ -298,7 +298,7 @@ def _is_backup_candidate(path: Path) -> bool:
     return (
         path.is_dir()
         or archives.has_definite_archive_name(path)
-        or (_may_be_archive(path) and archives.is_readable_archive(path))
+        or (_has_possible_archive_name(path) and archives.is_readable_archive(path))
     )
 
 
@@ -319,36 +319,34 @@ def _raise_walk_error(problem: OSError) -> None:
 
 @dataclass
 class _ArchiveContents:
-    """The members of an archive that were read so far.
+    """A summary of the members of an archive that were read so far."""
 
-    `inner_results` covers the files that may be archives, by path; `named_archive_count` of them are named like one.
-    `other_paths_checksum` covers all files that are not swarm state.
-    """
-
-    inner_results: dict[str, list[_Result]] = field(default_factory=dict)
+    inner_results: dict[str, list[_Result]] = field(default_factory=dict)  # for each file that may be an archive
     file_count: int = 0
-    named_archive_count: int = 0
-    other_paths_checksum: int = 0
+    named_archive_count: int = 0  # the inner archives that are named like one
+    other_paths_checksum: int = 0  # covers the paths of all files that are not swarm state
 
 
 def _read_archive(
     source: archives.Archive, stream: BufferedReader, modified_at: float, budget: MemoryBudget, *, expect_archive: bool
 ) -> list[_Result]:
     """Read an archive, and the archives directly inside it. If `expect_archive`, its name marks it as an archive."""
-    name, collector, members = str(source), StateFileCollector(source, budget), _ArchiveContents()
+    name = str(source)
+    collector = StateFileCollector(source, budget)
+    contents = _ArchiveContents()
     header = stream.peek(64)
-    not_archive: list[_Result] = [UnidentifiedFile(name, modified_at, is_archive=False)]
+    non_archive_result: list[_Result] = [UnidentifiedFile(name, modified_at, is_archive=False)]
     if not (expect_archive or archives.looks_like_archive(Path(name), stream)):
-        return not_archive
+        return non_archive_result
     try:
-        _read_members(source, stream, collector, budget, members)
+        _read_members(source, stream, collector, budget, contents)
     except (*archives.ARCHIVE_ERRORS, OSError, formats.UnsupportedFormat) as error:
-        if not (expect_archive or members.file_count):
-            return not_archive
+        if not (expect_archive or contents.file_count):
+            return non_archive_result
         problem = _unreadable_archive_error(source, stream, header, error)
         # An encrypted or unsupported file may hold anything, so its name alone does not make it a failed backup.
         is_opaque = isinstance(problem, formats.UnsupportedFormat) or formats.needs_external_program(name)
-        has_state = collector.has_state or any(map(_has_state, members.inner_results.values()))
+        has_state = collector.has_state or any(map(_has_state, contents.inner_results.values()))
         if has_state or (expect_archive and not is_opaque):
             return [UnreadableBackup(name, problem, modified_at)]
         return [UnidentifiedFile(name, modified_at, problem)]
@@ -360,9 +358,9 @@ def _read_archive(
         states = collector.state_directories()
     except UsageProblem as problem:
         return [UnreadableBackup(name, problem, modified_at)]
-    results: list[_Result] = [replace(each, other_files=members.other_paths_checksum) for each in states]
-    encrypted_copies = {path + suffix for path in members.inner_results for suffix in archives.ENCRYPTED_SUFFIXES}
-    for path, inner_results in members.inner_results.items():
+    results: list[_Result] = [replace(each, other_files=contents.other_paths_checksum) for each in states]
+    encrypted_copies = {path + suffix for path in contents.inner_results for suffix in archives.ENCRYPTED_SUFFIXES}
+    for path, inner_results in contents.inner_results.items():
         if path.startswith(storage_prefixes):
             for each in inner_results:
                 if isinstance(each, UnreadableBackup | UnidentifiedFile) and each.problem:
@@ -370,10 +368,10 @@ def _read_archive(
                     results.append(SkippedFile(each.path, note))
         elif path not in encrypted_copies:
             results += inner_results
-    if not members.file_count:
-        return [UnreadableBackup(name, _no_state_error(name), modified_at)] if expect_archive else not_archive
+    if not contents.file_count:
+        return [UnreadableBackup(name, _no_state_error(name), modified_at)] if expect_archive else non_archive_result
     if not _has_state(results):
-        results.append(UnidentifiedFile(name, modified_at, paths_checksum=members.other_paths_checksum))
+        results.append(UnidentifiedFile(name, modified_at, paths_checksum=contents.other_paths_checksum))
     return results
 
 
@@ -386,18 +384,18 @@ def _read_members(
     stream: BufferedReader,
     collector: StateFileCollector,
     budget: MemoryBudget,
-    members: _ArchiveContents,
+    contents: _ArchiveContents,
 ) -> None:
-    """Add the archive's state files to `collector`, and record all files and inner archives in `members`."""
+    """Add the archive's state files to `collector`, and record all files and inner archives in `contents`."""
     for member in archives.stream_members(stream):
         if member.is_file:
-            members.file_count += 1
+            contents.file_count += 1
             if collector.is_state_file(member.path):
                 collector.add_file(member.path, member.modified_at, member.open)
                 continue
-            members.other_paths_checksum += zlib.crc32(member.path.encode(errors="replace"))
+            contents.other_paths_checksum += zlib.crc32(member.path.encode(errors="replace"))
             if not isinstance(source, archives.InnerArchive):
-                _read_inner_archive(archives.InnerArchive(source, member.path), member, budget, members)
+                _read_inner_archive(archives.InnerArchive(source, member.path), member, budget, contents)
         elif member.link_target:
             collector.add_hard_link(member.path, member.modified_at, member.link_target)
         elif not member.is_folder:
@@ -408,19 +406,23 @@ def _read_inner_archive(
     archive: archives.InnerArchive,
     member: archives.TarMember | archives.ZipMember,
     budget: MemoryBudget,
-    members: _ArchiveContents,
+    contents: _ArchiveContents,
 ) -> None:
-    """Read a member that may itself be an archive, and store its results in `members`."""
-    path, inner = Path(member.path), members.inner_results
-    if archives.has_definite_archive_name(path) or _may_be_archive(path):
-        if archives.starts_like_archive(content := member.open()) or archives.has_definite_archive_name(path):
-            members.named_archive_count += 1
-            if members.named_archive_count > _MAX_INNER_ARCHIVES:
+    """Read a member that may itself be an archive, and store its results in `contents`."""
+    path = Path(member.path)
+    results = contents.inner_results
+    has_definite_name = archives.has_definite_archive_name(path)
+    if has_definite_name or _has_possible_archive_name(path):
+        stream = member.open()
+        if archives.starts_like_archive(stream) or has_definite_name:
+            contents.named_archive_count += 1
+            if contents.named_archive_count > _MAX_INNER_ARCHIVES:
                 raise BackupTooLarge(f"more than {_MAX_INNER_ARCHIVES} archives")
-            inner[member.path] = _read_archive(archive, content, member.modified_at, budget, expect_archive=True)
+            results[member.path] = _read_archive(archive, stream, member.modified_at, budget, expect_archive=True)
     elif _SKIPPED_FOLDERS.isdisjoint(path.parts):
         with suppress(formats.UnsupportedFormat):  # an encrypted member of a zip archive
-            inner[member.path] = _read_archive(archive, member.open(), member.modified_at, budget, expect_archive=False)
+            stream = member.open()
+            results[member.path] = _read_archive(archive, stream, member.modified_at, budget, expect_archive=False)
 
 
 def _unreadable_archive_error(
@@ -448,8 +450,8 @@ def _damaged_archive_error(name: str, problem: Exception) -> UsageProblem:
         return error_type(
             message("{file}: {problem}. Extract swarm/ and check that directory.", file=name, problem=problem)
         )
-    if part := _FIRST_SPLIT_PART.fullmatch(name):
-        pipe = f"cat {shlex.quote(part[1])}* | swarmdrill inspect -"
+    if match := _FIRST_SPLIT_PART.fullmatch(name):
+        pipe = f"cat {shlex.quote(match['prefix'])}* | swarmdrill inspect -"
         return UsageProblem(
             message("{file} is incomplete. If it was split, join the parts: {pipe}", file=name, pipe=pipe)
         )

@@ -27,12 +27,11 @@ _STATE_FILE = re.compile(
 )
 # One such file identifies a state directory. The other names can occur by chance, so two of them are required.
 _DISTINCTIVE_STATE_FILE = re.compile(r"raft/.*(?<!\.tmp)|certificates/.*", re.DOTALL)
-_MIN_NAMES = 2
+_MIN_TOP_LEVEL_NAMES = 2
 # Memory limits: for one state directory of a large swarm, and for a whole backup.
 _MAX_DIRECTORY_BYTES, _MAX_TOTAL_BYTES = 128 << 20, 200 << 20
-# Engines start a new WAL segment at 64 MB.
-_MAX_SEGMENT_BYTES = 80 << 20
-_CHUNK, _MAX_READ_BYTES = 1 << 20, 8 << 20
+_MAX_SEGMENT_BYTES = 80 << 20  # engines start a new WAL segment at 64 MB
+_CHUNK_BYTES, _MAX_READ_BYTES = 1 << 20, 8 << 20
 
 
 class BackupTooLarge(Exception):
@@ -55,13 +54,13 @@ class StateFileCollector:
     """Collects the state files of one archive or directory tree by state directory, within a memory budget."""
 
     def __init__(self, backup: archives.Archive, budget: MemoryBudget) -> None:
-        self._backup_name, self._source = _printable(str(backup)), backup
+        self._source = backup
+        self._backup_name = _printable(str(backup))
         self._budget = budget
-        self._roots: dict[str, StateFiles] = {}
+        self._states_by_root: dict[str, StateFiles] = {}
         # Root -> path -> a description of each entry that should be a regular file and is not.
         self._special_files: dict[str, dict[str, Message]] = {}
-        # The bytes held in memory, by root.
-        self._bytes_by_root = Counter[str]()
+        self._bytes_by_root = Counter[str]()  # held in memory
 
     def with_shared_budget(self, archive: archives.Archive) -> "StateFileCollector":
         """Return a new collector for `archive` that shares this one's memory budget."""
@@ -70,16 +69,16 @@ class StateFileCollector:
     @property
     def roots(self) -> tuple[str, ...]:
         """The paths of the possible state directories seen so far."""
-        return tuple(self._roots)
+        return tuple(self._states_by_root)
 
     @property
     def has_state(self) -> bool:
-        """Whether the files so far show a state directory."""
-        return any(_is_state_directory([*state.contents]) for state in self._roots.values())
+        return any(_is_state_directory([*state.contents]) for state in self._states_by_root.values())
 
     def discard(self, prefixes: tuple[str, ...]) -> None:
         """Forget the directories whose paths start with one of `prefixes`."""
-        self._roots = {root: state for root, state in self._roots.items() if not root.startswith(prefixes)}
+        states = self._states_by_root.items()
+        self._states_by_root = {root: state for root, state in states if not root.startswith(prefixes)}
 
     def is_state_file(self, path: str) -> bool:
         return self._match(path) is not None
@@ -98,19 +97,19 @@ class StateFileCollector:
         if not (match := self._match(path)):
             return
         target = self._match(target_path)
-        target_state = self._roots.get(target["root"].rstrip("/")) if target else None
+        target_state = self._states_by_root.get(target["root"].rstrip("/")) if target else None
         if target is None or target_state is None or target["path"] not in target_state.contents:
             self.add_special_file(path, message("a broken link"))
             return
         state = self._state_files_for(match, modified_at)
         state.contents[match["path"]] = target_state.contents[target["path"]]
-        if target["path"] in target_state.long:  # `long` has the size and digest of files that are only partly kept
+        if target["path"] in target_state.long:
             state.long[match["path"]] = target_state.long[target["path"]]
 
     def add_special_file(self, path: str, description: Message) -> None:
         """Record a link or device that is in the place of a state file, so that `state_directories` reports it."""
         if match := self._match(path):
-            self._state_files_for(match, 0)
+            self._state_files_for(match, modified_at=0)  # registers the directory
             problem = message("{path} is {what}", path=_printable(path), what=description)
             self._special_files.setdefault(match["root"].rstrip("/"), {})[match["path"]] = problem
 
@@ -121,7 +120,7 @@ class StateFileCollector:
     def _state_files_for(self, match: re.Match[str], modified_at: float) -> StateFiles:
         """Return the state directory that a file belongs to, and update its modification time."""
         root = match["root"].rstrip("/")
-        state = self._roots.setdefault(root, StateFiles(""))
+        state = self._states_by_root.setdefault(root, StateFiles(name=""))
         # Ignore times that are too far off to be real: `datetime` may reject them.
         if 0 <= modified_at < 1 << 37:
             state.written = max(state.written, datetime.fromtimestamp(modified_at, UTC))
@@ -135,39 +134,40 @@ class StateFileCollector:
             # Keep only the meta pages of the task database. The rest only counts towards its size and digest.
             state.contents[path] = stream.read(bolt.META_PAGES_BYTES)
             digest, size = hashlib.sha256(state.contents[path]), len(state.contents[path])
-            while chunk := stream.read(_CHUNK):
+            while chunk := stream.read(_CHUNK_BYTES):
                 digest.update(chunk)
                 size += len(chunk)
             state.long[path] = PartlyKeptFile(size, digest.hexdigest())
         else:
             content = bytearray()
-            while chunk := stream.read(_CHUNK):
+            while chunk := stream.read(_CHUNK_BYTES):
                 self._charge_budget(match, len(chunk))
                 content += chunk
             state.contents[path] = bytes(content)
 
     def _read_segment(self, match: re.Match[str], stream: BinaryIO) -> bytes:
         """Read a WAL segment without its trailing zeros: the file is preallocated, so most of it is unused."""
-        # `end` is the end of the last known record. `zeros` counts the zero bytes that were read but not stored.
-        content, end, zeros = bytearray(), 0, 0
-        while len(content) + zeros < _MAX_SEGMENT_BYTES:
+        content = bytearray()
+        records_end = 0  # the end of the last known record
+        skipped_zeros = 0  # zero bytes that were read but not stored
+        while len(content) + skipped_zeros < _MAX_SEGMENT_BYTES:
             # The records end within `content` if it extends past the length field that follows the last one.
-            is_past_records = bool(content) and end + LENGTH_BYTES <= len(content)
-            # Read ever larger chunks until the end of the records is found.
-            chunk = stream.read(_CHUNK if is_past_records else min(max(_CHUNK, len(content)), _MAX_READ_BYTES))
+            is_past_records = bool(content) and records_end + LENGTH_BYTES <= len(content)
+            growing_size = min(max(_CHUNK_BYTES, len(content)), _MAX_READ_BYTES)  # doubles `content` with each read
+            chunk = stream.read(_CHUNK_BYTES if is_past_records else growing_size)
             if not chunk:
                 break
-            if is_past_records and chunk == bytes(len(chunk)):
-                zeros += len(chunk)
+            if is_past_records and chunk == bytes(len(chunk)):  # only zeros
+                skipped_zeros += len(chunk)
                 continue
-            self._charge_budget(match, zeros + len(chunk))
-            content += bytes(zeros) + chunk
-            zeros = 0
-            end = end_of_records(content, end)
+            self._charge_budget(match, skipped_zeros + len(chunk))
+            content += bytes(skipped_zeros) + chunk
+            skipped_zeros = 0
+            records_end = end_of_records(content, records_end)
         # Keep only the eight zero bytes that mark the end of the records, and refund the rest to the budget.
-        if not content[end:].strip(b"\0"):
-            self._charge_budget(match, -len(content[end + LENGTH_BYTES :]))
-            del content[end + LENGTH_BYTES :]
+        if not content[records_end:].strip(b"\0"):
+            self._charge_budget(match, -len(content[records_end + LENGTH_BYTES :]))
+            del content[records_end + LENGTH_BYTES :]
         return bytes(content)
 
     def _charge_budget(self, match: re.Match[str], size: int) -> None:
@@ -183,27 +183,28 @@ class StateFileCollector:
         """Return the state directories that were found. Raises UsageProblem if a state file is a link or device."""
         roots = {
             root: state
-            for root, state in self._roots.items()
+            for root, state in self._states_by_root.items()
             if _is_state_directory([*state.contents, *self._special_files.get(root, ())])
         }
-        if problems := [each for root in roots for each in self._special_files.get(root, {}).values()]:
+        problems = [each for root in roots for each in self._special_files.get(root, {}).values()]
+        if problems:
             raise UsageProblem(
                 message("{backup} cannot be inspected: {wrong:,}", backup=self._backup_name, wrong=problems)
             )
         # A state directory inside another one is not returned, only listed in the outer one's `inner`.
-        outer = [root for root in roots if not any(_is_within(root, other) for other in roots)]
-        for root in outer:
-            roots[root].name = f"{self._backup_name}/{root}" if len(outer) > 1 else self._backup_name
+        outer_roots = [root for root in roots if not any(_is_within(root, other) for other in roots)]
+        for root in outer_roots:
+            roots[root].name = f"{self._backup_name}/{root}" if len(outer_roots) > 1 else self._backup_name
             roots[root].place = (self._source, root)
             nested = (other for other in sorted(roots) if _is_within(other, root))
             roots[root].inner = tuple(other.removeprefix(f"{root}/") for other in nested)
-        return tuple(roots[root] for root in sorted(outer))
+        return tuple(roots[root] for root in sorted(outer_roots))
 
 
 def _is_state_directory(paths: Sequence[str]) -> bool:
     """Whether these paths identify a state directory, as opposed to matching a name by chance."""
     top_level_names = {path.partition("/")[0] for path in paths}
-    return any(map(_DISTINCTIVE_STATE_FILE.fullmatch, paths)) or len(top_level_names) >= _MIN_NAMES
+    return any(map(_DISTINCTIVE_STATE_FILE.fullmatch, paths)) or len(top_level_names) >= _MIN_TOP_LEVEL_NAMES
 
 
 def _is_within(path: str, folder: str) -> bool:

@@ -27,24 +27,16 @@ class PartlyKeptFile:
 
 @dataclass
 class StateFiles:
-    """The files of one state directory, with their `contents` by relative path.
+    """The files of one state directory. `contents` has their bytes by relative path, without a WAL's unused end."""
 
-    Args:
-        name: the backup's path as given, plus the directory inside it if there are several.
-        contents: the bytes that were read. WAL segments omit their unused ends.
-        written: the modification time of the newest file.
-        inner: state directories nested in this one, which Docker ignores.
-        long: the files of which `contents` has only a prefix.
-        place: the backup, and the directory inside it; "" if that is the backup's root.
-        other_files: a checksum of the paths of the other files in its archive; 0 if there are none.
-    """
-
-    name: str
+    name: str  # the backup's path as given, plus the directory inside it if there are several
     contents: dict[str, bytes] = field(default_factory=dict, repr=False)
-    written: datetime = _EPOCH
-    inner: tuple[str, ...] = ()
-    long: dict[str, PartlyKeptFile] = field(default_factory=dict)
+    written: datetime = _EPOCH  # the modification time of the newest file
+    inner: tuple[str, ...] = ()  # state directories nested in this one, which Docker ignores
+    long: dict[str, PartlyKeptFile] = field(default_factory=dict)  # `contents` has only their start
+    # The backup, and the state directory's path inside it; "" if that is the backup's root.
     place: tuple[Archive, str] = (Path(), "")
+    # A checksum of the paths of the other files in its archive; 0 if there are none.
     other_files: int = field(default=0, compare=False, repr=False)
 
     @property
@@ -58,11 +50,13 @@ class StateFiles:
     @property
     def node_id(self) -> str:
         """The node id in the certificate, or "" if the certificate is missing or damaged."""
-        return node.node_id if (node := self.identity) else ""
+        identity = self.identity
+        return identity.node_id if identity else ""
 
     @property
     def is_worker(self) -> bool:
-        return (node := self.identity) is not None and node.role == "worker"
+        identity = self.identity
+        return identity is not None and identity.role == "worker"
 
     def size(self, path: str) -> int:
         """Return a file's size in bytes. A partly kept file counts in full."""
@@ -86,15 +80,17 @@ class StateFiles:
     @property
     def log(self) -> RaftLog:
         """The Raft log. Raises DamagedLog if a part that an engine would read is damaged."""
-        return self._read_log[0]
+        log, _ = self._log_and_old_damage
+        return log
 
     @property
     def damage_before_snapshot(self) -> DamagedLog | None:
         """The damage, if any, in old segments that an engine skips because the newest snapshot covers them."""
-        return self._read_log[1]
+        _, damage = self._log_and_old_damage
+        return damage
 
     @cached_property
-    def _read_log(self) -> tuple[RaftLog, DamagedLog | None]:
+    def _log_and_old_damage(self) -> tuple[RaftLog, DamagedLog | None]:
         try:
             return read_log(self.segments), None
         except DamagedLog as problem:
@@ -106,6 +102,6 @@ class StateFiles:
     def _needed_segments(self) -> Sequence[Segment]:
         """Return the segments that an engine reads with its newest snapshot (etcd storage/wal/util.go, searchIndex)."""
         snapshots, _ = parse_snapshots(self.below(SNAPSHOTS))
-        newest = snapshots[0].index if snapshots else 0
-        earlier = [number for number, segment in enumerate(self.segments) if segment.index <= newest]
-        return self.segments[earlier[-1] if earlier else 0 :]
+        snapshot_index = snapshots[0].index if snapshots else 0
+        earlier_positions = [at for at, segment in enumerate(self.segments) if segment.index <= snapshot_index]
+        return self.segments[max(earlier_positions, default=0) :]

@@ -5,7 +5,8 @@ A moment is one logged event of one manager. Skew is the time between the manage
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
-from math import inf, prod
+from itertools import product
+from math import inf
 
 from swarmdrill._internal.backup.raft.elections import ElectionKind, ElectionMoment, ElectionTimeline
 from swarmdrill._internal.backup.raft.replica import ELECTION_TICKS
@@ -32,10 +33,11 @@ def vote_requests(timeline: ElectionTimeline) -> Iterator[VoteRequest]:
     for candidate, own_moments in timeline.events_by_machine.items():
         candidacies = [each for each in own_moments if each.kind is ElectionKind.CANDIDATE]
         for candidacy in candidacies:
-            until = min((each.offset_ms for each in candidacies if each.offset_ms > candidacy.offset_ms), default=inf)
+            later_candidacies = [each.offset_ms for each in candidacies if each.offset_ms > candidacy.offset_ms]
+            end_ms = min(later_candidacies, default=inf)
             for peer, moments in timeline.events_by_machine.items():
                 if peer != candidate and _is_running(moments, candidacy.offset_ms):
-                    answered = any(_is_response(each, candidacy, until) for each in moments if each.peer == candidate)
+                    answered = any(_is_response(each, candidacy, end_ms) for each in moments if each.peer == candidate)
                     yield VoteRequest(candidate, peer, candidacy.term, answered)
 
 
@@ -43,23 +45,23 @@ def _is_running(moments: Sequence[ElectionMoment], at_ms: int) -> bool:
     """Whether a manager's Raft had started and not panicked at that time."""
     kinds = (ElectionKind.START, ElectionKind.PANIC)
     changes = [each.kind for each in moments if each.offset_ms <= at_ms and each.kind in kinds]
-    return changes[-1:] == [ElectionKind.START]
+    return bool(changes) and changes[-1] is ElectionKind.START
 
 
-def _is_response(moment: ElectionMoment, candidacy: ElectionMoment, until: float) -> bool:
+def _is_response(moment: ElectionMoment, candidacy: ElectionMoment, end_ms: float) -> bool:
     # A peer that ignores a request because it has a leader logs its own term, so only the time identifies the request.
     if moment.kind is ElectionKind.IGNORED:
-        return candidacy.offset_ms <= moment.offset_ms < until
+        return candidacy.offset_ms <= moment.offset_ms < end_ms
     return moment.kind in (ElectionKind.VOTED, ElectionKind.REFUSED) and moment.term == candidacy.term
 
 
 def seconds_to_first_event(timeline: ElectionTimeline, kind: ElectionKind) -> dict[str, float]:
     """Return the seconds from the earliest start to each manager's first event of this kind, if it has one."""
-    return {
-        name: min(times) / 1000
-        for name, moments in timeline.events_by_machine.items()
-        if (times := [each.offset_ms for each in moments if each.kind is kind])
-    }
+    seconds = {}
+    for name, moments in timeline.events_by_machine.items():
+        if offsets_ms := [each.offset_ms for each in moments if each.kind is kind]:
+            seconds[name] = min(offsets_ms) / 1000
+    return seconds
 
 
 def start_skew_seconds(timeline: ElectionTimeline) -> float:
@@ -81,14 +83,14 @@ def first_election_delay(timeline: ElectionTimeline) -> float | None:
 
 def expected_election_delay(start_times: Collection[float]) -> float:
     """Return the exact mean of `first_election_delay` under the simulated timeouts, given the managers' start times."""
-    waits = [ticks * TICK_SECONDS for ticks in range(ELECTION_TICKS, 2 * ELECTION_TICKS)]
+    timeouts = [ticks * TICK_SECONDS for ticks in range(ELECTION_TICKS, 2 * ELECTION_TICKS)]  # all equally likely
     total = 0.0
-    for first, start in enumerate(start_times):
-        for wait in waits:
-            # The probability that every other manager times out later. The position in `start_times` breaks ties.
-            total += wait * prod(
-                sum((other_start + other_wait, other) > (start + wait, first) for other_wait in waits) / len(waits)
-                for other, other_start in enumerate(start_times)
-                if other != first
-            )
-    return total / len(waits)
+    for (manager, start), timeout in product(enumerate(start_times), timeouts):
+        # Compute the chance that every other manager times out later. The position in `start_times` breaks ties.
+        chance = 1.0
+        for other, other_start in enumerate(start_times):
+            if other != manager:
+                later = [each for each in timeouts if (other_start + each, other) > (start + timeout, manager)]
+                chance *= len(later) / len(timeouts)
+        total += timeout * chance
+    return total / len(timeouts)

@@ -124,10 +124,11 @@ def parse_raft_events(text: str) -> tuple[ElectionEvent, ...]:
     for line in text.splitlines():
         if match := _LINE.search(line):
             time = datetime.fromisoformat(match["time"]).timestamp()
-            if event := _parse_event(time, match["level"], re.sub(r"\\(.)", r"\1", match["message"]), match["rest"]):
+            unescaped_message = re.sub(r"\\(.)", r"\1", match["message"])
+            if event := _parse_event(time, match["level"], unescaped_message, match["rest"]):
                 events.append(event)
         elif bare := _BARE_PANIC.search(line):
-            events.append(ElectionEvent(time, "", ElectionKind.PANIC, 0, "", bare["message"]))
+            events.append(_panic_event(time, bare["message"]))
     return tuple(events)
 
 
@@ -136,10 +137,13 @@ def _parse_event(time: float, level: str, message: str, rest: str) -> ElectionEv
         if match := pattern.match(message):
             groups = match.groupdict()
             text = message + rest if kind is ElectionKind.MISAPPLIED else message
-            return ElectionEvent(
-                time, groups.get("node", ""), kind, int(groups.get("term", 0)), groups.get("other", ""), text
-            )
-    return ElectionEvent(time, "", ElectionKind.PANIC, 0, "", message) if level == "panic" else None
+            raft_id, peer_raft_id = groups.get("node", ""), groups.get("other", "")
+            return ElectionEvent(time, raft_id, kind, int(groups.get("term", 0)), peer_raft_id, text)
+    return _panic_event(time, message) if level == "panic" else None
+
+
+def _panic_event(time: float, message: str) -> ElectionEvent:
+    return ElectionEvent(time, raft_id="", kind=ElectionKind.PANIC, term=0, peer_raft_id="", message=message)
 
 
 def parse_start_positions(text: str) -> tuple[StartPosition, ...]:
@@ -163,11 +167,10 @@ def first_candidate(events_by_machine: Mapping[str, Sequence[ElectionEvent]]) ->
 
     This compares the machines' own clocks. Containers share the host's; virtual machines should be synchronised.
     """
-    candidacies = {
-        machine: min(times)
-        for machine, events in events_by_machine.items()
-        if (times := [event.time for event in events_since_last_start(events) if event.kind is ElectionKind.CANDIDATE])
-    }
+    candidacies = {}
+    for machine, events in events_by_machine.items():
+        if times := [event.time for event in events_since_last_start(events) if event.kind is ElectionKind.CANDIDATE]:
+            candidacies[machine] = min(times)
     return min(candidacies, key=lambda machine: candidacies[machine]) if candidacies else None
 
 
@@ -226,13 +229,13 @@ def election_moments(events_by_machine: Mapping[str, Sequence[ElectionEvent]]) -
         for machine, events in events_by_machine.items()
     }
     first_start = min((events[0].time for events in since_start.values() if events), default=0.0)
-    names = {events[0].raft_id: machine for machine, events in since_start.items() if events}
+    machines = {events[0].raft_id: machine for machine, events in since_start.items() if events}  # by Raft id
 
-    def moment(event: ElectionEvent) -> ElectionMoment:
+    def to_moment(event: ElectionEvent) -> ElectionMoment:
         offset_ms = round(1000 * (event.time - first_start))
-        return ElectionMoment(offset_ms, event.kind, event.term, names.get(event.peer_raft_id, event.peer_raft_id))
+        return ElectionMoment(offset_ms, event.kind, event.term, machines.get(event.peer_raft_id, event.peer_raft_id))
 
     return {
-        machine: tuple(moment(each) for each in events if each.kind.name in _TIMELINE_KINDS)
+        machine: tuple(to_moment(each) for each in events if each.kind.name in _TIMELINE_KINDS)
         for machine, events in since_start.items()
     }

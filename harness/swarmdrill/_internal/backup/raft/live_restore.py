@@ -33,24 +33,24 @@ def predict_live_restore(
         raise ValueError(f"{leader}, the leader, is none of {', '.join(logs)}")
     if leader in restored:
         after_election = predict(logs)
-        why = message(
+        reasoning = message(
             "{leader} was the leader. The others elect a new one, which has no record of the former leader's log "
             "position.\n{after}",
             leader=leader,
             after=after_election.reasoning,
         )
-        return Prediction(after_election.usual_outcomes, after_election.possible_outcomes, why)
-    if unknown := sorted(set(restored) - set(match_indexes)):
-        raise ValueError(f"what {', '.join(unknown)} had before is not known")
+        return Prediction(after_election.usual_outcomes, after_election.possible_outcomes, reasoning)
+    if without_match_index := sorted(set(restored) - set(match_indexes)):
+        raise ValueError(f"what {', '.join(without_match_index)} had before is not known")
     state_name = logs[leader].state_name
     heartbeat_commit = {name: min(match_indexes[name], logs[leader].commit) for name in restored}
     panicking = [name for name in restored if heartbeat_commit[name] > logs[name].last_index]
     converged = StartOutcome(state_name, ReplicaFate.ALIKE)
     if not panicking:
-        why = message("Every restored manager has the entries that {leader} expects.", leader=leader)
-        return Prediction(frozenset({converged}), frozenset({converged}), why)
+        reasoning = message("Every restored manager has the entries that {leader} expects.", leader=leader)
+        return Prediction(frozenset({converged}), frozenset({converged}), reasoning)
     panic = StartOutcome(state_name, ReplicaFate.PANIC)
-    panics = [
+    panic_notes = [
         message(
             "{manager}: panics at each start, at the first heartbeat of {leader}: tocommit({told}) is out of range "
             "[lastIndex({last})].",
@@ -61,21 +61,22 @@ def predict_live_restore(
         )
         for name in panicking
     ]
-    if len(logs) - len(panicking) >= len(logs) // 2 + 1:
-        why = message(
+    quorum = len(logs) // 2 + 1
+    if len(logs) - len(panicking) >= quorum:
+        reasoning = message(
             "{panics:lines}\nThe others have a majority, so {leader} remains the leader. The panics continue until "
             "the leader changes.",
-            panics=panics,
+            panics=panic_notes,
             leader=leader,
         )
-        return Prediction(frozenset({panic}), frozenset({panic, converged}), why)
+        return Prediction(frozenset({panic}), frozenset({panic, converged}), reasoning)
     after_election = predict(logs)
-    why = message(
+    reasoning = message(
         "{panics:lines}\nThe others have no majority, so {leader} steps down within 20 s. Then all elect a leader:\n"
         "{after}",
-        panics=panics,
+        panics=panic_notes,
         leader=leader,
         after=after_election.reasoning,
     )
     usual = after_election.usual_outcomes | {panic}
-    return Prediction(usual, after_election.possible_outcomes | {panic, converged}, why)
+    return Prediction(usual, after_election.possible_outcomes | {panic, converged}, reasoning)

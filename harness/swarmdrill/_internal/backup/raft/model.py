@@ -176,16 +176,15 @@ def predict(logs: Mapping[str, LogPosition]) -> Prediction:
 
 
 def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> tuple[ReplicaFate | None, Message]:
-    """Predict the `ReplicaFate` if the manager `name` is the first candidate, and explain it. The fate is None if that
-    manager has to step down and one with a newer log can then be elected.
-    """
-    log, ahead = logs[name], _managers_with_newer_log(name, logs)
+    """Predict and explain the fate if `name` campaigns first. It is None if a newer log then replaces that leader."""
+    ahead = _managers_with_newer_log(name, logs)
     non_members = [other for other in logs if other not in _members(name, logs)]
     if non_members:
         return ReplicaFate.LEFT_OUT, message("Its log does not list {managers} as a member.", managers=non_members)
     if not ahead:
         return ReplicaFate.ALIKE, message("No log is newer, so the others catch up.")
-    term, highest = log.term + 1, max(other.term for other in logs.values())
+    term = logs[name].term + 1  # the term in which it leads
+    highest = max(other.term for other in logs.values())
     if term < highest:
         reason = message(
             "It leads in term {term} and steps down as soon as it learns of term {highest}.", term=term, highest=highest
@@ -225,13 +224,13 @@ def _outcome_if_first_candidate(name: str, logs: Mapping[str, LogPosition]) -> t
 
 
 def _count_certain_votes(name: str, ahead: Iterable[str], term: int, logs: Mapping[str, LogPosition]) -> int:
-    """Count the votes that `name` is sure to get from the managers in `ahead`, whose logs are newer than the first
-    candidate's, and from that candidate itself, which led in `term` and then stepped down.
+    """Count the votes that `name` is sure to get after the first candidate has led in `term` and stepped down.
 
-    The ex-leader's log ends with an entry of `term`, which can make it newer than a longer log.
+    The voters are the managers in `ahead` and that ex-leader, whose log now ends with an entry of `term`.
     """
     votes_from_ahead = len([other for other in ahead if logs[other].recency_key <= logs[name].recency_key])
-    return votes_from_ahead + (term <= logs[name].last_term)  # plus 1 if the ex-leader's log is not newer
+    has_ex_leaders_vote = term <= logs[name].last_term
+    return votes_from_ahead + 1 if has_ex_leaders_vote else votes_from_ahead
 
 
 def _members(name: str, logs: Mapping[str, LogPosition]) -> Iterable[str]:

@@ -33,8 +33,7 @@ TITLE = "How likely the newest state is to win"
 _DARK_COLOR = "#1f2933"
 _LIGHT_COLOR = "#d5dbe1"
 _LABEL_STYLE: dict[str, Any] = {"textcoords": "offset points", "ha": "center", "va": "top", "fontweight": "bold"}
-# The marker style of measured points.
-_HOLLOW_MARKER: dict[str, Any] = {"markersize": 8, "markerfacecolor": "white", "markeredgewidth": 1.8}
+_MEASURED_MARKER: dict[str, Any] = {"markersize": 8, "markerfacecolor": "white", "markeredgewidth": 1.8}
 
 
 @dataclass(frozen=True)
@@ -73,7 +72,7 @@ def newest_win_chance(
     possible_states = predict(case.log_positions()).possible_states
     if len(possible_states) == 1:
         return float(NEWEST in possible_states)
-    return newest_win_rate(case, trials, 1, SimulationTiming(start_delays=case.start_delays()))  # seed 1
+    return newest_win_rate(case, trials, seed=1, timing=SimulationTiming(start_delays=case.start_delays()))
 
 
 def draw_figure(measured: Sequence[MeasuredOdds], trials: int) -> Figure:
@@ -117,7 +116,7 @@ def _style_axes(axes: Axes, title: str) -> None:
 def _draw_line(axes: Axes, managers: int, chances: Sequence[float]) -> None:
     colour, marker = STYLES[managers]
     axes.plot(range(1, managers + 1), chances, color=colour, marker=marker, markersize=5, linewidth=1.8)
-    axes.annotate(f"of {managers}", (managers, 0), (0, -8), color=colour, **_LABEL_STYLE)
+    axes.annotate(f"of {managers}", xy=(managers, 0), xytext=(0, -8), color=colour, **_LABEL_STYLE)
 
 
 def _draw_point(axes: Axes, point: MeasuredOdds) -> None:
@@ -125,15 +124,14 @@ def _draw_point(axes: Axes, point: MeasuredOdds) -> None:
     share = point.newest / point.trials
     low, high = wilson_interval(point.newest, point.trials)
     errors = [[share - low], [high - share]]
-    axes.errorbar(
-        [point.restored + 0.16], [share], errors, color=colour, marker=marker, capsize=4, zorder=3, **_HOLLOW_MARKER
-    )
+    x = point.restored + 0.16  # beside the simulated point
+    axes.errorbar([x], [share], errors, color=colour, marker=marker, capsize=4, zorder=3, **_MEASURED_MARKER)
 
 
 def _draw_legend(figure: Figure) -> None:
     simulated = Line2D([], [], color=_DARK_COLOR, marker="o", markersize=5, linewidth=1.8, label="simulated")
     measured = Line2D(
-        [], [], color=_DARK_COLOR, marker="o", linestyle="none", label="measured, 95 % interval", **_HOLLOW_MARKER
+        [], [], color=_DARK_COLOR, marker="o", linestyle="none", label="measured, 95 % interval", **_MEASURED_MARKER
     )
     handles: list[Artist] = [simulated, measured]
     figure.legend(handles=handles, loc="outside lower right", ncols=2, frameon=False)

@@ -74,11 +74,11 @@ class FollowerProgress:
 
         Like etcd, this does not check that the leader has that index itself.
         """
-        grown = index > self.match_index
-        if grown:
+        has_advanced = index > self.match_index
+        if has_advanced:
             self.match_index, self.probe_sent = index, False
         self.next_index = max(self.next_index, index + 1)
-        return grown
+        return has_advanced
 
     def try_decrease(self, rejected_index: int, hint: int) -> bool:
         """Move `next_index` back after a rejection. Return False if the rejection is considered stale (MaybeDecrTo)."""
@@ -131,7 +131,7 @@ class Replica:
         self.outbox: list[RaftMessage] = []
         self.elections_started = 0
         self.term, self.voted_for = term, ""
-        self._become_follower(term, "")
+        self._become_follower(term, leader="")
 
     @property
     def is_leader(self) -> bool:
@@ -166,9 +166,9 @@ class Replica:
                 self.outbox.append(RaftMessage(RaftMessageKind.HEARTBEAT, self.name, peer, self.term, commit=commit))
 
     def _check_quorum(self) -> None:
-        answered = sum(progress.recently_active for progress in self.progress.values())
-        if answered + 1 < self.quorum:
-            self._become_follower(self.term, "")
+        active_peers = [peer for peer, progress in self.progress.items() if progress.recently_active]
+        if len(active_peers) + 1 < self.quorum:  # the leader counts itself
+            self._become_follower(self.term, leader="")
         for progress in self.progress.values():
             progress.recently_active = False
 
@@ -181,20 +181,18 @@ class Replica:
         self._count_votes()
         if self.is_leader:
             return
-        last, last_term = self.log.last_index, self.log.last_term
+        index, log_term = self.log.last_index, self.log.last_term
         for peer in self.peers:
-            self.outbox.append(
-                RaftMessage(RaftMessageKind.VOTE, self.name, peer, self.term, index=last, log_term=last_term)
-            )
+            self.outbox.append(RaftMessage(RaftMessageKind.VOTE, self.name, peer, self.term, index, log_term))
 
     def _count_votes(self) -> None:
         granted = sum(self.votes.values())
         if granted >= self.quorum:
             self._reset(self.term)
             self.leader, self.role = self.name, ReplicaRole.LEADER
-            self.propose("")
-        elif len(self.votes) - granted > len(self.peers) + 1 - self.quorum:
-            self._become_follower(self.term, "")
+            self.propose("")  # the empty entry that starts each term
+        elif len(self.votes) - granted > len(self.peers) + 1 - self.quorum:  # too many refusals for a quorum
+            self._become_follower(self.term, leader="")
 
     def propose(self, content: str) -> None:
         """Add an entry as the leader, and send it (becomeLeader, appendEntry, bcastAppend)."""
@@ -205,7 +203,7 @@ class Replica:
     def _commit(self) -> bool:
         """Commit what a quorum has, if it ends in the current term. Return whether the index advanced (maybeCommit)."""
         match_indexes = [self.log.last_index, *(progress.match_index for progress in self.progress.values())]
-        index = sorted(match_indexes, reverse=True)[self.quorum - 1]
+        index = sorted(match_indexes, reverse=True)[self.quorum - 1]  # the highest index that a quorum has
         if index <= self.log.commit_index or self.log.term_at(index) != self.term:
             return False
         self.log.commit_to(index)
@@ -218,7 +216,8 @@ class Replica:
 
     def _send_append(self, peer: str) -> None:
         progress = self.progress[peer]
-        previous, entries = progress.next_index - 1, self.log.entries_from(progress.next_index)
+        previous = progress.next_index - 1
+        entries = self.log.entries_from(progress.next_index)
         log_term, commit = self.log.term_at(previous), self.log.commit_index
         message = RaftMessage(RaftMessageKind.APPEND, self.name, peer, self.term, previous, log_term, entries, commit)
         self.outbox.append(message)

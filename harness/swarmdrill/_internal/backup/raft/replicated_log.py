@@ -33,7 +33,7 @@ class ReplicatedLog:
     def __init__(self, entries: Sequence[Entry], commit_index: int) -> None:
         if not 0 <= commit_index <= len(entries):
             raise ValueError(f"commit {commit_index} is out of range [0, {len(entries)}]")
-        self._entries = [Entry(0), *entries]
+        self._entries = [Entry(term=0), *entries]  # a placeholder, so that indexes start at 1
         self.commit_index = commit_index
 
     @property
@@ -67,11 +67,11 @@ class ReplicatedLog:
         """
         if self.term_at(index) != term:
             return False
-        for at, entry in enumerate(entries, index + 1):
-            if self.term_at(at) != entry.term:
-                if at <= self.commit_index:
-                    raise Panic(f"entry {at} conflict with committed entry [committed({self.commit_index})]")
-                self._entries[at:] = entries[at - index - 1 :]
+        for entry_index, entry in enumerate(entries, index + 1):
+            if self.term_at(entry_index) != entry.term:
+                if entry_index <= self.commit_index:
+                    raise Panic(f"entry {entry_index} conflict with committed entry [committed({self.commit_index})]")
+                self._entries[entry_index:] = entries[entry_index - index - 1 :]
                 break
         self.commit_to(min(commit, index + len(entries)))
         return True

@@ -12,7 +12,7 @@ from swarmdrill._internal.backup.raft.replica import RaftMessage, Replica, Repli
 from swarmdrill._internal.backup.raft.replicated_log import Entry, Panic, ReplicatedLog
 
 TICK_SECONDS = 1.0  # seconds, SwarmKit manager/state/raft/raft.go NewNode
-_WRITE_INTERVAL = 0.05
+_WRITE_INTERVAL_SECONDS = 0.05
 
 
 @dataclass(frozen=True)
@@ -53,9 +53,9 @@ class SimulatedCluster:
         self.replicas = dict(replicas)
         self._down: set[str] = set()
         self._rng, self._timing = rng, timing
-        self._events: list[tuple[float, int, Callable[[], None]]] = []
+        self._events: list[tuple[float, int, Callable[[], None]]] = []  # a heap of (time, tie-breaker, callback)
         self._event_counter = count()
-        self._last_arrival: dict[tuple[str, str], float] = {}
+        self._last_arrival: dict[tuple[str, str], float] = {}  # by sender and recipient, to keep messages in order
         self._write_count = 0
         self._start_times = {
             name: rng.uniform(0, timing.start_skew_seconds) + timing.start_delays.get(name, 0.0) for name in replicas
@@ -81,7 +81,10 @@ class SimulatedCluster:
     def leader(self) -> str:
         """Return the leader that all running managers agree on, or an empty string."""
         views = {(each.leader, each.term) for name, each in self.replicas.items() if self._is_up(name)}
-        return views.pop()[0] if len(views) == 1 else ""
+        if len(views) != 1:
+            return ""
+        leader, _ = views.pop()
+        return leader
 
     def _is_up(self, name: str) -> bool:
         return name not in self.panic_messages and name not in self._down
@@ -113,7 +116,7 @@ class SimulatedCluster:
 
     def settle(self) -> None:
         """Run long enough for the leader to finish its writes and replicate them."""
-        self.run_for(self._timing.write_count * _WRITE_INTERVAL + 3 * TICK_SECONDS)
+        self.run_for(self._timing.write_count * _WRITE_INTERVAL_SECONDS + 3 * TICK_SECONDS)
 
     def _schedule(self, when: float, callback: Callable[[], None]) -> None:
         heapq.heappush(self._events, (when, next(self._event_counter), callback))
@@ -127,7 +130,8 @@ class SimulatedCluster:
         if not self._is_up(name):
             return
         replica = self.replicas[name]
-        before, was_leader = _persistent_state(replica), replica.is_leader
+        persisted_before = _persistent_state(replica)
+        was_leader = replica.is_leader
         try:
             action()
         except Panic as panic:
@@ -135,20 +139,20 @@ class SimulatedCluster:
             return
         if replica.role is ReplicaRole.CANDIDATE and not self.first_candidate:
             self.first_candidate = name
-        if _persistent_state(replica) != before:
+        if _persistent_state(replica) != persisted_before:
             self._busy_until[name] = max(self.now, self._busy_until[name]) + self._timing.disk_seconds
-        sent = max(self.now, self._busy_until[name])
+        sent_at = max(self.now, self._busy_until[name])
         for message in replica.outbox:
-            self._send(message, sent)
+            self._send(message, sent_at)
         replica.outbox.clear()
         if replica.is_leader and not was_leader:
             self._schedule(self.now, partial(self._keep_writing, replica, replica.term))
 
     def _send(self, message: RaftMessage, sent_at: float) -> None:
         sender, recipient = message.sender, message.recipient
-        arrives = sent_at + self._timing.network_seconds * self._rng.uniform(0.5, 1.5)
-        arrives = max(arrives, self._last_arrival.get((sender, recipient), 0.0))
-        self._last_arrival[sender, recipient] = arrives
+        arrival_time = sent_at + self._timing.network_seconds * self._rng.uniform(0.5, 1.5)
+        arrival_time = max(arrival_time, self._last_arrival.get((sender, recipient), 0.0))
+        self._last_arrival[sender, recipient] = arrival_time
 
         def arrive() -> None:
             if self.now < self._start_times[recipient] or not self._is_up(recipient):
@@ -156,17 +160,17 @@ class SimulatedCluster:
             else:
                 self._run_on(recipient, lambda: self.replicas[recipient].step(message))
 
-        self._schedule(arrives, arrive)
+        self._schedule(arrival_time, arrive)
 
     def _keep_writing(self, replica: Replica, term: int) -> None:
         """Make a new leader add an entry, and repeat that while it leads and writes remain."""
         still_leads = self.replicas[replica.name] is replica and replica.is_leader and replica.term == term
         if not still_leads or self._write_count >= self._timing.write_count:
             return
-        if replica.log.term_at(replica.log.commit_index) == term:
+        if replica.log.term_at(replica.log.commit_index) == term:  # its initial empty entry is committed
             self._write_count += 1
             self._run_on(replica.name, lambda: replica.propose(f"{replica.name}, term {term}: {self._write_count}"))
-        self._schedule(self.now + _WRITE_INTERVAL, partial(self._keep_writing, replica, term))
+        self._schedule(self.now + _WRITE_INTERVAL_SECONDS, partial(self._keep_writing, replica, term))
 
 
 def _persistent_state(replica: Replica) -> tuple[int, str, int, int]:

@@ -48,7 +48,8 @@ class RestoreCase:
     def newest_entries(self) -> tuple[Entry, ...]:
         """Return the entries of the newest log: the backup's in term 1, followed by those of each later leader."""
         entries = [Entry(1, f"before the backup: {number}") for number in range(self.entries_per_term)]
-        for term in range(2 + self.failed_elections, 2 + self.failed_elections + self.elections):
+        first_new_term = 2 + self.failed_elections
+        for term in range(first_new_term, first_new_term + self.elections):
             entries += [Entry(term), *self._entries_written_in(term)]
         if not self.elections:  # the backup's leader kept writing
             entries += self._entries_written_in(1)
@@ -71,11 +72,12 @@ class RestoreCase:
         term = 1 + self.elections + self.failed_elections
         logs = {}
         for number in range(1, self.managers + 1):
+            name = f"manager{number}"
             if number <= self.restored:
                 index = self.entries_per_term - (self.restored - number) * self.backup_length_step
-                logs[f"manager{number}"] = LogPosition(1, 1, index, index, BACKED_UP)
+                logs[name] = LogPosition(term=1, last_term=1, last_index=index, commit=index, state_name=BACKED_UP)
             else:
-                logs[f"manager{number}"] = LogPosition(term, term, last, last, NEWEST)
+                logs[name] = LogPosition(term, last_term=term, last_index=last, commit=last, state_name=NEWEST)
         return logs
 
 
@@ -141,7 +143,7 @@ def _outcome(cluster: SimulatedCluster, entries: Sequence[Entry], logs: Mapping[
     leader_entries = leader_log.entries_from()
     prefixes = [log for log in logs.values() if leader_entries[: log.last_index] == tuple(entries[: log.last_index])]
     state_name = max(prefixes, key=lambda log: log.last_index).state_name
-    return StartOutcome(state_name, max(fates, key=list(ReplicaFate).index))
+    return StartOutcome(state_name, max(fates, key=list(ReplicaFate).index))  # the enum is ordered from best to worst
 
 
 def classify_log(leader_log: ReplicatedLog, follower_log: ReplicatedLog) -> ReplicaFate:
