@@ -18,7 +18,7 @@ FILL_DIRECTORIES = (
     "for p in {}; do mount -t tmpfs -o size=64k tmpfs $p; head -c 1000000 /dev/zero > $p/f 2>/dev/null || :; done; "
 )
 COMMANDS = ["up", "drill -k full_flow -q"]
-as_root = pytest.mark.skipif(os.geteuid() != 0, reason="a mount namespace needs root")
+needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="a mount namespace needs root")
 
 
 def run_script(script: str, tmp_path: Path, *, private_mounts: bool = True, **variables: str) -> tuple[int, list[str]]:
@@ -27,8 +27,9 @@ def run_script(script: str, tmp_path: Path, *, private_mounts: bool = True, **va
         k: v for k, v in os.environ.items() if k != "TMPDIR" and not k.startswith(("SWARMDRILL_", "PYTEST_"))
     }
     environment |= {"PATH": f"{VENV_BIN}{os.pathsep}{os.environ['PATH']}", "SWARMDRILL_STATE_DIR": str(tmp_path / "s")}
+    unshare = ["unshare", "--mount"] if private_mounts else []
     result = subprocess.run(
-        [*(("unshare", "--mount") if private_mounts else ()), "sh", "-c", script],
+        [*unshare, "sh", "-c", script],
         cwd=ROOT,
         env={**environment, "SWARMDRILL_REPORTS_DIR": str(tmp_path / "r"), **variables},
         stdout=subprocess.PIPE,
@@ -38,48 +39,46 @@ def run_script(script: str, tmp_path: Path, *, private_mounts: bool = True, **va
     )
     errors = [line for line in result.stdout.splitlines() if line.startswith(("swarmdrill: ", "ERROR: "))]
     assert "Traceback" not in result.stdout, result.stdout
-    assert "refuted" not in result.stdout
+    assert "refuted" not in result.stdout, "a host problem must not be reported as a failed scenario"
     return result.returncode, [line.split(": ", 1)[1] for line in errors]
 
 
-@as_root
+@needs_root
 @pytest.mark.parametrize("command", COMMANDS)
 def test_small_tmpdir_is_refused(tmp_path: Path, command: str) -> None:
     small = tmp_path / "small 'ü'"
     small.mkdir()
     script = f'mount -t tmpfs -o size=10M tmpfs "$TMPDIR" && swarmdrill {command}'
-    assert run_script(script, tmp_path, TMPDIR=str(small)) == (
-        2,
-        [
-            f"{small} has 10 MB free for temporary files, but 50 MB are needed: "
-            "free some space, or set TMPDIR to another directory"
-        ],
-    )
+    status, errors = run_script(script, tmp_path, TMPDIR=str(small))
+    assert status == 2
+    assert errors == [
+        f"{small} has 10 MB free for temporary files, but 50 MB are needed: "
+        "free some space, or set TMPDIR to another directory"
+    ]
 
 
-@as_root
+@needs_root
 @pytest.mark.parametrize("command", COMMANDS)
 def test_full_tmpdir_is_refused(tmp_path: Path, command: str) -> None:
     full = tmp_path / "full"
     full.mkdir()
-    assert run_script(FILL_DIRECTORIES.format("$TMPDIR") + f"swarmdrill {command}", tmp_path, TMPDIR=str(full)) == (
-        2,
-        [f"TMPDIR={full} cannot be written: free some space in it, or set TMPDIR to another directory"],
-    )
+    script = FILL_DIRECTORIES.format("$TMPDIR") + f"swarmdrill {command}"
+    status, errors = run_script(script, tmp_path, TMPDIR=str(full))
+    assert status == 2
+    assert errors == [f"TMPDIR={full} cannot be written: free some space in it, or set TMPDIR to another directory"]
 
 
-@as_root
+@needs_root
 def test_host_without_a_writable_temporary_directory_is_refused(tmp_path: Path) -> None:
     """Python would fall back to the working directory, and leave sockets in a repository."""
     before = sorted(ROOT.iterdir())
+    writable_directories = {"SWARMDRILL_STATE_DIR": "/dev/shm/swarmdrill-none", "SWARMDRILL_REPORTS_DIR": "/dev/shm"}
+    temp_directories = "/tmp /var/tmp $(test -d /usr/tmp && echo /usr/tmp)"
     # Read-only rather than full, so that a checkout below /tmp can still be seen.
-    elsewhere = {"SWARMDRILL_STATE_DIR": "/dev/shm/swarmdrill-none", "SWARMDRILL_REPORTS_DIR": "/dev/shm"}
-    places = "/tmp /var/tmp $(test -d /usr/tmp && echo /usr/tmp)"
-    script = f"for p in {places}; do mount --bind $p $p; mount -o remount,bind,ro $p; done; swarmdrill up"
-    assert run_script(script, tmp_path, **elsewhere) == (
-        2,
-        ["no writable temporary directory: free some space in /tmp, or set TMPDIR"],
-    )
+    script = f"for p in {temp_directories}; do mount --bind $p $p; mount -o remount,bind,ro $p; done; swarmdrill up"
+    status, errors = run_script(script, tmp_path, **writable_directories)
+    assert status == 2
+    assert errors == ["no writable temporary directory: free some space in /tmp, or set TMPDIR"]
     assert sorted(ROOT.iterdir()) == before
 
 

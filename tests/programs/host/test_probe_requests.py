@@ -22,6 +22,8 @@ ask = runpy.run_path(str(PROGRAM))["ask"]
 
 
 class VirtualHostHandler(BaseHTTPRequestHandler):
+    """A handler whose status depends on the Host header. It first waits for the seconds in the Delay header."""
+
     def do_GET(self):
         time.sleep(int(self.headers.get("Delay", 0)))
         self.send_response({"shop.test": 200, "down.test": 502}.get(self.headers["Host"], 404))
@@ -31,6 +33,7 @@ class VirtualHostHandler(BaseHTTPRequestHandler):
 
 @contextmanager
 def serving(tls=None):
+    """Yield the address of a server that answers one request."""
     with HTTPServer(("127.0.0.1", 0), VirtualHostHandler) as server:
         if tls:
             server.socket = tls.wrap_socket(server.socket, server_side=True)
@@ -39,34 +42,44 @@ def serving(tls=None):
 
 
 @pytest.mark.parametrize(
-    ("host", "status", "answer"),
+    ("host", "accepted_status", "answer"),
     [
-        ("shop.test", None, "good"),
-        ("other", None, "status 404"),
-        ("other", 404, "good"),
-        ("other", "baseline", "good"),
-        ("other", [200], "status 404"),
-        ("down.test", "baseline", "status 502"),
+        pytest.param("shop.test", None, "good", id="200 by default"),
+        pytest.param("other", None, "status 404", id="404 by default"),
+        pytest.param("other", 404, "good", id="404 as expected"),
+        pytest.param("other", "baseline", "good", id="404 in the baseline"),
+        pytest.param("other", [200], "status 404", id="404 is not listed"),
+        pytest.param("down.test", "baseline", "status 502", id="502 in the baseline"),
     ],
 )
-def test_probe_checks_the_status_for_the_host_header(host, status, answer):
+def test_probe_checks_the_status_for_the_host_header(host, accepted_status, answer):
     with serving() as address:
-        assert ask(f"http://{address}/", None, None, status, {"host": host}) == answer
+        actual = ask(f"http://{address}/", contains=None, equals=None, status=accepted_status, headers={"host": host})
+    assert actual == answer
 
 
 def test_https_sends_the_host_as_its_server_name(tmp_path):
-    line = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=x -keyout key -out cert"
-    subprocess.run(line.split(), cwd=tmp_path, capture_output=True, check=True)
-    tls, names = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), []
+    create_certificate = "openssl req -x509 -newkey ed25519 -nodes -subj /CN=x -keyout key -out cert"
+    subprocess.run(create_certificate.split(), cwd=tmp_path, capture_output=True, check=True)
+    server_names = []
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(tmp_path / "cert", tmp_path / "key")
-    tls.sni_callback = lambda _socket, name, _context: names.append(name)
+    tls.sni_callback = lambda _socket, name, _context: server_names.append(name)
     with serving(tls) as address:
-        assert ask(f"https://{address}/", None, None, 200, {"Host": "shop.test"}) == "good"
-    assert names == ["shop.test"]
+        answer = ask(f"https://{address}/", contains=None, equals=None, status=200, headers={"Host": "shop.test"})
+    assert answer == "good"
+    assert server_names == ["shop.test"]
 
 
-@pytest.mark.parametrize(("timeout", "statuses"), [(0.1, ""), (30, "404\n")])
+@pytest.mark.parametrize(
+    ("timeout", "statuses"),
+    [
+        pytest.param(0.1, "", id="too slow"),
+        pytest.param(30, "404\n", id="in time"),
+    ],
+)
 def test_a_slow_answer_counts_only_within_the_timeout(timeout, statuses):
+    """The server answers after 3 s. The program prints the status of each URL under `once` that answers in time."""
     with serving() as address:
         request = json.dumps({"once": [f"http://{address}/"], "headers": {"Delay": "3"}, "timeout": timeout})
         assert subprocess.check_output([sys.executable, PROGRAM], input=request, text=True) == statuses
@@ -76,7 +89,7 @@ def test_a_refused_connection_never_passes():
     with socket.socket() as port:
         port.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{port.getsockname()[1]}"
-        assert "refused" in ask(f"tcp://{address}", None, None)
-        assert "refused" in ask(f"http://{address}/", None, None, "baseline")
+        assert "refused" in ask(f"tcp://{address}", contains=None, equals=None)
+        assert "refused" in ask(f"http://{address}/", contains=None, equals=None, status="baseline")
         port.listen()
-        assert ask(f"tcp://{address}", None, None) == "good"
+        assert ask(f"tcp://{address}", contains=None, equals=None) == "good"

@@ -20,6 +20,8 @@ from swarmdrill._internal.host import recorded_calls
 from swarmdrill._internal.host.recorded_calls import RECORDER, CallLedger, RecordedCall
 
 TOKEN = "SWMTKN-1-" + "a" * 50 + "-" + "b" * 25
+# The exit status of the wrapper if it cannot record the call.
+WRAPPER_FAILED = 125
 
 
 @dataclass(frozen=True)
@@ -27,17 +29,19 @@ class Recorder:
     """A call ledger with a fake Docker client, written as a shell script."""
 
     ledger: CallLedger
-    programs: Path
+    bin_directory: Path
 
     def fake_docker(self, body: str) -> None:
-        program = self.programs / "docker"
+        program = self.bin_directory / "docker"
         program.write_text(f"#!/bin/sh\n{body}\n")
         program.chmod(0o755)
 
-    def call(self, *arguments: str, limit: float = 20, stdin: bytes = b"") -> subprocess.CompletedProcess[bytes]:
+    def call(
+        self, *arguments: str, timeout_seconds: float = 20, stdin: bytes = b""
+    ) -> subprocess.CompletedProcess[bytes]:
         return subprocess.run(
-            [*self.ledger.command_prefix(limit, "docker"), *arguments],
-            env={"PATH": f"{self.programs}{os.pathsep}{os.environ['PATH']}"},
+            [*self.ledger.command_prefix(timeout_seconds, "docker"), *arguments],
+            env={"PATH": f"{self.bin_directory}{os.pathsep}{os.environ['PATH']}"},
             input=stdin,
             capture_output=True,
             timeout=30,
@@ -96,7 +100,7 @@ def test_large_output_is_not_truncated(recorder: Recorder) -> None:
 def test_timeout_kills_the_client_and_returns_124(recorder: Recorder, tmp_path: Path) -> None:
     recorder.fake_docker(f"echo half; echo $$ > {shlex.quote(str(tmp_path / 'pid'))}; exec sleep 60")
     started = time.monotonic()
-    result = recorder.call("node", "ls", limit=1)
+    result = recorder.call("node", "ls", timeout_seconds=1)
     assert 1 <= time.monotonic() - started < 15
     assert (result.returncode, result.stdout) == (124, b"half\n")
     assert (recorder.only_record().status, recorder.only_record().stdout) == (124, "half\n")
@@ -106,7 +110,7 @@ def test_timeout_kills_the_client_and_returns_124(recorder: Recorder, tmp_path: 
 def test_fast_call_does_not_wait_for_the_timeout(recorder: Recorder) -> None:
     recorder.fake_docker("exit 0")
     started = time.monotonic()
-    assert recorder.call("version", limit=20).returncode == 0
+    assert recorder.call("version", timeout_seconds=20).returncode == 0
     assert time.monotonic() - started < 15
 
 
@@ -132,8 +136,8 @@ def test_without_a_ledger_the_client_is_not_started(recorder: Recorder, tmp_path
     recorder.fake_docker(f"touch {shlex.quote(str(tmp_path / 'started'))}")
     with recorded_calls.open_ledger() as closed:
         pass
-    result = Recorder(closed, recorder.programs).call("x")
-    assert result.returncode == 125
+    result = Recorder(closed, recorder.bin_directory).call("x")
+    assert result.returncode == WRAPPER_FAILED
     assert b"is closed" in result.stderr
     assert not (tmp_path / "started").exists()
 
@@ -149,10 +153,13 @@ def test_file_that_reuses_a_closed_ledgers_descriptor_is_untouched(
             descriptor, write_fd = os.pipe()
             stack.callback(os.close, write_fd)
             stack.callback(os.close, descriptor)
+        elif kind == "another ledger":
+            descriptor = other.calls_fd
         else:
-            descriptor = other.calls_fd if kind == "another ledger" else os.open(tmp_path / "file", os.O_RDWR)
-        result = Recorder(CallLedger(descriptor, descriptor, descriptor), recorder.programs).call("x")
-        assert (result.returncode, result.stdout) == (125, b"")
+            descriptor = os.open(tmp_path / "file", os.O_RDWR)
+        stale_ledger = CallLedger(calls_fd=descriptor, stdout_fd=descriptor, stderr_fd=descriptor)
+        result = Recorder(stale_ledger, recorder.bin_directory).call("x")
+        assert (result.returncode, result.stdout) == (WRAPPER_FAILED, b"")
         assert other.read() == []
     assert (tmp_path / "file").read_text(encoding="utf-8") == "somebody else's\n"
 
@@ -180,7 +187,7 @@ def test_client_does_not_inherit_the_ledger_descriptor(recorder: Recorder) -> No
     )
 
 
-CALLER = """
+CALLER_SCRIPT = """
 import sys, subprocess
 from swarmdrill._internal.host import recorded_calls
 with recorded_calls.open_ledger() as ledger:
@@ -190,13 +197,20 @@ with recorded_calls.open_ledger() as ledger:
 
 @pytest.mark.parametrize("when", ["during the call", "after the call"])
 def test_killed_caller_leaves_no_token_on_disk(recorder: Recorder, tmp_path: Path, when: str) -> None:
-    token_printed, files = tmp_path / "token-printed", tmp_path / "files"
+    token_printed = tmp_path / "token-printed"
+    files = tmp_path / "files"  # the caller's home, working and temporary directory
     files.mkdir()
-    recorder.fake_docker(f"echo {TOKEN}; touch {token_printed}; {'exec sleep 60' if when == 'during the call' else ''}")
-    caller = CALLER + ("" if when == "during the call" else "    input()\n")
+    print_token = f"echo {TOKEN}; touch {token_printed}; "
+    # Either the client or its caller blocks until it is killed.
+    if when == "during the call":
+        recorder.fake_docker(print_token + "exec sleep 60")
+        caller = CALLER_SCRIPT
+    else:
+        recorder.fake_docker(print_token)
+        caller = CALLER_SCRIPT + "    input()\n"
     environment = {**os.environ, "TMPDIR": str(files), "HOME": str(files), "PYTHONPATH": os.pathsep.join(sys.path)}
     process = subprocess.Popen(
-        [sys.executable, "-c", caller, str(recorder.programs / "docker")],
+        [sys.executable, "-c", caller, str(recorder.bin_directory / "docker")],
         env=environment,
         cwd=files,
         stdin=subprocess.PIPE,
@@ -229,9 +243,10 @@ def wait_for(condition: Callable[[], bool]) -> None:
 
 
 def test_missing_client_is_reported(recorder: Recorder) -> None:
+    _wrapper, *wrapper_arguments = recorder.ledger.command_prefix(timeout_seconds=5, client="docker")
     result = subprocess.run(
-        ["/bin/sh", RECORDER, *recorder.ledger.command_prefix(5, "docker")[1:], "version"],
-        env={"PATH": f"{recorder.programs}:{directory_with_only(recorder, 'date', 'tee', 'timeout')}"},
+        ["/bin/sh", RECORDER, *wrapper_arguments, "version"],
+        env={"PATH": f"{recorder.bin_directory}:{directory_with_only(recorder, 'date', 'tee', 'timeout')}"},
         capture_output=True,
     )
     assert result.returncode == 127
@@ -240,7 +255,7 @@ def test_missing_client_is_reported(recorder: Recorder) -> None:
 
 def directory_with_only(recorder: Recorder, *names: str) -> Path:
     """Return a directory with links to only these programs."""
-    directory = recorder.programs.with_name("few")
+    directory = recorder.bin_directory.with_name("few")
     directory.mkdir()
     for name in names:
         lookup = subprocess.run(["sh", "-c", f"command -v {name}"], capture_output=True, text=True, check=True)

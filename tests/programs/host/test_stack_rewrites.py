@@ -40,6 +40,7 @@ secrets: {token: {external: true}, key: {file: ./web.env}}
 
 
 def docker_stack_config(*files):
+    """Return the stack as the Docker client resolves it, with every scalar as a string."""
     command = [client.client_path(), "stack", "config", *(f"--compose-file={each}" for each in files)]
     text = subprocess.run(command, env=VARIABLES, capture_output=True, text=True, check=True).stdout
     model = yaml.load(text, yaml.BaseLoader)
@@ -51,14 +52,18 @@ def docker_stack_config(*files):
 def changed_keys(old, new, key=""):
     """Return the innermost keys whose values differ. Omitting a port's default mode, ingress, is not a change."""
     if isinstance(old, dict) and isinstance(new, dict):
-        return {each for name in {*old, *new} for each in changed_keys(old.get(name), new.get(name), name)}
+        changes = [changed_keys(old.get(name), new.get(name), name) for name in {*old, *new}]
+        return set().union(*changes)
     if key == "ports":
-        return {each for pair in zip(old, new, strict=True) for each in changed_keys(*pair)}
-    return set() if old == new or (key, old, new) == ("mode", "ingress", None) else {key}
+        changes = [changed_keys(old_port, new_port) for old_port, new_port in zip(old, new, strict=True)]
+        return set().union(*changes)
+    omits_default_mode = key == "mode" and old == "ingress" and new is None
+    return set() if old == new or omits_default_mode else {key}
 
 
 @pytest.fixture
 def stack(tmp_path):
+    """The path of a file with `STACK`. Skips the test if the Docker client is too old."""
     usage = subprocess.run([client.client_path(), "stack", "config", "--help"], capture_output=True, check=False).stdout
     if b"--skip-interpolation" not in usage:
         pytest.skip("needs Docker CLI 23.0 or later")
@@ -71,9 +76,11 @@ def stack(tmp_path):
 @pytest.mark.parametrize(
     ("option", "changed"),
     [
-        ("", ""),
-        ("as_host", "mode endpoint_mode replicas"),
-        ("stand_in", "image entrypoint command healthcheck cap_add user driver driver_opts"),
+        pytest.param("", "", id="no option"),
+        pytest.param("as_host", "mode endpoint_mode replicas", id="host-mode ports"),
+        pytest.param(
+            "stand_in", "image entrypoint command healthcheck cap_add user driver driver_opts", id="stand-in images"
+        ),
     ],
 )
 def test_adaptation_changes_only_the_expected_keys(stack, reader, option, changed, monkeypatch):
@@ -94,8 +101,9 @@ def test_a_ports_mode_and_protocol_are_read_as_docker_does(stack, reader, monkey
         monkeypatch.setattr(resolved, "_resolve_with_docker", lambda *_: None)
     ports = '["53:53/UDP", {target: 1, published: 1, mode: "$MODE", protocol: "$PROTOCOL"}]'
     stack.write_text(f"services:\n  web: {{image: nginx, ports: {ports}}}\n")
-    result = resolved.resolve([read_yaml(stack)], {"MODE": "host", "PROTOCOL": "udp"}).ports()
-    assert [(each.mesh, each.udp) for each in result] == [(True, True), (False, True)]
+    read_ports = list(resolved.resolve([read_yaml(stack)], {"MODE": "host", "PROTOCOL": "udp"}).ports())
+    assert [port.mesh for port in read_ports] == [True, False], "only the first port uses the routing mesh"
+    assert [port.udp for port in read_ports] == [True, True]
 
 
 def test_overrides_are_merged_and_errors_name_their_line(stack):
@@ -116,6 +124,7 @@ def test_a_forbidden_key_is_reported_with_its_replacement(stack):
 
 
 def test_a_missing_env_file_changes_nothing_else(stack):
+    """The files are read through a symbolic link, which must stay in the paths. Only `FROM_FILE` is lost."""
     link = stack.with_name("link")
     link.symlink_to(".")
     override = link / "prod.yml"

@@ -10,6 +10,7 @@ from swarmdrill._internal.base import locations
 from swarmdrill._internal.host import acceleration
 from swarmdrill._internal.host.acceleration import probe_acceleration, try_booting_kernel
 
+# The test kernel has no root file system, so this panic shows that it booted.
 PANIC = "Kernel panic - not syncing: VFS: Unable to mount root fs on unknown-block(0,0)"
 KERNEL = Path("vmlinuz")
 
@@ -30,9 +31,16 @@ def test_emulation_is_chosen_without_dev_kvm(shim: Shim) -> None:
     assert result.reason == f"no {acceleration.KVM_DEVICE}"
 
 
-@pytest.mark.parametrize("cpu", ["flags\t: fpu sse\nbugs\t: svm vmx\n", "", "flags\t: vmx_like\n"])
-def test_emulation_is_chosen_without_a_cpu_flag(shim: Shim, cpu: str) -> None:
-    acceleration.CPUINFO.write_text(cpu)
+@pytest.mark.parametrize(
+    "cpuinfo",
+    [
+        pytest.param("flags\t: fpu sse\nbugs\t: svm vmx\n", id="not in the flags line"),
+        pytest.param("", id="empty cpuinfo"),
+        pytest.param("flags\t: vmx_like\n", id="similar flag"),
+    ],
+)
+def test_emulation_is_chosen_without_a_cpu_flag(shim: Shim, cpuinfo: str) -> None:
+    acceleration.CPUINFO.write_text(cpuinfo)
     result = probe_acceleration(KERNEL)
     assert result.driver == "qemu"
     assert "exists but is unusable: the CPU reports neither vmx nor svm" in result.reason
@@ -65,9 +73,17 @@ def test_kvm_is_confirmed_by_a_kernel_that_boots(shim: Shim, tmp_path: Path) -> 
 @pytest.mark.parametrize(
     ("script", "problem"),
     [
-        ("echo Assertion failed >&2; exit 134", "exited with status 134 (last output: Assertion failed)"),
-        ("echo Linux version 6.12; echo double fault; exit 0", "exited with status 0 (last output: double fault)"),
-        ("exit 1", "exited with status 1 (no output)"),
+        pytest.param(
+            "echo Assertion failed >&2; exit 134",
+            "exited with status 134 (last output: Assertion failed)",
+            id="QEMU aborts",
+        ),
+        pytest.param(
+            "echo Linux version 6.12; echo double fault; exit 0",
+            "exited with status 0 (last output: double fault)",
+            id="kernel faults",
+        ),
+        pytest.param("exit 1", "exited with status 1 (no output)", id="silent failure"),
     ],
 )
 def test_emulation_is_chosen_if_the_test_kernel_crashes(shim: Shim, script: str, problem: str) -> None:
@@ -109,7 +125,8 @@ def test_result_is_cached_until_a_test_kernel_appears(tmp_path: Path, monkeypatc
     monkeypatch.setattr(acceleration, "BOOT_ID", tmp_path / "boot_id")
     (tmp_path / "boot_id").write_text("7c5b\n")
     # The result is cached only if QEMU is installed.
-    only_shims(tmp_path / "bin", monkeypatch)(acceleration.QEMU, "exit 1")
+    write_fake_program = only_shims(tmp_path / "bin", monkeypatch)
+    write_fake_program(acceleration.QEMU, "exit 1")
     (tmp_path / "state").mkdir()
     assert [acceleration.detect_acceleration().driver for _ in range(2)] == ["kvm", "kvm"]
     kernel = tmp_path / "state" / "boxes" / "26.1.5.1" / "vmlinuz"

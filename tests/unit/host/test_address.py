@@ -12,12 +12,13 @@ from swarmdrill._internal.host.address import DEFAULT_SOCKET
 
 @pytest.fixture
 def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
+    """Return `shim(name, code)`, which writes a fake shell program into the only directory in PATH."""
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
     return only_shims(tmp_path / "bin", monkeypatch)
 
 
-def client(shim: Shim) -> str:
-    """A docker client that knows the context `rootless` and no other."""
+def install_client(shim: Shim) -> str:
+    """Install a fake docker client that knows only the context `rootless`, and return its path."""
     return str(
         shim(
             "docker",
@@ -39,13 +40,13 @@ def test_default_socket_is_used_without_running_the_client(shim: Shim, tmp_path:
 @pytest.mark.parametrize("text", ["", "no json", "[]", '{"auths": {}}', '{"currentContext": "default"}'])
 def test_configuration_without_a_context_gives_the_default_socket(shim: Shim, tmp_path: Path, text: str) -> None:
     (tmp_path / "config.json").write_text(text, encoding="utf-8")
-    assert address.resolve_engine_address(client(shim)) == DEFAULT_SOCKET
+    assert address.resolve_engine_address(install_client(shim)) == DEFAULT_SOCKET
 
 
 def test_docker_host_overrides_docker_context_which_overrides_the_configuration(
     shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    program = client(shim)
+    program = install_client(shim)
     select_context(tmp_path, "rootless")
     assert address.resolve_engine_address(program) == "unix:///run/user/7/docker.sock"
     monkeypatch.setenv("DOCKER_CONTEXT", "default")
@@ -56,7 +57,7 @@ def test_docker_host_overrides_docker_context_which_overrides_the_configuration(
 
 def test_missing_context_gives_an_unreachable_address(shim: Shim, tmp_path: Path) -> None:
     select_context(tmp_path, "gone")
-    assert address.resolve_engine_address(client(shim)) == "unix:///no-context-is-called/gone"
+    assert address.resolve_engine_address(install_client(shim)) == "unix:///no-context-is-called/gone"
 
 
 @pytest.mark.parametrize(

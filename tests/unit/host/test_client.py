@@ -17,7 +17,7 @@ from swarmdrill._internal.host.setup.steps import StepFailed
 
 
 @pytest.fixture
-def link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def pin_link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """The path of the link to the pinned client, which does not exist yet."""
     path = tmp_path / "state" / "bin" / "docker"
     monkeypatch.setattr(client, "pin_path", lambda: path)
@@ -25,7 +25,7 @@ def link(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @pytest.fixture
-def debian(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
+def install_program(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
     """A function that writes a fake program into the only directory in PATH."""
     return only_shims(tmp_path / "debian", monkeypatch)
 
@@ -45,17 +45,17 @@ def version_script(version: str) -> str:
 
 
 def test_first_client_in_path_is_pinned_and_the_others_are_listed(
-    link: Path, debian: Shim, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    pin_link: Path, install_program: Shim, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    old = debian("docker", version_script("20.10.24+dfsg1"))
+    old = install_program("docker", version_script("20.10.24+dfsg1"))
     new = prepend_client(tmp_path / "local", "28.2.2")
     engine.pin_client()
     assert client.probe_client(client.client_path()) == DockerClient(str(new), "28.2.2")
     assert f"use {new} 28.2.2 as the Docker client; also found: {old} 20.10.24" in capsys.readouterr().out
 
 
-def test_pinned_client_is_used_after_path_changes(link: Path, debian: Shim, tmp_path: Path) -> None:
-    pinned = debian("docker", version_script("20.10.24"))
+def test_pinned_client_is_used_after_path_changes(pin_link: Path, install_program: Shim, tmp_path: Path) -> None:
+    pinned = install_program("docker", version_script("20.10.24"))
     engine.pin_client()
     prepend_client(tmp_path / "later", "29.0.0")
     assert client.client_path() == str(pinned)
@@ -66,19 +66,19 @@ def test_pinned_client_is_used_after_path_changes(link: Path, debian: Shim, tmp_
     assert "20.10.24" in result.stdout
 
 
-def test_first_client_in_path_is_used_without_a_pin(link: Path, debian: Shim) -> None:
+def test_first_client_in_path_is_used_without_a_pin(pin_link: Path, install_program: Shim) -> None:
     assert client.client_path() == "docker"
     assert client.probe_client(client.client_path()) == DockerClient("docker", "")
-    program = debian("docker", version_script("26.1.5"))
+    program = install_program("docker", version_script("26.1.5"))
     assert client.client_path() == str(program)
     assert client.with_client_in_path({"PATH": "/x", "HOME": "/y"}) == {"PATH": "/x", "HOME": "/y"}
     assert client.check_pinned_client().problem == "no client selected"
 
 
-def test_deleted_client_is_no_longer_used(link: Path, debian: Shim, tmp_path: Path) -> None:
+def test_deleted_client_is_no_longer_used(pin_link: Path, install_program: Shim, tmp_path: Path) -> None:
     new = prepend_client(tmp_path / "local", "28.2.2")
     engine.pin_client()
-    old = debian("docker", version_script("20.10.24"))
+    old = install_program("docker", version_script("20.10.24"))
     new.unlink()
     assert client.client_path() == str(old)
     assert not client.check_pinned_client().ok
@@ -86,8 +86,8 @@ def test_deleted_client_is_no_longer_used(link: Path, debian: Shim, tmp_path: Pa
     assert client.check_pinned_client() == tools.ToolStatus(f"20.10.24 ({old})")
 
 
-def test_old_and_broken_clients_are_skipped(link: Path, debian: Shim, tmp_path: Path) -> None:
-    debian("docker", version_script("20.10.24"))
+def test_old_and_broken_clients_are_skipped(pin_link: Path, install_program: Shim, tmp_path: Path) -> None:
+    install_program("docker", version_script("20.10.24"))
     prepend_client(tmp_path / "old", "19.3.1")
     broken = prepend_client(tmp_path / "broken", "29.0.0")
     broken.write_text("#!/bin/sh\nexit 1\n", encoding="utf-8")
@@ -97,17 +97,17 @@ def test_old_and_broken_clients_are_skipped(link: Path, debian: Shim, tmp_path: 
     assert client.probe_client(client.client_path()).version == "20.10.24"
 
 
-def test_client_in_a_symlinked_directory_is_listed_once(link: Path, debian: Shim, tmp_path: Path) -> None:
-    debian("docker", version_script("20.10.24"))
+def test_client_in_a_symlinked_directory_is_listed_once(pin_link: Path, install_program: Shim, tmp_path: Path) -> None:
+    install_program("docker", version_script("20.10.24"))
     (tmp_path / "bin").symlink_to(tmp_path / "debian")
     os.environ["PATH"] += f"{os.pathsep}{tmp_path / 'bin'}"
     assert [each.version for each in client.find_clients()] == ["20.10.24"]
 
 
-def test_pinning_fails_without_a_suitable_client(link: Path, debian: Shim) -> None:
+def test_pinning_fails_without_a_suitable_client(pin_link: Path, install_program: Shim) -> None:
     with pytest.raises(StepFailed, match="no working Docker client of a supported version"):
         engine.pin_client()
-    assert not link.parent.exists()
+    assert not pin_link.parent.exists()
     assert client.check_any_client().problem == "docker is missing"
 
 
@@ -125,14 +125,21 @@ LAUNCHERS = {
 }
 
 
+def first_element(node: ast.expr) -> ast.expr:
+    """Return the first element of nested or unpacked lists and tuples. Return any other expression unchanged."""
+    if isinstance(node, ast.Starred):
+        return first_element(node.value)
+    if isinstance(node, ast.List | ast.Tuple) and node.elts:
+        return first_element(node.elts[0])
+    return node
+
+
 def find_bare_docker_calls(source: str) -> list[int]:
     """Return the numbers of the lines that run or look up `docker` through PATH."""
     line_numbers = []
     for node in walk(parse(source)):
         if isinstance(node, ast.Call) and node.args and ast.unparse(node.func).rpartition(".")[2] in LAUNCHERS:
-            first = node.args[0]
-            while isinstance(first, ast.List | ast.Tuple | ast.Starred):
-                first = first.value if isinstance(first, ast.Starred) else (first.elts or [ast.Constant(None)])[0]
+            first = first_element(node.args[0])
             if isinstance(first, ast.Constant) and first.value == client.PROGRAM:
                 line_numbers.append(node.lineno)
     return line_numbers
@@ -143,7 +150,7 @@ def test_no_module_finds_the_client_through_path() -> None:
         str(path): find_bare_docker_calls(path.read_text(encoding="utf-8"))
         for path in locations.PACKAGE_DIRECTORY.rglob("*.py")
     }
-    assert len(calls_by_file) > 150
+    assert len(calls_by_file) > 150, "the search must cover the whole package"
     assert {path: lines for path, lines in calls_by_file.items() if lines} == {}
 
 

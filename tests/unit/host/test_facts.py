@@ -13,38 +13,42 @@ from swarmdrill._internal.host.client import DockerClient
 from swarmdrill._internal.lab.machines.libvirt.provider import Libvirt
 
 COMMIT = "0123456789abcdef0123456789abcdef01234567"
-# The script of a fake git. `tracked` and `status` are the shell code that answers `ls-files` and `status`.
-GIT = (
-    """case "$*" in
-*ls-files*) {tracked} ;;
-*rev-parse*) echo """
-    + COMMIT
-    + """ ;;
-*status*) {status} ;;
+
+
+def git_script(*, on_ls_files: str, on_status: str) -> str:
+    """Return the script of a fake git that is at `COMMIT`, with the shell code that answers two of its commands."""
+    return f"""case "$*" in
+*ls-files*) {on_ls_files} ;;
+*rev-parse*) echo {COMMIT} ;;
+*status*) {on_status} ;;
 *) exit 9 ;;
 esac"""
-)
 
 
 @pytest.fixture
 def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
+    """Return `shim(name, code)`, which writes a fake shell program into the only directory in PATH."""
     return only_shims(tmp_path / "bin", monkeypatch)
 
 
 @pytest.mark.parametrize(
     ("status", "clean"),
-    [("echo '## main'", True), ("echo '## main'; echo ' M a.py'", False), ("exit 128", None)],
+    [
+        pytest.param("echo '## main'", True, id="clean"),
+        pytest.param("echo '## main'; echo ' M a.py'", False, id="modified file"),
+        pytest.param("exit 128", None, id="git fails"),
+    ],
 )
 def test_source_reports_the_commit_and_whether_the_tree_is_clean(
     shim: Shim, tmp_path: Path, status: str, clean: bool | None
 ) -> None:
-    shim("git", GIT.format(tracked="echo __init__.py", status=status))
+    shim("git", git_script(on_ls_files="echo __init__.py", on_status=status))
     assert facts.read_source_tree(tmp_path) == {"commit": COMMIT, "clean": clean}
 
 
 def test_commit_of_an_enclosing_repository_is_ignored(shim: Shim, tmp_path: Path) -> None:
     """A wheel may be installed in an ignored virtual environment inside the user's repository."""
-    shim("git", GIT.format(tracked="exit 1", status="echo '## main'"))
+    shim("git", git_script(on_ls_files="exit 1", on_status="echo '## main'"))
     assert facts.read_source_tree(tmp_path) == {"commit": "", "clean": None}
 
 

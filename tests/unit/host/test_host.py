@@ -15,6 +15,7 @@ ADDRESS = "unix:///tmp/other/docker.sock"
 
 @pytest.fixture
 def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
+    """Return `shim(name, code)`, which writes a fake shell program into the only directory in PATH."""
     return only_shims(tmp_path / "bin", monkeypatch)
 
 
@@ -23,7 +24,10 @@ def test_every_call_passes_the_engine_address(shim: Shim, monkeypatch: pytest.Mo
     host = this_host(ADDRESS)
     monkeypatch.setenv("DOCKER_HOST", "unix:///nowhere")
     assert host.docker("ps", "--all") == f"--host {ADDRESS} ps --all"
-    assert not host.is_usual  # only an engine at the default socket is usual
+
+
+def test_only_an_engine_at_the_default_socket_is_usual(shim: Shim) -> None:
+    assert not this_host(ADDRESS).is_usual
     assert this_host(DEFAULT_SOCKET).is_usual
 
 
@@ -47,14 +51,14 @@ def test_environment_points_child_programs_to_the_same_engine(shim: Shim, monkey
 
 def test_programs_are_started_through_the_hosts_runner(shim: Shim) -> None:
     """A remote host must start nothing locally."""
-    shim("docker", "echo this computer")
     started: list[list[str]] = []
 
     def run(command: list[str], **_: object) -> ProgramResult:
         started.append([*command])
         return ProgramResult(0, "24.0.7\n", "", 0.0)
 
-    other = Host("another computer", str(shim("docker", "exit 9")), ADDRESS, run)  # type: ignore[arg-type]
+    failing_client = str(shim("docker", "exit 9"))
+    other = Host(name="another computer", client=failing_client, engine=ADDRESS, run=run)  # type: ignore[arg-type]
     assert other.docker("info") == "24.0.7"
     assert engine.query_engine(other).version == "24.0.7"
     assert [command[1:3] for command in started] == [["--host", ADDRESS]] * 2

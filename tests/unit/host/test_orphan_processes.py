@@ -19,7 +19,7 @@ IGNORES_SIGTERM = "import signal; signal.signal(signal.SIGTERM, signal.SIG_IGN);
 
 
 @pytest.fixture(autouse=True)
-def proc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+def fake_proc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A fake /proc in which this process has no parent. Tests add the processes that they start."""
     directory = tmp_path / "proc"
     (directory / str(os.getpid())).mkdir(parents=True)
@@ -29,7 +29,7 @@ def proc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 @contextmanager
-def process(code: str = WAIT_FOR_STDIN, **environment: str) -> Iterator["subprocess.Popen[str]"]:
+def running_process(code: str = WAIT_FOR_STDIN, **environment: str) -> Iterator["subprocess.Popen[str]"]:
     """Yield a running process that is listed in the fake /proc."""
     child = subprocess.Popen(
         [sys.executable, "-c", code],
@@ -70,47 +70,48 @@ def test_only_marked_processes_are_terminated(
 ) -> None:
     """A user's shell with SWARMDRILL_LAB survives, and so does another lab's process."""
     with (
-        process(SWARMDRILL_LAB="/labs/run-1", **{orphan_processes.MARK_VARIABLE: TOKEN}) as ours,
-        process(SWARMDRILL_LAB="/labs/run-1") as shell,
-        process(**{orphan_processes.MARK_VARIABLE: TOKEN[::-1]}) as other,
-        process(SOMETHING=f"{orphan_processes.MARK_VARIABLE}={TOKEN}") as quoted,
+        running_process(SWARMDRILL_LAB="/labs/run-1", **{orphan_processes.MARK_VARIABLE: TOKEN}) as marked,
+        running_process(SWARMDRILL_LAB="/labs/run-1") as shell,
+        running_process(**{orphan_processes.MARK_VARIABLE: TOKEN[::-1]}) as other_lab,
+        running_process(SOMETHING=f"{orphan_processes.MARK_VARIABLE}={TOKEN}") as mark_in_a_value,
     ):
-        assert list(orphan_processes.find_marked_processes(TOKEN)) == [ours.pid]
+        assert list(orphan_processes.find_marked_processes(TOKEN)) == [marked.pid]
         wait_after_signal(signal.SIGTERM)
-        _end_marked(ours)
-        assert ours.returncode == -signal.SIGTERM
-        assert [innocent.poll() for innocent in (shell, other, quoted)] == [None, None, None]
+        terminate_marked_and_wait(marked)
+        assert marked.returncode == -signal.SIGTERM
+        assert [bystander.poll() for bystander in (shell, other_lab, mark_in_a_value)] == [None, None, None]
 
 
 def test_process_that_ignores_sigterm_is_killed(wait_after_signal: Callable[[signal.Signals], None]) -> None:
     wait_after_signal(signal.SIGKILL)
-    with process(IGNORES_SIGTERM, **{orphan_processes.MARK_VARIABLE: TOKEN}) as ours:
-        _end_marked(ours)
-        assert ours.returncode == -signal.SIGKILL
+    with running_process(IGNORES_SIGTERM, **{orphan_processes.MARK_VARIABLE: TOKEN}) as marked:
+        terminate_marked_and_wait(marked)
+        assert marked.returncode == -signal.SIGKILL
 
 
-def test_own_process_and_its_ancestors_are_spared(proc: Path) -> None:
-    """`release` runs inside the Vagrant that has the mark."""
-    parent = proc / "1"
+def test_own_process_and_its_ancestors_are_spared(fake_proc: Path) -> None:
+    """The cleanup may run as a child of a Vagrant process that has the mark."""
+    parent = fake_proc / "1"
     parent.mkdir()
     (parent / "stat").write_text("1 (init) S 0 0")
     # Make process 1 the parent. The parenthesis in the name must not confuse the parsing of `stat`.
-    (proc / str(os.getpid()) / "stat").write_text(f"{os.getpid()} (a name) with) S 1 0")
-    for each in (parent, proc / str(os.getpid())):
+    (fake_proc / str(os.getpid()) / "stat").write_text(f"{os.getpid()} (a name) with) S 1 0")
+    for each in (parent, fake_proc / str(os.getpid())):
         (each / "environ").write_text(f"{orphan_processes.MARK_VARIABLE}={TOKEN}")
         (each / "comm").write_text("vagrant\n")
     assert orphan_processes.find_marked_processes(TOKEN) == {}
-    (proc / str(os.getpid()) / "stat").write_text(f"{os.getpid()} (python) S 0 0")
+    # Once process 1 is no longer the parent, it is found.
+    (fake_proc / str(os.getpid()) / "stat").write_text(f"{os.getpid()} (python) S 0 0")
     assert orphan_processes.find_marked_processes(TOKEN) == {1: "vagrant"}
 
 
 def test_process_with_a_reused_pid_is_spared() -> None:
-    with process(SWARMDRILL_LAB="/labs/run-1") as innocent:
-        orphan_processes._send(innocent.pid, signal.SIGKILL, TOKEN)
-        assert innocent.poll() is None
+    with running_process(SWARMDRILL_LAB="/labs/run-1") as bystander:
+        orphan_processes._send(bystander.pid, signal.SIGKILL, TOKEN)
+        assert bystander.poll() is None
 
 
-def _end_marked(child: "subprocess.Popen[str]") -> None:
+def terminate_marked_and_wait(child: "subprocess.Popen[str]") -> None:
     """Terminate the marked processes and wait for `child`, whose mark vanishes just before its status is available."""
     orphan_processes.terminate_marked_processes(TOKEN)
     child.wait(timeout=10)

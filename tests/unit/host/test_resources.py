@@ -57,16 +57,18 @@ def test_unwritable_tmpdir_is_not_silently_replaced(monkeypatch: pytest.MonkeyPa
 
 
 def test_cpu_pressure_is_measured_from_psi_totals(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    """PSI is Linux's pressure stall information. Its `total` is the time that tasks have waited for a CPU."""
     psi_file = tmp_path / "cpu"
     monkeypatch.setattr(resources, "PRESSURE", psi_file)
     assert resources.measure_cpu_pressure(3) == 0.0, "the pressure must be 0 without a PSI file"
-    now = [100.0]
+    now = 100.0
 
     def fake_sleep(seconds: float) -> None:
-        now[0] += seconds
+        nonlocal now
+        now += seconds
         psi_file.write_text("some avg10=1.00 avg60=1.00 avg300=1.00 total=3500000\nfull total=0\n")
 
-    monkeypatch.setattr(resources.time, "monotonic", lambda: now[0])
+    monkeypatch.setattr(resources.time, "monotonic", lambda: now)
     monkeypatch.setattr(resources.time, "sleep", fake_sleep)
     psi_file.write_text("some avg10=1.00 avg60=1.00 avg300=1.00 total=500000\nfull total=0\n")
     # The stall total grows by 3,000,000 microseconds in 4 s.
@@ -74,23 +76,26 @@ def test_cpu_pressure_is_measured_from_psi_totals(monkeypatch: pytest.MonkeyPatc
 
 
 @pytest.mark.parametrize(
-    ("files", "allowed"),
+    ("files", "cpus_and_bytes"),
     [
-        ({}, (math.inf, math.inf)),
-        ({"cpu.max": "max 100000", "memory.max": "max"}, (math.inf, math.inf)),
-        ({"cpu.max": "50000 100000", "memory.max": "4096"}, (0.5, 4096)),
-        ({"cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.cfs_period_us": "100"}, (math.inf, math.inf)),
-        (
+        pytest.param({}, (math.inf, math.inf), id="no cgroup"),
+        pytest.param({"cpu.max": "max 100000", "memory.max": "max"}, (math.inf, math.inf), id="v2 unlimited"),
+        pytest.param({"cpu.max": "50000 100000", "memory.max": "4096"}, (0.5, 4096), id="v2 limited"),
+        pytest.param(
+            {"cpu/cpu.cfs_quota_us": "-1", "cpu/cpu.cfs_period_us": "100"}, (math.inf, math.inf), id="v1 unlimited"
+        ),
+        pytest.param(
             {"cpu/cpu.cfs_quota_us": "150", "cpu/cpu.cfs_period_us": "100", "memory/memory.limit_in_bytes": "8"},
             (1.5, 8),
+            id="v1 limited",
         ),
     ],
 )
 def test_cgroup_v1_and_v2_limits_are_read(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, files: dict[str, str], allowed: tuple[float, float]
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, files: dict[str, str], cpus_and_bytes: tuple[float, float]
 ) -> None:
     monkeypatch.setattr(resources, "CGROUP", tmp_path)
     for name, text in files.items():
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(text)
-    assert (resources.cgroup_cpu_limit(), resources.cgroup_memory_limit()) == allowed
+    assert (resources.cgroup_cpu_limit(), resources.cgroup_memory_limit()) == cpus_and_bytes

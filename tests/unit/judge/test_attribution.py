@@ -31,12 +31,14 @@ def lab(fake_time, monkeypatch):
 
 @pytest.fixture
 def simulation(lab):
-    return lab[0]
+    simulation, _cluster = lab
+    return simulation
 
 
 @pytest.fixture
 def cluster(lab):
-    return lab[1]
+    _simulation, cluster = lab
+    return cluster
 
 
 def raises_lab_broken(call, cluster):
@@ -49,7 +51,8 @@ def raises_lab_broken(call, cluster):
 
 def blames_the_lab(cluster):
     """Return, for scenarios, certify, verify and upgrade, whether each reports a lab failure."""
-    context, findings = SimpleNamespace(journal=Journal()), [Reason(Cause.NODES_LOST, NO_MESSAGE)]
+    context = SimpleNamespace(journal=Journal())
+    findings = [Reason(Cause.NODES_LOST, NO_MESSAGE)]
     return {
         "scenarios": bool(lab_guard.find_lab_problems(cluster)),
         "certify": any(find_unknown_causes(context, findings, Costs(), read_drill_health(cluster))),
@@ -58,31 +61,31 @@ def blames_the_lab(cluster):
     }
 
 
-def end_engine(simulation, line, restarted=False):
-    """Append `line` to the log of manager2's engine and kill the engine, then optionally restart it."""
+def kill_engine(simulation, last_log_line, restarted=False):
+    """Append `last_log_line` to the log of manager2's engine and kill the engine, then optionally restart it."""
     daemon = simulation.daemons["manager2"]
-    daemon.log += line and f"{line}\n"  # an empty `line` adds nothing
+    if last_log_line:
+        daemon.log += f"{last_log_line}\n"
     daemon.kill(simulation.now)
     if restarted:
         daemon.start(simulation.now)
 
 
-@pytest.mark.parametrize("restarted", [False, True])
+@pytest.mark.parametrize("restarted", [False, True], ids=["still down", "restarted"])
 @pytest.mark.parametrize(
-    ("line", "is_lab_failure"),
+    ("last_log_line", "is_lab_failure"),
     [
-        ("", True),
-        (OUT_OF_MEMORY, True),
-        ("fatal error: newosproc", True),
-        ("panic: tocommit(46) is out of range", False),
-        ("failed to start cluster component: bad certificate", False),
+        pytest.param("", True, id="killed"),
+        pytest.param(OUT_OF_MEMORY, True, id="out of memory"),
+        pytest.param("fatal error: newosproc", True, id="out of threads"),
+        pytest.param("panic: tocommit(46) is out of range", False, id="bad Raft log"),
+        pytest.param("failed to start cluster component: bad certificate", False, id="bad certificate"),
     ],
 )
 def test_engine_exit_blames_the_lab_unless_docker_rejected_its_state(
-    simulation, cluster, line, is_lab_failure, restarted
+    simulation, cluster, last_log_line, is_lab_failure, restarted
 ):
-    """`line` is the engine's last log line. Without one, it was killed."""
-    end_engine(simulation, line, restarted)
+    kill_engine(simulation, last_log_line, restarted)
     blamed_by_mode = blames_the_lab(cluster)
     assert blamed_by_mode == dict.fromkeys(blamed_by_mode, is_lab_failure)
 
@@ -104,26 +107,35 @@ def test_only_a_user_script_may_leave_an_engine_stopped(simulation, cluster):
     assert blames_the_lab(cluster) == {"scenarios": True, "certify": False, "verify": True, "upgrade": False}
 
 
-@pytest.mark.parametrize(("line", "is_lab_failure"), [("", False), (OUT_OF_MEMORY, True)])
+@pytest.mark.parametrize(
+    ("last_log_line", "is_lab_failure"),
+    [
+        pytest.param("", False, id="killed"),
+        pytest.param(OUT_OF_MEMORY, True, id="out of memory"),
+    ],
+)
 def test_killed_engine_in_training_is_a_lab_failure_only_if_the_host_caused_it(
-    simulation, cluster, line, is_lab_failure
+    simulation, cluster, last_log_line, is_lab_failure
 ):
-    end_engine(simulation, line)
+    kill_engine(simulation, last_log_line)
     assert raises_lab_broken(_require_working_host, cluster) is is_lab_failure
 
 
 @pytest.mark.parametrize(
-    ("line", "culprit"),
-    [("fatal error: fault", Culprit.PROCEDURE), ("fatal error: concurrent map writes", Culprit.DOCKER)],
+    ("last_log_line", "culprit"),
+    [
+        pytest.param("fatal error: fault", Culprit.PROCEDURE, id="truncated database"),
+        pytest.param("fatal error: concurrent map writes", Culprit.DOCKER, id="Docker bug"),
+    ],
 )
-def test_crash_on_a_truncated_database_is_blamed_on_the_procedure(simulation, cluster, line, culprit):
-    end_engine(simulation, line)
+def test_crash_on_a_truncated_database_is_blamed_on_the_procedure(simulation, cluster, last_log_line, culprit):
+    kill_engine(simulation, last_log_line)
     assert find_culprit([Cause.STEP_FAILED, Cause.NO_LEADER], read_drill_health(cluster)).culprit is culprit
 
 
-@pytest.mark.parametrize("restarted", [False, True])
+@pytest.mark.parametrize("restarted", [False, True], ids=["still down", "restarted"])
 def test_runtime_panic_is_blamed_on_docker_but_excuses_no_bad_backup(simulation, cluster, restarted):
-    end_engine(simulation, "panic: runtime error: invalid memory address", restarted)
+    kill_engine(simulation, "panic: runtime error: invalid memory address", restarted)
     health = read_drill_health(cluster)
     assert find_culprit([Cause.NODES_LOST], health).culprit is Culprit.DOCKER
     assert find_culprit([Cause.NODES_LOST, Cause.STALE_BACKUP], health).culprit is Culprit.PROCEDURE

@@ -17,18 +17,34 @@ CHECKPOINTS = read_recordings(RECORDING_JSON)[0].checkpoints
 AFTER_RESTORE = CHECKPOINTS[-1]
 
 
+def with_observed_data(data):
+    """Return the checkpoint after the restore, with other observed data."""
+    return replace(AFTER_RESTORE, observation=replace(AFTER_RESTORE.observation, data=data))
+
+
 def names_with_status(rows, status):
+    """Return the names in the coverage rows that have this status, without the stack's prefix."""
     return {each.name.removeprefix("app_") for each in rows if each.status == status}
 
 
 def test_each_fault_has_its_own_reason():
-    assert {each.subject.removeprefix("volume app_"): each.cause for each in AFTER_RESTORE.assess().failures} == {
-        **{each: f"data-{each}" for each in ("empty", "missing", "truncated", "changed", "stale")},
-        **dict.fromkeys(("owner", "mode"), "data-wrong-owner"),
+    failures = AFTER_RESTORE.assess().failures
+    cause_by_volume = {each.subject.removeprefix("volume app_"): each.cause for each in failures}
+    assert cause_by_volume == {
+        "empty": "data-empty",
+        "missing": "data-missing",
+        "truncated": "data-truncated",
+        "changed": "data-changed",
+        "stale": "data-stale",
+        "owner": "data-wrong-owner",
+        "mode": "data-wrong-owner",
         "moved": "data-wrong-node",
         "dump-stale": "data-stale",
         "dump-lost": "query-mismatch",
     }
+
+
+def test_loss_of_an_unlisted_volume_is_reported():
     assert [each.subject for each in find_unlisted_losses(CHECKPOINTS)] == ["volume app_unlisted-lost"]
 
 
@@ -45,7 +61,10 @@ def test_only_destroyed_and_recovered_data_counts_as_restored():
     assert {"kept", "/srv/other", "nginx:latest"} <= names_with_status(rows, "not-exercised")
     assert {"memory", "/var/run/docker.sock"} <= names_with_status(rows, "not-checked")
     assert names_with_status(rows, "excluded") == {"excluded"}
-    # Before the restore nothing counts as restored, and merging that table with the final one hides no loss.
+
+
+def test_table_before_the_restore_has_nothing_restored_and_hides_no_loss_when_merged():
+    rows = [*build_coverage_table(CHECKPOINTS)]
     rows_before_restore = [*build_coverage_table(CHECKPOINTS[:-1])]
     assert not names_with_status(rows_before_restore, "restored")
     assert names_with_status(worst_rows([*rows_before_restore, *rows]), "lost") == names_with_status(rows, "lost")
@@ -58,17 +77,16 @@ def test_only_destroyed_and_recovered_data_counts_as_restored():
 )
 def test_unread_data_neither_passes_nor_fails(copies):
     data = None if copies is None else replace(AFTER_RESTORE.observation.data, copies=copies, queries={})
-    checkpoint = replace(AFTER_RESTORE, observation=replace(AFTER_RESTORE.observation, data=data))
-    assert (checkpoint.assess().failures, bool(checkpoint.assess().problems)) == ((), True)
+    checkpoint = with_observed_data(data)
+    assert checkpoint.assess().failures == ()
+    assert checkpoint.assess().problems, "the unread data must prevent a pass"
     assert not names_with_status(build_coverage_table([checkpoint]), "restored")
 
 
 def test_without_a_data_section_a_loss_is_only_a_warning():
     stores = [replace(each, policy="unlisted") for each in AFTER_RESTORE.baseline.data.stores]
-    checkpoint = replace(
-        AFTER_RESTORE,
-        baseline=replace(AFTER_RESTORE.baseline, data=replace(AFTER_RESTORE.baseline.data, stores=stores)),
-    )
+    data = replace(AFTER_RESTORE.baseline.data, stores=stores)
+    checkpoint = replace(AFTER_RESTORE, baseline=replace(AFTER_RESTORE.baseline, data=data))
     assert not checkpoint.assess().failures
     assert "volume app_empty" in [each.subject for each in find_unlisted_losses([checkpoint])]
 
@@ -82,13 +100,13 @@ def test_a_volume_with_only_changing_files_is_not_called_restored():
         replace(copy, files={node: without_stable_files(groups) for node, groups in copy.files.items()})
         for copy in data.copies
     ]
-    checkpoint = replace(
-        AFTER_RESTORE, observation=replace(AFTER_RESTORE.observation, data=replace(data, copies=copies))
-    )
+    checkpoint = with_observed_data(replace(data, copies=copies))
     assert "busy" in names_with_status(build_coverage_table([checkpoint]), "not-checked")
-    assert [each.what for each in AFTER_RESTORE.assess().not_checked if "keeps changing" in each.why] == [
-        "volume app_busy"
-    ]
+
+
+def test_changing_files_are_reported_as_not_checked():
+    not_checked = AFTER_RESTORE.assess().not_checked
+    assert [each.what for each in not_checked if "keeps changing" in each.why] == ["volume app_busy"]
 
 
 def test_the_recording_holds_none_of_the_users_data():

@@ -23,12 +23,14 @@ NOT_RECORDED = {"step-failed", "step-timed-out", "hot-copy", "quorum-lost-in-bac
 
 def replay_findings(recording):
     """Return the findings that `certify` derives from a recording's checkpoints."""
-    checkpoints, reasons = recording.checkpoints, [Reason(each, NO_MESSAGE) for each in recording.backup_flaws]
+    checkpoints = recording.checkpoints
+    reasons = [Reason(cause, NO_MESSAGE) for cause in recording.backup_flaws]
     for number, checkpoint in enumerate(checkpoints, 1):
-        reasons += (
-            checkpoint.assess().failures if checkpoint.stage == "restore" else findings_after_backup(checkpoint, number)
-        )
-        if checkpoint.stage != "restore" and checkpoint.observation.state:
+        if checkpoint.stage == "restore":
+            reasons += checkpoint.assess().failures
+            continue
+        reasons += findings_after_backup(checkpoint, number)
+        if checkpoint.observation.state:
             reasons += find_backup_side_effects(checkpoint.baseline.seen.state, checkpoint.observation.state, number)
     return [
         *downgrade_disproved_findings(reasons, checkpoints),
@@ -44,7 +46,8 @@ def test_replay_gives_the_expected_verdict(case):
     causes = {each.cause for each in reasons}
     failures = {each.cause for each in reasons if each.severity is not Severity.WARNING}
     failed_steps = {*case.expect} & {"step-failed", "step-timed-out"}
-    assert {*case.expect} - NOT_RECORDED <= causes - {*case.absent}, "every expected cause is reported"
+    required_causes = set(case.expect) - NOT_RECORDED
+    assert required_causes <= causes - set(case.absent), "every expected cause is reported"
     assert failures <= {*case.expect, *case.also}, "no failure is reported that the case does not allow"
     assert bool(failures | failed_steps) == (case.status == 1), "the drill fails if the case expects exit code 1"
     unproven = {each.subject for each in reasons if each.cause is Cause.DATA_NOT_PROVEN}

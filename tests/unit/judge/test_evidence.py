@@ -17,29 +17,44 @@ from swarmdrill._internal.judge.provenance import BACKUP_FLAWS, downgrade_dispro
 from swarmdrill._internal.judge.reasons import Reason, Severity
 from swarmdrill._internal.judge.recording import Checkpoint
 
-VOLUME = Store("volume", "db", "/path", "files")
-ANONYMOUS = Store("volume", "db:/data", "", service="db", slot="1", target="/data")
-# Both are unchanged. `inherited` files existed before the tasks that mount them were created.
-MARKER, FILES = FileGroup("marker", "same"), FileGroup("file", "same", inherited=True)
-# The store, service, machine, exit code, digest of the output, key in drill.yaml, and replica number.
-QUERY = QueryResult("db", "db", "node", 0, "rows", "data.queries.0", "1")
+VOLUME = Store(kind="volume", name="db", path="/path", policy="files")
+ANONYMOUS = Store(kind="volume", name="db:/data", path="", service="db", slot="1", target="/data")
+MARKER = FileGroup(kind="marker", content="same")
+# `inherited` files existed before the tasks that mount them were created.
+FILES = FileGroup(kind="file", content="same", inherited=True)
+QUERY = QueryResult(store="db", service="db", machine="node", status=0, digest="rows", query="data.queries.0", slot="1")
+NOTHING_SURVIVED = {}
 
 
-def after_restore(groups=(MARKER, FILES), *, store=VOLUME, was=None, now=None, query=None, answer=None, **data):
+def after_restore(
+    groups=(MARKER, FILES),
+    *,
+    store=VOLUME,
+    original_fields=None,
+    copy_fields=None,
+    query=None,
+    answer=None,
+    survived=NOTHING_SURVIVED,
+    **data,
+):
     """Return the checkpoint after restoring one store on one node.
 
-    `was` and `now` are fields of the original and the restored `NodeCopy`, `answer` is the query's output after the
-    restore, and `data` are fields of the `DataBaseline`.
-
-    `survived` maps stores to the nodes where the disaster left them intact; by default there are none. None means a
-    checkpoint after a backup, before any disaster.
+    Args:
+        groups: the store's files, grouped by how they compare with the baseline.
+        original_fields, copy_fields: more fields of the original and of the restored `NodeCopy`.
+        query: the result of a query in the baseline.
+        answer: the output of that query after the restore, if it differs.
+        survived: the nodes where the disaster left each store intact. None means a checkpoint before any disaster.
+        data: more fields of the `DataBaseline`.
     """
-    original = NodeCopy(store.name, "node", ("db",), **was or {})
-    copy = NodeCopy(store.name, "node", ("db",), files={"node": groups}, **now or {})
+    original = NodeCopy(store.name, "node", services=("db",), **(original_fields or {}))
+    copy = NodeCopy(store.name, "node", services=("db",), files={"node": groups}, **(copy_fields or {}))
     queries = {"data.queries.0": query} if query else {}
     results = {key: replace(each, digest=answer or each.digest) for key, each in queries.items()}
-    observation = Observation({}, data=DataState((copy,), results), probes={"page": ProbeResult(1, 1)})
-    baseline = Baseline(observation, data=DataBaseline((store,), (original,), queries, **{"survived": {}, **data}))
+    passing_probes = {"page": ProbeResult(good=1, wanted=1)}
+    observation = Observation(hosts={}, data=DataState(copies=(copy,), queries=results), probes=passing_probes)
+    baseline_data = DataBaseline(stores=(store,), originals=(original,), queries=queries, survived=survived, **data)
+    baseline = Baseline(observation, data=baseline_data)
     return Checkpoint("restore", baseline, observation, ("check_data",), state_source="untouched")
 
 
@@ -47,22 +62,24 @@ def after_restore(groups=(MARKER, FILES), *, store=VOLUME, was=None, now=None, q
     ("checkpoint", "why"),
     [
         pytest.param(after_restore(), "", id="files restored before the task started"),
-        pytest.param(after_restore(now={"late": True}), "after the task had started", id="late"),
-        pytest.param(after_restore(now={"late": True}, query=QUERY), "", id="late, but a query matches"),
+        pytest.param(after_restore(copy_fields={"late": True}), "after the task had started", id="late"),
+        pytest.param(after_restore(copy_fields={"late": True}, query=QUERY), "", id="late, but a query matches"),
         pytest.param(
-            after_restore(now={"late": True}, query=replace(QUERY, trivial=True)),
+            after_restore(copy_fields={"late": True}, query=replace(QUERY, trivial=True)),
             "after the task",
             id="late, and only a trivial query matches",
         ),
-        pytest.param(after_restore(now={"late": True}, probes={"page": "db"}), "", id="late, but a probe passes"),
         pytest.param(
-            after_restore(now={"late": True}, probes={"page": "web"}),
+            after_restore(copy_fields={"late": True}, probes={"page": "db"}), "", id="late, but a probe passes"
+        ),
+        pytest.param(
+            after_restore(copy_fields={"late": True}, probes={"page": "web"}),
             "after the task",
             id="late, and only another service's probe passes",
         ),
         pytest.param(after_restore((MARKER,)), "", id="only the marker"),
         pytest.param(
-            after_restore((MARKER,), was={"elsewhere": ("/db in its container",)}),
+            after_restore((MARKER,), original_fields={"elsewhere": ("/db in its container",)}),
             "data in /db",
             id="the service keeps its data elsewhere",
         ),
@@ -71,27 +88,26 @@ def after_restore(groups=(MARKER, FILES), *, store=VOLUME, was=None, now=None, q
 def test_matching_files_need_evidence_that_they_were_read(checkpoint, why):
     """`why` is part of the reason for "not-checked", or empty if the volume counts as restored."""
     (row,) = build_coverage_table([checkpoint])
-    assert (row.status, why in row.detail) == ("not-checked" if why else "restored", True)
+    assert row.status == ("not-checked" if why else "restored")
+    assert why in row.detail
     assert [each.subject for each in find_unproven_data([checkpoint])] == (["volume db"] if why else [])
     assert not checkpoint.assess().problems
 
 
 def test_data_that_survived_the_disaster_is_not_reported_as_unproven():
-    checkpoint = after_restore(now={"late": True}, survived={"db": ("node",)})
-    assert ([each.status for each in build_coverage_table([checkpoint])], [*find_unproven_data([checkpoint])]) == (
-        ["not-exercised"],
-        [],
-    )
+    checkpoint = after_restore(copy_fields={"late": True}, survived={"db": ("node",)})
+    assert [each.status for each in build_coverage_table([checkpoint])] == ["not-exercised"]
+    assert list(find_unproven_data([checkpoint])) == []
 
 
 @pytest.mark.parametrize(
     ("replaced", "options", "causes"),
     [
-        (True, {"query": QUERY}, []),
-        (False, {"query": QUERY}, ["data-missing"]),
-        (True, {}, ["data-missing"]),
-        (True, {"query": replace(QUERY, trivial=True)}, ["data-missing"]),
-        (True, {"query": QUERY, "answer": "other"}, ["query-mismatch", "data-missing"]),
+        pytest.param(True, {"query": QUERY}, [], id="replaced, query matches"),
+        pytest.param(False, {"query": QUERY}, ["data-missing"], id="not replaced"),
+        pytest.param(True, {}, ["data-missing"], id="no query"),
+        pytest.param(True, {"query": replace(QUERY, trivial=True)}, ["data-missing"], id="trivial query"),
+        pytest.param(True, {"query": QUERY, "answer": "other"}, ["query-mismatch", "data-missing"], id="query differs"),
     ],
 )
 def test_matching_query_excuses_missing_files_only_if_they_were_replaced(replaced, options, causes):
@@ -104,34 +120,41 @@ def test_matching_query_excuses_missing_files_only_if_they_were_replaced(replace
 @pytest.mark.parametrize(
     ("listing", "written", "failures", "warnings"),
     [
-        ({}, True, [], ["volume-lost"]),
-        ({"policy": "files", "inside": "db"}, True, ["data-detached"], []),
-        ({"policy": "files", "inside": "db"}, False, [], []),
+        pytest.param({}, True, [], ["volume-lost"], id="unlisted"),
+        pytest.param({"policy": "files", "inside": "db"}, True, ["data-detached"], [], id="listed and written"),
+        pytest.param({"policy": "files", "inside": "db"}, False, [], [], id="listed but never written"),
     ],
 )
 def test_replaced_anonymous_volume_fails_only_if_listed_and_written(survived, listing, written, failures, warnings):
     """The name that Docker generated for the volume changes from "a" to "b", so the volume was replaced. A file group
     marked "other" has changed content.
     """
-    groups, store = (FileGroup("file", "same"), FileGroup("file", "other")), replace(ANONYMOUS, **listing)
+    groups = (FileGroup("file", "same"), FileGroup("file", "other"))
+    store = replace(ANONYMOUS, **listing)
     checkpoint = after_restore(
-        groups, store=store, was={"volume": "a", "written": written}, now={"volume": "b"}, survived=survived
+        groups,
+        store=store,
+        original_fields={"volume": "a", "written": written},
+        copy_fields={"volume": "b"},
+        survived=survived,
     )
     assert [each.cause for each in checkpoint.assess().failures] == failures
     assert [each.cause for each in find_unlisted_losses([checkpoint])] == warnings
 
 
 def test_application_may_change_the_anonymous_volume_that_it_still_has():
-    store, same = replace(ANONYMOUS, policy="files", inside="db"), {"volume": "a"}
-    assert (
-        not after_restore((FileGroup("file", "other"),), store=store, was=same, now=same, survived=None)
-        .assess()
-        .problems
+    checkpoint = after_restore(
+        (FileGroup("file", "other"),),
+        store=replace(ANONYMOUS, policy="files", inside="db"),
+        original_fields={"volume": "a"},
+        copy_fields={"volume": "a"},
+        survived=None,
     )
+    assert not checkpoint.assess().problems
 
 
 DATA_SURVIVED = after_restore(survived={"db": ("node",)})
-BY_QUERY = {"groups": (), "store": replace(VOLUME, policy="query")}
+CHECKED_ONLY_BY_QUERY = {"groups": (), "store": replace(VOLUME, policy="query")}
 
 
 @pytest.mark.parametrize(
@@ -139,12 +162,12 @@ BY_QUERY = {"groups": (), "store": replace(VOLUME, policy="query")}
     [
         pytest.param(DATA_SURVIVED, "backup", [], id="incremental state archive"),
         pytest.param(after_restore(), "untouched", [], id="data only"),
-        pytest.param(after_restore(**BY_QUERY, query=QUERY), "untouched", [], id="small dump"),
+        pytest.param(after_restore(**CHECKED_ONLY_BY_QUERY, query=QUERY), "untouched", [], id="small dump"),
         pytest.param(DATA_SURVIVED, "unknown", ["nothing-backed-up", "incomplete-backup"], id="rejoin"),
         pytest.param(DATA_SURVIVED, "untouched", ["nothing-backed-up", "incomplete-backup"], id="nothing destroyed"),
         pytest.param(after_restore(), "unknown", ["incomplete-backup"], id="data from the backup, state from a rejoin"),
         pytest.param(
-            after_restore(**BY_QUERY, query=replace(QUERY, trivial=True)),
+            after_restore(**CHECKED_ONLY_BY_QUERY, query=replace(QUERY, trivial=True)),
             "untouched",
             ["nothing-backed-up", "incomplete-backup"],
             id="rows from the image",
@@ -180,9 +203,9 @@ def test_backup_that_restored_one_volume_is_not_called_empty():
 @pytest.mark.parametrize(
     ("files", "none_came_back"),
     [
-        ([FileGroup("file", "other")], True),
-        ([FileGroup("file", "other", inherited=True)], False),
-        ([FileGroup("file", "other"), FileGroup("file", "same")], False),
+        pytest.param([FileGroup("file", "other")], True, id="all files are new"),
+        pytest.param([FileGroup("file", "other", inherited=True)], False, id="a changed file predates its task"),
+        pytest.param([FileGroup("file", "other"), FileGroup("file", "same")], False, id="one file is intact"),
     ],
 )
 def test_refilled_volume_is_told_apart_from_a_partial_restore(files, none_came_back):

@@ -17,24 +17,38 @@ QUERY = "data.queries.0"
 NODES = ("manager1", "worker1", "worker2")
 
 
-def results(*tasks, **fields):
+def query_results(*tasks, **fields):
     """Return query results by key. Each task is written `slot store machine output`, with `-` for an empty field."""
     by_key = {}
     for task in tasks:
         slot, store, machine, output = (each.strip("-") for each in task.split())
-        by_key[f"{QUERY}@{slot or machine}"] = QueryResult(store, "db", machine, 0, output, QUERY, slot, **fields)
+        by_key[f"{QUERY}@{slot or machine}"] = QueryResult(
+            store=store, service="db", machine=machine, status=0, digest=output, query=QUERY, slot=slot, **fields
+        )
     return by_key
 
 
 def after_restore(before, after, drained=()):
     """Return a checkpoint with the query results from `before` the backup and `after` the restore."""
-    stores = tuple({Store("volume", each.store, "/path", "query") for each in before.values() if each.store})
-    originals = tuple(NodeCopy(*each, ("db",)) for each in {(each.store, each.machine) for each in before.values()})
-    members = tuple(Member(name, name, "ready", "drain" if name in drained else "active", "") for name in NODES)
+    stores = tuple(
+        {Store("volume", each.store, path="/path", policy="query") for each in before.values() if each.store}
+    )
+    locations = {(each.store, each.machine) for each in before.values()}
+    originals = tuple(NodeCopy(store, machine, services=("db",)) for store, machine in locations)
+    members = tuple(
+        Member(
+            id=name,
+            hostname=name,
+            state="ready",
+            availability="drain" if name in drained else "active",
+            reachability="",
+        )
+        for name in NODES
+    )
     hosts = {name: MachineReport(manager=False, running=True, node_id=name) for name in NODES}
     observation = Observation(hosts, members=members, data=DataState(queries=after))
     # An empty `survived` means that the disaster destroyed every copy.
-    baseline = Baseline(observation, data=DataBaseline(stores, originals, before, survived={}))
+    baseline = Baseline(observation, data=DataBaseline(stores, originals, queries=before, survived={}))
     return Checkpoint("restore", baseline, observation, ("check_data",))
 
 
@@ -81,20 +95,29 @@ def after_restore(before, after, drained=()):
 )
 def test_each_copy_is_compared_with_its_own_baseline(before, after, failing):
     """Each task is written `slot store machine output`. `failing` lists the machines with a mismatch."""
-    assessment = after_restore(results(*before), results(*after)).assess()
+    assessment = after_restore(query_results(*before), query_results(*after)).assess()
     assert sorted(each.machine for each in assessment.failures) == failing
     assert bool(assessment.problems) == bool(failing)
 
 
-@pytest.mark.parametrize(("drained", "blocks"), [((), True), (("worker1",), False)])
+@pytest.mark.parametrize(
+    ("drained", "blocks"),
+    [
+        pytest.param((), True, id="active node"),
+        pytest.param(("worker1",), False, id="drained node"),
+    ],
+)
 def test_missing_task_blocks_a_pass_unless_its_node_is_drained(drained, blocks):
-    checkpoint = after_restore(results("- db manager1 a", "- db worker1 b"), results("- db manager1 a"), drained)
-    assert (checkpoint.assess().failures, bool(checkpoint.assess().problems)) == ((), blocks)
+    checkpoint = after_restore(
+        query_results("- db manager1 a", "- db worker1 b"), query_results("- db manager1 a"), drained
+    )
+    assert checkpoint.assess().failures == ()
+    assert bool(checkpoint.assess().problems) == blocks
 
 
 def test_copy_without_a_baseline_is_not_proven():
-    before = results("1 db1 manager1 a") | results("2 db2 worker1 -", problem="it prints nothing")
-    checkpoint = after_restore(before, results("1 db1 manager1 a", "2 db2 worker1 x"))
+    before = query_results("1 db1 manager1 a") | query_results("2 db2 worker1 -", problem="it prints nothing")
+    checkpoint = after_restore(before, query_results("1 db1 manager1 a", "2 db2 worker1 x"))
     assert not [each for each in check_data(checkpoint.baseline, checkpoint.observation) if isinstance(each, Reason)]
     assert {each.name: each.status for each in build_coverage_table([checkpoint])} == {
         "db1": "restored",
@@ -105,5 +128,5 @@ def test_copy_without_a_baseline_is_not_proven():
 
 @pytest.mark.parametrize(("trivial", "status"), [(False, "restored"), (True, "not-checked")])
 def test_query_that_matches_without_the_backup_proves_nothing(trivial, status):
-    checkpoint = after_restore(results("1 db manager1 a", trivial=trivial), results("1 db manager1 a"))
+    checkpoint = after_restore(query_results("1 db manager1 a", trivial=trivial), query_results("1 db manager1 a"))
     assert [each.status for each in build_coverage_table([checkpoint])] == [status]

@@ -37,6 +37,8 @@ NOT_OBSERVED = {
     *(each for each in Cause if each.severity is Severity.WARNING),
     *("step-failed", "step-timed-out", "nothing-backed-up", "stale-backup", "incomplete-backup", "target-missed"),
 }
+# A number of seconds that no wait reaches.
+NEVER = 999
 RECORDED = [*cases(sorted(path.name.removesuffix(".json.gz") for path in FIXTURES.iterdir()))]
 
 
@@ -46,17 +48,22 @@ def load_recording(name):
 
 @pytest.mark.parametrize("case", RECORDED, ids=lambda case: case.name)
 def test_replay_gives_the_expected_reasons(case):
-    recording, reasons = load_recording(case.name), []
+    recording = load_recording(case.name)
+    reasons = []
     for number, checkpoint in enumerate(recording.checkpoints, 1):
-        reasons += (
-            checkpoint.assess().failures if checkpoint.stage == "restore" else findings_after_backup(checkpoint, number)
-        )
-        if checkpoint.stage != "restore" and checkpoint.observation.state:
+        if checkpoint.stage == "restore":
+            reasons += checkpoint.assess().failures
+            continue
+        reasons += findings_after_backup(checkpoint, number)
+        if checkpoint.observation.state:
             reasons += find_backup_side_effects(checkpoint.baseline.seen.state, checkpoint.observation.state, number)
     causes = {each.cause for each in reasons}
-    assert {*case.expect} - NOT_OBSERVED <= causes <= {*case.expect, *case.also}
-    assert [name for name in case.names if not any(name in each.text for each in reasons)] == []
-    assert causes or not recording.checkpoints[-1].assess().problems
+    assert set(case.expect) - NOT_OBSERVED <= causes, "every expected cause is reported"
+    assert causes <= {*case.expect, *case.also}, "no other cause is reported"
+    for name in case.names:
+        assert any(name in each.text for each in reasons), f"no finding mentions {name}"
+    if not causes:
+        assert not recording.checkpoints[-1].assess().problems
 
 
 @pytest.fixture(scope="module")
@@ -65,16 +72,39 @@ def healthy():
     return load_recording("healthy-small-mtu-from-the-start").checkpoints[-1]
 
 
+@pytest.fixture
+def clock(fake_time, monkeypatch):
+    """The simulated clock, which the wait for recovery reads too."""
+    monkeypatch.setattr(
+        "swarmdrill._internal.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: fake_time.now)
+    )
+    return fake_time
+
+
+def fake_observer(observe):
+    """Return an observer that gets each observation by calling `observe`."""
+    cluster = Cluster([SimpleNamespace(name="manager1")], Clock(), None, brings_workload=True)
+    return Mock(cluster=cluster, observe_basics=observe, add_details=lambda observation: observation)
+
+
 @pytest.mark.parametrize(
     "section",
     ["members", "services", "probes", "state", "marks", "contents", "paths", "discovery", "raft", "scheduling"],
 )
 def test_unread_observation_section_neither_passes_nor_fails(healthy, section):
     assessment = assess(healthy.baseline, replace(healthy.observation, **{section: None}, unread={section: "no route"}))
-    assert (assessment.failures, ["no route" in each for each in assessment.problems]) == ((), [True])
+    assert assessment.failures == ()
+    (problem,) = assessment.problems
+    assert "no route" in problem
 
 
-@pytest.mark.parametrize(("content", "causes"), [("", []), ("other", [Cause.OBJECTS_CHANGED])])
+@pytest.mark.parametrize(
+    ("content", "causes"),
+    [
+        pytest.param("", [], id="unreadable"),
+        pytest.param("other", [Cause.OBJECTS_CHANGED], id="changed"),
+    ],
+)
 def test_an_unreadable_or_changed_secret_does_not_pass(healthy, content, causes):
     assessment = assess(healthy.baseline, replace(healthy.observation, contents={"secret/app_token": (content,)}))
     assert [each.cause for each in assessment.failures] == causes
@@ -85,7 +115,9 @@ def test_saved_observation_holds_no_private_values(healthy):
     spec = {"Env": ["A=planted"], "Data": "planted", "Args": ["-p", "planted"], "Labels": {"auth": "planted"}}
     state = ClusterState((SwarmObject("service", "db", "id", conceal_secrets({"Spec": spec})),))
     observation = replace(
-        healthy.observation, state=state, probes={"page": ProbeResult(0, 1, {"manager1": "body: planted"})}
+        healthy.observation,
+        state=state,
+        probes={"page": ProbeResult(good=0, wanted=1, problems={"manager1": "body: planted"})},
     )
     assert "planted" not in Recording((Checkpoint("restore", Baseline(observation), observation, ()),)).dump()
 
@@ -96,14 +128,20 @@ def test_a_live_recording_has_neither_the_stacks_config_nor_its_secret(healthy):
 
 
 def with_web_service(observation, **changes):
-    return replace(
-        observation, services={**observation.services, "app_web": replace(observation.services["app_web"], **changes)}
-    )
+    """Return the observation with these fields of the service app_web changed."""
+    web = replace(observation.services["app_web"], **changes)
+    return replace(observation, services={**observation.services, "app_web": web})
 
 
 @pytest.mark.parametrize(
     ("slots", "delay", "causes"),
-    [(2, 5, []), (1, 5, ["service-degraded"]), (0, 5, ["not-serving"]), (0, 3600, []), (1, 3600, [])],
+    [
+        pytest.param(2, 5, [], id="both ran again"),
+        pytest.param(1, 5, ["service-degraded"], id="one ran again"),
+        pytest.param(0, 5, ["not-serving"], id="none ran again"),
+        pytest.param(0, 3600, [], id="none is due yet"),
+        pytest.param(1, 3600, [], id="one is not due yet"),
+    ],
 )
 def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots, delay, causes):
     """The service has two slots (replicas), and `slots` is the number that ran again. A restart delay of an hour is too
@@ -116,9 +154,15 @@ def test_a_periodic_service_must_run_again_in_every_slot(healthy, slots, delay, 
     assert ("service/app_web" in [each.what for each in assessment.not_checked]) == (delay > 60)
 
 
-@pytest.mark.parametrize(("target", "causes"), [("manager1", ["network-broken"]), ("worker1", [])])
+@pytest.mark.parametrize(
+    ("target", "causes"),
+    [
+        pytest.param("manager1", ["network-broken"], id="within the node"),
+        pytest.param("worker1", [], id="between nodes"),
+    ],
+)
 def test_traffic_that_worked_only_within_a_node_is_not_required_between_nodes(healthy, target, causes):
-    path = NetworkPath("back", "ping", "manager1", "manager1", "app_web", works=True)
+    path = NetworkPath(network="back", kind="ping", source="manager1", target="manager1", service="app_web", works=True)
     before = replace(healthy.observation, paths=(path,))
     assessment = assess(Baseline(before), replace(before, paths=(replace(path, target=target, works=False),)))
     assert [each.cause for each in assessment.failures] == causes
@@ -126,121 +170,133 @@ def test_traffic_that_worked_only_within_a_node_is_not_required_between_nodes(he
 
 def test_server_that_exits_at_once_counts_as_not_serving(healthy):
     observation = with_web_service(
-        healthy.observation, running=(), completed=(TaskRun("t", "manager1", "manager1", 0.1),)
+        healthy.observation, running=(), completed=(TaskRun(id="t", slot="manager1", machine="manager1", seconds=0.1),)
     )
     assert [each.cause for each in assess(healthy.baseline, observation).failures] == [Cause.NOT_SERVING]
 
 
 @pytest.mark.parametrize(
-    ("stopped_until", "down_until", "split_until", "causes", "ends"),
+    ("stopped_until", "down_until", "split_until", "causes", "ends_at"),
     [
         pytest.param(0, 170, 0, [], 170, id="slow but good"),
         pytest.param(6, 0, 0, [], 6, id="an engine started in the background"),
-        pytest.param(999, 0, 999, ["nodes-lost"], 10, id="decided early"),
-        pytest.param(999, 60, 0, ["nodes-lost"], 60, id="a worse verdict is still possible"),
-        pytest.param(0, 999, 999, ["not-serving", "discovery-split"], RECOVERY_SECONDS, id="one deadline"),
+        pytest.param(NEVER, 0, NEVER, ["nodes-lost"], 10, id="decided early"),
+        pytest.param(NEVER, 60, 0, ["nodes-lost"], 60, id="a worse verdict is still possible"),
+        pytest.param(0, NEVER, NEVER, ["not-serving", "discovery-split"], RECOVERY_SECONDS, id="one deadline"),
     ],
 )
 def test_wait_ends_at_recovery_a_final_verdict_or_the_deadline(
-    healthy, fake_time, monkeypatch, stopped_until, down_until, split_until, causes, ends
+    healthy, clock, stopped_until, down_until, split_until, causes, ends_at
 ):
-    """All numbers are seconds after the start of the wait, and 999 means never.
+    """All numbers are seconds after the start of the wait.
 
     worker1's engine is stopped until `stopped_until`, the web service is down until `down_until`, and service discovery
-    is split until `split_until`. The wait must end at about `ends`.
+    is split until `split_until`. The wait must end at about `ends_at`.
     """
-    monkeypatch.setattr(
-        "swarmdrill._internal.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: fake_time.now)
-    )
-    began = fake_time.now
+    began = clock.now
 
     def observe_basics():
-        observation, elapsed = healthy.observation, fake_time.now - began
+        observation = healthy.observation
+        elapsed = clock.now - began
         worker = replace(observation.hosts["worker1"], running=elapsed >= stopped_until)
         observation = replace(
-            observation, hosts={**observation.hosts, "worker1": worker}, discovery="split" * (elapsed < split_until)
+            observation,
+            hosts={**observation.hosts, "worker1": worker},
+            discovery="split" if elapsed < split_until else "",
         )
         return with_web_service(observation, running=()) if elapsed < down_until else observation
 
-    cluster = Cluster([SimpleNamespace(name="manager1")], Clock(), None, brings_workload=True)
-    observer = Mock(cluster=cluster, observe_basics=observe_basics, add_details=lambda observation: observation)
+    observer = fake_observer(observe_basics)
     assessment = wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess()
     assert [each.cause for each in assessment.failures] == causes
-    assert ends <= fake_time.now - began < ends + 6  # simulated seconds
+    assert ends_at <= clock.now - began < ends_at + 6  # simulated seconds
 
 
 @pytest.mark.parametrize("starts_at", [3.3, 4.1, 45.2, 70.7])
-def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, fake_time, monkeypatch, starts_at):
-    monkeypatch.setattr(
-        "swarmdrill._internal.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: fake_time.now)
-    )
-    started_at, observer = fake_time.now + starts_at, fake_observer(None)
+def test_wait_ends_as_soon_as_the_tasks_are_stable_and_no_sooner(healthy, clock, starts_at):
+    started_at = clock.now + starts_at
 
     def observe_basics():
-        age = fake_time.now - started_at
+        age = clock.now - started_at
         tasks = (replace(each, seconds=age) for each in healthy.observation.services["app_web"].running)
         return with_web_service(healthy.observation, running=tuple(tasks) if age >= 0 else ())
 
-    observer.observe_basics = observe_basics
+    observer = fake_observer(observe_basics)
     assert wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess().problems == []
     # The wait ends within about half a second of the moment at which the tasks have run for `stable_seconds`.
-    assert 0 <= fake_time.now - started_at - healthy.baseline.stable_seconds <= 0.51  # simulated seconds
+    assert 0 <= clock.now - started_at - healthy.baseline.stable_seconds <= 0.51  # simulated seconds
 
 
-def fake_observer(observation):
-    cluster = Cluster([SimpleNamespace(name="manager1")], Clock(), None, brings_workload=True)
-    return Mock(cluster=cluster, observe_basics=lambda: observation, add_details=lambda observation: observation)
-
-
-@pytest.mark.parametrize(("tasks", "is_reported", "waits"), [(1, True, False), (1, False, True), (0, True, True)])
-def test_already_reported_failure_is_not_waited_for_again(healthy, fake_time, monkeypatch, tasks, is_reported, waits):
+@pytest.mark.parametrize(
+    ("tasks", "is_reported", "waits"),
+    [
+        pytest.param(1, True, False, id="degraded and reported"),
+        pytest.param(1, False, True, id="degraded and new"),
+        pytest.param(0, True, True, id="outage and reported"),
+    ],
+)
+def test_already_reported_failure_is_not_waited_for_again(healthy, clock, tasks, is_reported, waits):
     """The service has two tasks, and `tasks` is the number that are running. `is_reported` says whether an earlier
     check already reported the missing tasks.
 
     A complete outage is waited for even then.
     """
-    monkeypatch.setattr(
-        "swarmdrill._internal.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: fake_time.now)
-    )
     observation = with_web_service(healthy.observation, running=healthy.observation.services["app_web"].running[:tasks])
-    began, keys = fake_time.now, [each.key for each in assess(healthy.baseline, observation).failures if is_reported]
-    assessment = wait_for_recovery(
-        NO_MESSAGE, fake_observer(observation), healthy.baseline, reported_keys=keys
-    ).assess()
-    assert (fake_time.now - began >= RECOVERY_SECONDS, bool(assessment.failures)) == (waits, waits)
-    assert waits or "service-degraded" in [each.what for each in assessment.not_checked]
+    failures = assess(healthy.baseline, observation).failures
+    reported_keys = [each.key for each in failures] if is_reported else []
+    observer = fake_observer(lambda: observation)
+    began = clock.now
+    assessment = wait_for_recovery(NO_MESSAGE, observer, healthy.baseline, reported_keys=reported_keys).assess()
+    assert (clock.now - began >= RECOVERY_SECONDS) == waits
+    assert bool(assessment.failures) == waits
+    if not waits:
+        assert "service-degraded" in [each.what for each in assessment.not_checked]
 
 
-def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_for_once(healthy, fake_time, monkeypatch):
-    monkeypatch.setattr(
-        "swarmdrill._internal.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: fake_time.now)
+def test_lasting_network_failure_is_reported_in_every_upgrade_step_but_waited_for_once(healthy, clock, monkeypatch):
+    no_traffic = replace(
+        healthy.observation, paths=tuple(replace(each, works=False) for each in healthy.observation.paths)
     )
-    dead = replace(healthy.observation, paths=tuple(replace(each, works=False) for each in healthy.observation.paths))
-    monkeypatch.setattr(comparison, "create_observer", lambda *_: fake_observer(dead))
+    monkeypatch.setattr(comparison, "create_observer", lambda *_: fake_observer(lambda: no_traffic))
     context = Mock(journal=Journal(), data_tracker=Mock(baseline=healthy.baseline.data))
-    deployment, began = Deployment(context, healthy.baseline.seen), fake_time.now
+    deployment = Deployment(context, healthy.baseline.seen)
+    began = clock.now
     for step in range(3):
-        assert [*comparison.check_workload(deployment, NO_MESSAGE, 0, after_failure=step > 0)] == ["network-broken"]
+        assert [*comparison.check_workload(deployment, NO_MESSAGE, since=0, after_failure=step > 0)] == [
+            "network-broken"
+        ]
     # Only the first of the three steps waits until the deadline.
-    assert RECOVERY_SECONDS <= fake_time.now - began < 2 * RECOVERY_SECONDS  # simulated seconds
+    assert RECOVERY_SECONDS <= clock.now - began < 2 * RECOVERY_SECONDS  # simulated seconds
 
 
-@pytest.mark.parametrize(("stable_for", "causes"), [(None, []), (20, []), (60, [Cause.SERVICE_DEGRADED])])
+@pytest.mark.parametrize(
+    ("stable_for", "causes"),
+    [
+        pytest.param(None, [], id="default"),
+        pytest.param(20, [], id="shorter than the run"),
+        pytest.param(60, [Cause.SERVICE_DEGRADED], id="longer than the run"),
+    ],
+)
 def test_tasks_must_stay_up_as_long_as_the_drill_says(healthy, fake_time, stable_for, causes):
     """Every task has run for 30 s. `stable_for` is the drill file's `judge.stable_for`."""
     services = {
         name: replace(each, running=tuple(replace(task, seconds=30) for task in each.running))
         for name, each in healthy.observation.services.items()
     }
-    context, observer = (
-        Mock(**{"drill.judge.stable_for": stable_for}),
-        fake_observer(replace(healthy.observation, services=services)),
-    )
+    context = Mock()
+    context.drill.judge.stable_for = stable_for
+    observer = fake_observer(lambda: replace(healthy.observation, services=services))
     checkpoint = backup.check_recovery(context, NO_MESSAGE, observer, healthy.baseline)
     assert [each.cause for each in checkpoint.assess().failures if each.subject == "app_web"] == causes
 
 
-@pytest.mark.parametrize(("explains", "unknown"), [(Cause.NOT_SERVING, True), (Cause.NODES_LOST, False)])
+@pytest.mark.parametrize(
+    ("explains", "unknown"),
+    [
+        pytest.param(Cause.NOT_SERVING, True, id="bug explains the failure"),
+        pytest.param(Cause.NODES_LOST, False, id="unrelated bug"),
+    ],
+)
 def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(healthy, monkeypatch, explains, unknown):
     """The web service is down, and the logs show a Docker bug. `explains` is the failure that this bug can cause. The
     verdict is unknown only if that is the failure that occurred.
@@ -250,15 +306,13 @@ def test_failure_after_a_backup_is_recorded_and_checked_against_docker_bugs(heal
         "check_recovery",
         lambda *_: replace(healthy, observation=with_web_service(healthy.observation, running=())),
     )
-    monkeypatch.setattr(
-        backup, "read_drill_health", lambda *_: LabHealth((), (DockerFailure("bug", frozenset({explains})),))
-    )
+    docker_bug = DockerFailure(line="bug", explains=frozenset({explains}))
+    monkeypatch.setattr(backup, "read_drill_health", lambda *_: LabHealth(machines=(), docker=(docker_bug,)))
     journal = Journal()
-    backup._check_swarm(Deployment(Mock(journal=journal, request=Mock(stacks={}))), 1, 0, is_damaged=False)
-    assert ([each.cause for each in journal.findings], bool(journal.unknown_causes)) == (
-        [Cause.CHANGED_THE_SWARM],
-        unknown,
-    )
+    deployment = Deployment(Mock(journal=journal, request=Mock(stacks={})))
+    backup._check_swarm(deployment, backup_number=1, started_at=0, is_damaged=False)
+    assert [each.cause for each in journal.findings] == [Cause.CHANGED_THE_SWARM]
+    assert bool(journal.unknown_causes) == unknown
 
 
 def test_replay_rejects_an_unknown_check():
@@ -268,33 +322,30 @@ def test_replay_rejects_an_unknown_check():
 
 
 def test_every_check_has_a_stable_id():
+    """Only the ids of custom checks, which other tests may have registered, contain a dot."""
     checks = (*ALL_CHECKS, *REAL_BACKUP_CHECKS)
     assert {check_id(each) for each in checks} == {id_ for id_ in CHECKS_BY_ID if "." not in id_}
 
 
 @pytest.mark.parametrize(
-    ("stops_after", "grace", "causes", "ends"),
+    ("stops_after", "grace", "causes", "ends_at"),
     [
         pytest.param(40, 10, [], 40, id="Swarm stops it"),
-        pytest.param(999, 10, ["unmanaged-container"], RECOVERY_SECONDS, id="it keeps running"),
+        pytest.param(NEVER, 10, ["unmanaged-container"], RECOVERY_SECONDS, id="it keeps running"),
         pytest.param(250, 300, [], 250, id="it stops within a long grace period"),
-        pytest.param(999, 300, ["unmanaged-container"], 300, id="it outlasts a long grace period"),
+        pytest.param(NEVER, 300, ["unmanaged-container"], 300, id="it outlasts a long grace period"),
     ],
 )
-def test_unmanaged_container_fails_after_grace_period_and_deadline(
-    healthy, fake_time, monkeypatch, stops_after, grace, causes, ends
-):
-    """A container without a task stops after `stops_after` seconds (999: never). The wait must end at about `ends`."""
-    monkeypatch.setattr(
-        "swarmdrill._internal.observe.recovery.wait.time", SimpleNamespace(monotonic=lambda: fake_time.now)
-    )
-    began, observer = fake_time.now, fake_observer(None)
+def test_unmanaged_container_fails_after_grace_period_and_deadline(healthy, clock, stops_after, grace, causes, ends_at):
+    """A container without a task stops after `stops_after` seconds. The wait must end at about `ends_at`."""
+    began = clock.now
 
     def observe_basics():
-        container = UnmanagedContainer("worker1", "app_web", "task", fake_time.now - began, grace)
+        container = UnmanagedContainer("worker1", "app_web", "task", seconds=clock.now - began, grace=grace)
         return replace(healthy.observation, unmanaged=(container,) if container.seconds < stops_after else ())
 
-    observer.observe_basics = observe_basics
+    observer = fake_observer(observe_basics)
     assessment = wait_for_recovery(NO_MESSAGE, observer, healthy.baseline).assess()
-    assert ([each.cause for each in assessment.failures], bool(assessment.problems)) == (causes, bool(causes))
-    assert ends <= fake_time.now - began < ends + 10  # simulated seconds
+    assert [each.cause for each in assessment.failures] == causes
+    assert bool(assessment.problems) == bool(causes)
+    assert ends_at <= clock.now - began < ends_at + 10  # simulated seconds

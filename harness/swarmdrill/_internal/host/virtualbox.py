@@ -6,8 +6,7 @@ from swarmdrill._internal.base.messages import NO_MESSAGE, Message, message
 from swarmdrill._internal.host import tools
 from swarmdrill._internal.host.tools import ToolStatus
 
-# The oldest version whose source was checked for the system SKU and the virtio NIC.
-MINIMUM_VERSION = (6, 1)
+MINIMUM_VERSION = (6, 1)  # the oldest version whose source was checked for the system SKU and the virtio NIC
 # The first Vagrant that accepts a VirtualBox series. Vagrant 2.3, which Debian has, accepts up to 7.0.
 MINIMUM_VAGRANT_BY_SERIES = {(7, 1): (2, 4, 2), (7, 2): (2, 4, 9)}
 # Debian's syslinux, mtools, dosfstools, fdisk, and syslinux-common.
@@ -43,16 +42,17 @@ def check_virtualbox() -> ToolStatus:
 def _vagrant_problem(version: str) -> Message:
     """Return why this host's Vagrant would refuse that VirtualBox. A missing Vagrant is reported elsewhere."""
     series = tools.parse_version(version)[:2]
-    needed = max((vagrant for first, vagrant in MINIMUM_VAGRANT_BY_SERIES.items() if first <= series), default=())
-    vagrant = tools.check_program("vagrant").version if needed else ""
-    if not vagrant or tools.parse_version(vagrant) >= needed:
+    minimums = [minimum for since_series, minimum in MINIMUM_VAGRANT_BY_SERIES.items() if since_series <= series]
+    needed = max(minimums, default=())
+    vagrant_version = tools.check_program("vagrant").version if needed else ""
+    if not vagrant_version or tools.parse_version(vagrant_version) >= needed:
         return NO_MESSAGE
     return message(
         "VirtualBox {series} needs Vagrant {needed} or later, but this is {vagrant}: install a newer Vagrant, or "
         "VirtualBox 7.0",
         series=tools.format_version(series),
         needed=tools.format_version(needed),
-        vagrant=vagrant,
+        vagrant=vagrant_version,
     )
 
 

@@ -30,9 +30,9 @@ TIMEOUT_CAUSES = frozenset(
 # These always count against the procedure: no machine failure can put the wrong files in place.
 _PROCEDURE_ONLY_CAUSES = {Cause.NESTED_COPY, Cause.WRONG_MACHINE, Cause.NEW_EMPTY_SWARM}
 # Go runtime errors are bugs. Raft's own panics are not listed: they are how Docker rejects a bad restore.
-_ENGINE_BUGS = ("panic: runtime error", "fatal error: ")
+_ENGINE_BUG_MARKERS = ("panic: runtime error", "fatal error: ")
 # Nor is this one a bug: dockerd maps its bbolt databases into memory, and gets SIGBUS if it is given a truncated one.
-_TRUNCATED_DATABASE = "fatal error: fault"
+_TRUNCATED_DB_MARKER = "fatal error: fault"
 
 
 class Culprit(StrEnum):
@@ -98,8 +98,7 @@ class DockerFailure:
 class LabHealth:
     machines: tuple[MachineHealth, ...]
     docker: tuple[DockerFailure, ...] = ()
-    # The failures of the servers that the lab provides, such as its registry.
-    servers: tuple[Text, ...] = ()
+    servers: tuple[Text, ...] = ()  # the failures of the servers that the lab provides, such as its registry
 
 
 @dataclass(frozen=True)
@@ -122,7 +121,7 @@ def difference_finding(text: Message) -> Reason:
 
 def is_timeout(reason: Reason) -> bool:
     """Whether a finding only means that a wait ran out, which a slow host can cause."""
-    return reason.cause in TIMEOUT_CAUSES and not reason.final_after
+    return reason.cause in TIMEOUT_CAUSES and not reason.final_after  # with `final_after`, waiting could not help
 
 
 def find_culprit(causes: Collection[Cause], health: LabHealth) -> Attribution:
@@ -135,12 +134,13 @@ def find_culprit(causes: Collection[Cause], health: LabHealth) -> Attribution:
         return Attribution(Culprit.PROCEDURE)
     # Report only the first fault of each machine.
     faults = [fault for machine in health.machines for fault in islice(_describe_lab_faults(machine), 1)]
-    if cause_set & TIMEOUT_CAUSES and (slow := [each.name for each in health.machines if each.overloaded]):
+    slow = [machine.name for machine in health.machines if machine.overloaded]
+    if slow and cause_set & TIMEOUT_CAUSES:
         text = message("overloaded nodes: {machines:,}; the cause may be this host or the procedure", machines=slow)
         faults.append(text)
     if faults:
         return Attribution(Culprit.LAB, tuple(faults))
-    failures = [*health.docker, *_engine_bugs(health)]
+    failures = [*health.docker, *_find_engine_bugs(health)]
     if is_explained_by_docker(cause_set, failures):
         return Attribution(Culprit.DOCKER, (DOCKER_FAILED, *(quoted(each.line) for each in failures if each.explains)))
     return Attribution(Culprit.PROCEDURE)
@@ -152,14 +152,14 @@ def is_explained_by_docker(causes: set[Cause], failures: Sequence[DockerFailure]
     return bool(causes & explained_causes) and causes <= {*explained_causes, Cause.TARGET_MISSED}
 
 
-def _engine_bugs(health: LabHealth) -> Iterator[DockerFailure]:
+def _find_engine_bugs(health: LabHealth) -> Iterator[DockerFailure]:
     """Yield a failure for each engine whose latest exit was a Go runtime error."""
     for machine in health.machines:
-        for each in machine.exits[-1:]:
-            is_bug = any(marker in each.line for marker in _ENGINE_BUGS) and _TRUNCATED_DATABASE not in each.line
-            if each.kind is ExitKind.CRASHED and is_bug:
-                line = message("{machine}'s engine crashed: {words}", machine=machine.name, words=each.line)
-                yield DockerFailure(line, TIMEOUT_CAUSES | {Cause.STEP_FAILED, Cause.ENGINE_LEFT_STOPPED})
+        for last_exit in machine.exits[-1:]:
+            is_bug = any(marker in last_exit.line for marker in _ENGINE_BUG_MARKERS)
+            if last_exit.kind is ExitKind.CRASHED and is_bug and _TRUNCATED_DB_MARKER not in last_exit.line:
+                line = message("{machine}'s engine crashed: {words}", machine=machine.name, words=last_exit.line)
+                yield DockerFailure(line, explains=TIMEOUT_CAUSES | {Cause.STEP_FAILED, Cause.ENGINE_LEFT_STOPPED})
 
 
 def _describe_lab_faults(machine: MachineHealth) -> Iterator[Message]:
@@ -190,9 +190,8 @@ def _describe_unintended_exit(name: str, engine_exit: EngineExit, intended: Coll
     fault = MachineFault.ENGINE_RESTARTED if engine_exit.restarted else MachineFault.ENGINE_DOWN
     if engine_exit.kind is ExitKind.CRASHED or fault in intended:
         return None
-    if engine_exit.kind in (ExitKind.STOPPED, ExitKind.NO_CONTAINERD) and (
-        engine_exit.restarted or MachineFault.ENGINE_STOPPED in intended
-    ):
+    was_stopped = engine_exit.kind in (ExitKind.STOPPED, ExitKind.NO_CONTAINERD)
+    if was_stopped and (engine_exit.restarted or MachineFault.ENGINE_STOPPED in intended):
         return None
     if engine_exit.kind is ExitKind.SIGNALLED and MachineFault.ENGINE_SIGNALLED in intended:
         return None

@@ -23,8 +23,8 @@ Check = Callable[[Baseline, Observation], Findings]
 
 # A minority can elect a leader only if it was forced into a new cluster. That takes one round of 10 to 20 s.
 _MINORITY_SECONDS = 45
-_REPLICATION_SECONDS = 30
-_OBJECT_SECONDS = 5
+_REPLICATION_SECONDS = 30  # the `final_after` of differing Raft logs
+_OBJECT_SECONDS = 5  # the `final_after` of a lost or changed object
 MISNAMED_NODE_BUG = "moby#46167"
 
 
@@ -33,9 +33,10 @@ def check_leader(_: Baseline, now: Observation) -> Iterator[Reason]:
     if now.leader:
         return
     managers = {name: host for name, host in now.hosts.items() if host.manager}
-    in_swarm = sum(not host.is_outside_swarm for host in managers.values())
-    # Wait for a leader briefly if no manager is in the swarm, longer for a minority, and to the deadline otherwise.
-    final_after = SETTLE_SECONDS if not in_swarm else _MINORITY_SECONDS if 2 * in_swarm <= len(managers) else None
+    in_swarm = [host for host in managers.values() if not host.is_outside_swarm]
+    final_after = None  # a majority may elect a leader at any time until the deadline
+    if len(in_swarm) <= len(managers) / 2:
+        final_after = _MINORITY_SECONDS if in_swarm else SETTLE_SECONDS
     details = [_describe_host(name, host) for name, host in managers.items()]
     yield Reason(Cause.NO_LEADER, message("No leader: {details:;}", details=details), final_after=final_after)
 
@@ -60,19 +61,18 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
     if now.members is None:
         yield now.report_unread(message("Nodes"), "members")
         return
-    availability = {each.hostname: each.availability for each in baseline.seen.members or ()}
-    misnamed = _find_misnamed_nodes(baseline, now)
+    old_availability = {each.hostname: each.availability for each in baseline.seen.members or ()}
+    real_names = _find_misnamed_nodes(baseline, now)
     for name, host in now.hosts.items():
-        if host.running is False:
+        if host.running is False:  # `check_engines` reports it
             continue
         old_name = baseline.old_name(name)
-        listed = [each for each in now.members if misnamed.get(each.id, each.hostname) == name]
-        if host.node_id in misnamed:
-            other = listed[0].hostname
+        listed = [each for each in now.members if real_names.get(each.id, each.hostname) == name]
+        if host.node_id in real_names:
             text = message(
                 "Docker lists {machine} under the name {other} ({bug})",
                 machine=name,
-                other=other,
+                other=listed[0].hostname,
                 bug=MISNAMED_NODE_BUG,
             )
         elif not listed:
@@ -84,9 +84,9 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
         elif not listed[0].is_ready:
             state = ", ".join(filter(None, (listed[0].state, listed[0].reachability)))
             text = message("{machine} is {state}", machine=name, state=state)
-        elif host.is_outside_swarm or (host.running and host.node_id != listed[0].id):  # the list can be the backup's
+        elif host.is_outside_swarm or (host.running and host.node_id != listed[0].id):  # a stale entry from the backup
             text = message("{machine} is not a member of the swarm", machine=name)
-        elif listed[0].availability != availability.get(old_name, "active"):
+        elif listed[0].availability != old_availability.get(old_name, "active"):
             text = message("{machine} has availability {what}", machine=name, what=listed[0].availability)
         else:
             continue
@@ -96,11 +96,11 @@ def check_nodes(baseline: Baseline, now: Observation) -> Findings:
 
 def _find_misnamed_nodes(baseline: Baseline, now: Observation) -> dict[str, str]:
     """Map the id of each node listed under another machine's name to its real name. Empty if any node id changed."""
-    owners = {host.node_id: name for name, host in now.hosts.items()}
-    if owners != {host.node_id: name for name, host in baseline.seen.hosts.items()}:
+    names_by_id = {host.node_id: name for name, host in now.hosts.items()}
+    if names_by_id != {host.node_id: name for name, host in baseline.seen.hosts.items()}:
         return {}
-    listed = (each for each in now.members or () if each.id in owners and each.hostname in now.hosts)
-    return {each.id: owners[each.id] for each in listed if each.hostname != owners[each.id]}
+    listed = (each for each in now.members or () if each.id in names_by_id and each.hostname in now.hosts)
+    return {each.id: names_by_id[each.id] for each in listed if each.hostname != names_by_id[each.id]}
 
 
 def check_services(baseline: Baseline, now: Observation) -> Findings:
@@ -108,13 +108,13 @@ def check_services(baseline: Baseline, now: Observation) -> Findings:
     if now.services is None or baseline.seen.services is None:
         yield now.report_unread(message("Services"), "services")
         return
-    for name, was in baseline.seen.services.items():
+    for name, old_service in baseline.seen.services.items():
         if name not in now.services:
-            if baseline.same_ids or name != PROBE_SERVICE:
+            if baseline.same_ids or name != PROBE_SERVICE:  # a redeployment need not recreate swarmdrill's own service
                 text = message("{object} is lost", object=f"service/{name}")
                 yield Reason(Cause.OBJECTS_LOST, text, subject=name, final_after=_OBJECT_SECONDS)
         elif name != PROBE_SERVICE:
-            yield from compare_service(name, was, now.services[name], baseline, now)
+            yield from compare_service(name, old_service, now.services[name], baseline, now)
 
 
 def check_containers(_: Baseline, now: Observation) -> Findings:
@@ -138,19 +138,21 @@ def check_containers(_: Baseline, now: Observation) -> Findings:
 
 
 def check_probes(baseline: Baseline, now: Observation) -> Findings:
-    """The user's probes get as many good answers as they did."""
+    """Each probe (an HTTP or TCP request from drill.yaml) gets as many good answers as in the baseline."""
     if now.probes is None:
         yield now.report_unread(message("Probes"), "probes")
         return
     root_causes = assess(baseline, now, (check_leader, check_services)).failures
-    lost = {each.machine for each in assess(baseline, now, (check_engines, check_nodes)).failures if each.final_after}
-    lost -= {*now.eligible_machines}  # a stale entry in the node list does not keep a machine from serving
+    node_failures = assess(baseline, now, (check_engines, check_nodes)).failures
+    # Eligible machines are not lost: a stale entry in the node list does not keep a machine from serving.
+    lost_machines = {each.machine for each in node_failures if each.final_after} - {*now.eligible_machines}
     for name, probe in now.probes.items():
         if probe.good >= probe.wanted:
             continue
-        # A probe cannot recover if what it depends on cannot, and nothing else is still starting.
-        on_lost_nodes = bool(lost) and probe.good + len(probe.problems.keys() - lost) < probe.wanted
-        cannot_recover = on_lost_nodes or (bool(root_causes) and all(each.final_after for each in root_causes))
+        # A probe cannot recover if it needs a lost machine, or if all failures of the leader and services are final.
+        attainable_answers = probe.good + len(probe.problems.keys() - lost_machines)
+        needs_lost_machine = bool(lost_machines) and attainable_answers < probe.wanted
+        cannot_recover = needs_lost_machine or (bool(root_causes) and all(each.final_after for each in root_causes))
         details = [
             message("{machine}: {line}", machine=machine, line=problem) if machine else problem
             for machine, problem in probe.problems.items()
@@ -174,33 +176,34 @@ def check_traffic(baseline: Baseline, now: Observation) -> Findings:
     if now.paths is None or baseline.seen.paths is None:
         yield now.report_unread(message("Overlay traffic"), "paths")
         return
-    broken, unproven = defaultdict[str, list[NetworkPath]](list), defaultdict[str, list[NetworkPath]](list)
+    broken = defaultdict[str, list[NetworkPath]](list)
+    unproven = defaultdict[str, list[NetworkPath]](list)
     for path in now.paths:
         if not path.works:
-            (broken if _worked_in_baseline(path, baseline) else unproven)[path.network].append(path)
+            paths_by_network = broken if _worked_in_baseline(path, baseline) else unproven
+            paths_by_network[path.network].append(path)
     for network, paths in unproven.items():
         why = message("These paths were not confirmed to work in the baseline: {paths:;}", paths=_describe_paths(paths))
         yield NotChecked(f"network/{network}", why)
     # Report swarmdrill's own networks only if none of the user's is broken.
-    for network in [name for name in broken if not name.startswith(OWN_PREFIX)] or broken:
+    user_networks = [name for name in broken if not name.startswith(OWN_PREFIX)]
+    for network in user_networks or broken:
         lines = _describe_paths(broken[network])
         text = message("Traffic fails on network {network}: {paths:;}", network=network, paths=lines)
         yield Reason(Cause.NETWORK_BROKEN, text, evidence=lines, subject=network)
 
 
-def _worked_in_baseline(network_path: NetworkPath, baseline: Baseline) -> bool:
+def _worked_in_baseline(path: NetworkPath, baseline: Baseline) -> bool:
     """Whether a path worked in the baseline. Tasks move, so a new path counts as working if all similar paths did."""
-    key = (network_path.network, network_path.kind)
-    alike = [each for each in baseline.seen.paths or () if (each.network, each.kind) == key]
-    ends = baseline.old_name(network_path.source), baseline.old_name(network_path.target), network_path.service
-    same = [each for each in alike if (each.source, each.target, each.service) == ends]
-    if same:
-        return all(each.works for each in same)
+    similar = [old for old in baseline.seen.paths or () if old.network == path.network and old.kind == path.kind]
+    to_same_service = [old for old in similar if old.service == path.service]
+    source, target = baseline.old_name(path.source), baseline.old_name(path.target)
+    if identical := [old for old in to_same_service if old.source == source and old.target == target]:
+        return all(old.works for old in identical)
     # Traffic within a node proves nothing about traffic between nodes.
-    is_local = network_path.source == network_path.target
-    same_distance = [each for each in alike if (each.source == each.target) == is_local]
-    to_service = [each for each in alike if each.service == network_path.service]
-    return bool(same_distance) and all(each.works for each in (*same_distance, *to_service))
+    is_local = path.source == path.target
+    same_locality = [old for old in similar if (old.source == old.target) == is_local]
+    return bool(same_locality) and all(old.works for old in (*same_locality, *to_same_service))
 
 
 def _describe_paths(paths: Sequence[NetworkPath]) -> tuple[str, ...]:
@@ -231,18 +234,19 @@ def check_raft(_: Baseline, now: Observation) -> Findings:
 
 def check_objects(baseline: Baseline, now: Observation) -> Findings:
     """The swarm, its objects and every acknowledged write are as they were."""
-    was = baseline.seen.state
-    if now.state is None or now.marks is None or was is None:
+    old_state = baseline.seen.state
+    if now.state is None or now.marks is None or old_state is None:
         yield now.report_unread(message("Swarm objects"), "state" if now.state is None else "marks")
         return
-    if baseline.same_ids and now.state.cluster_id != was.cluster_id:
-        text = message("The swarm id changed from {old} to {new}", new=now.state.cluster_id, old=was.cluster_id)
+    if baseline.same_ids and now.state.cluster_id != old_state.cluster_id:
+        text = message("The swarm id changed from {old} to {new}", new=now.state.cluster_id, old=old_state.cluster_id)
         yield Reason(Cause.NEW_EMPTY_SWARM, text, final_after=_OBJECT_SECONDS)
         return
-    failures = [*objects.compare_states(was, now.state, same_ids=baseline.same_ids)]
-    failures += objects.find_node_changes(was, now.state, baseline.former)
+    failures = [*objects.compare_states(old_state, now.state, same_ids=baseline.same_ids)]
+    failures += objects.find_node_changes(old_state, now.state, former_names=baseline.former)
     # Marks are the configs that the drill creates at known times to detect lost writes.
-    if baseline.same_ids and (lost := sorted({*(baseline.seen.marks or ())} - {*now.marks})):
+    lost = sorted(set(baseline.seen.marks or ()) - set(now.marks))
+    if baseline.same_ids and lost:
         text = message("{number} acknowledged writes are lost, such as config/{one}", number=len(lost), one=lost[0])
         failures.append(Reason(Cause.OBJECTS_LOST, text))
     yield from (replace(each, final_after=_OBJECT_SECONDS) for each in failures)
@@ -250,28 +254,29 @@ def check_objects(baseline: Baseline, now: Observation) -> Findings:
 
 def check_secrets(baseline: Baseline, now: Observation) -> Findings:
     """Tasks read the same secret contents. Managers never reveal them, so only mounted secrets can be compared."""
-    was = baseline.seen.contents
-    if now.contents is None or was is None:
+    old_digests = baseline.seen.contents  # for each secret, the digests of its mounted files
+    if now.contents is None or old_digests is None:
         yield now.report_unread(message("Secret contents"), "contents")
         return
     secrets = {str(each): each for each in now.state.beginning("secret/")} if now.state else {}
-    for name in sorted({*was, *secrets}):
+    for name in sorted({*old_digests, *secrets}):
         if name in secrets and secrets[name].fields["Spec"].keys() & {"Templating", "Driver"}:
             yield NotChecked(name, message("Its content can differ from task to task"))
-        elif name not in was or name not in now.contents:
+        elif name not in old_digests or name not in now.contents:
             yield NotChecked(name, message("No running task mounts it, so its content cannot be compared"))
-        elif "" in (*was[name], *now.contents[name]):
+        elif "" in (*old_digests[name], *now.contents[name]):
             yield NotChecked(name, message("Its file could not be read on the node"), required=True)
-        elif not {*now.contents[name]} <= {*was[name]}:
+        elif set(now.contents[name]) - set(old_digests[name]):
             text = message("The content of {object} has changed", object=name)
             yield Reason(Cause.OBJECTS_CHANGED, text, subject=name, final_after=_OBJECT_SECONDS)
 
 
 def check_identities(baseline: Baseline, now: Observation) -> Findings:
     """No manager has another manager's state. Skipped if only one manager was restored (--force-new-cluster)."""
-    owners = {host.node_id: name for name, host in baseline.seen.hosts.items() if host.node_id}
-    state_owners = {name: owners[host.node_id] for name, host in now.hosts.items() if host.node_id in owners}
-    if sum(now.hosts[name].manager for name in state_owners) > 1:
+    names_by_id = {host.node_id: name for name, host in baseline.seen.hosts.items() if host.node_id}
+    state_owners = {name: names_by_id[host.node_id] for name, host in now.hosts.items() if host.node_id in names_by_id}
+    restored_managers = [name for name in state_owners if now.hosts[name].manager]
+    if len(restored_managers) > 1:
         for name, owner in state_owners.items():
             if owner != baseline.old_name(name):
                 text = message("{machine} has the state of {owner}", machine=name, owner=owner)
@@ -281,13 +286,13 @@ def check_identities(baseline: Baseline, now: Observation) -> Findings:
 def check_restored(baseline: Baseline, now: Observation) -> Findings:
     """If the swarm state was not restored, report the managers whose state directory was not replaced properly."""
     failures = assess(baseline, now, (check_leader, check_engines, check_nodes, check_objects)).failures
-    causes = {each.cause for each in failures if each.final_after}
+    final_causes = {each.cause for each in failures if each.final_after}
     for name, host in now.hosts.items():
-        if host.nested and (causes or (failures and host.is_outside_swarm)):
+        if host.nested and (final_causes or (failures and host.is_outside_swarm)):
             text = message("The backup is nested inside the state directory: {path}", path=host.nested)
-            yield Reason(Cause.NESTED_COPY, text, name, final_after=SETTLE_SECONDS if causes else None)
-    if baseline.same_ids and causes & {Cause.OBJECTS_LOST, Cause.OBJECTS_CHANGED, Cause.OBJECTS_EXTRA}:
-        for name, restarted in now.unrestored.items():
+            yield Reason(Cause.NESTED_COPY, text, name, final_after=SETTLE_SECONDS if final_causes else None)
+    if baseline.same_ids and final_causes & {Cause.OBJECTS_LOST, Cause.OBJECTS_CHANGED, Cause.OBJECTS_EXTRA}:
+        for name, restarted in now.unrestored.items():  # the managers that kept their state through the restore
             text = message("Docker was not restarted on {machine}", machine=name)
             if restarted:
                 text = message("{machine} restarted with the state that it had after the disaster", machine=name)
@@ -335,8 +340,8 @@ CHECKS_BY_ID: dict[str, Check] = {
 
 def check_id(check: Check) -> str:
     """Return a check's id. A custom check is registered under a new id, which only this process can look up."""
-    if known := [id_ for id_, each in CHECKS_BY_ID.items() if each is check]:
-        return known[0]
+    if known_ids := [id_ for id_, each in CHECKS_BY_ID.items() if each is check]:
+        return known_ids[0]
     id_ = f"{check.__module__}.{check.__name__}"
     CHECKS_BY_ID[id_] = check
     return id_

@@ -2,7 +2,6 @@
 lost, excluded, not checked (no evidence either way) or not exercised (the drill did not test its restore).
 
 A checkpoint is the observation after a backup or the restore. A copy is the live store on one node, not a backup of it.
-
 A store is "listed" if it is under `data:` in drill.yaml. The marker is a file with random content that the drill puts
 in a store. A stand-in is a stub that runs in place of a service whose image the lab does not have.
 """
@@ -46,8 +45,8 @@ def find_unlisted_losses(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
     """Warn of each lost store that `data:` does not list."""
     stores = checkpoints[-1].baseline.data.stores if checkpoints else ()
     for store in (each for each in stores if each.policy == "unlisted"):
-        for each in _find_losses(store, checkpoints):
-            yield Reason(Cause.VOLUME_LOST, each.text, each.machine, evidence=each.evidence, subject=each.subject)
+        for loss in _find_losses(store, checkpoints):
+            yield Reason(Cause.VOLUME_LOST, loss.text, loss.machine, evidence=loss.evidence, subject=loss.subject)
 
 
 def find_unproven_data(checkpoints: Sequence[Checkpoint]) -> Iterator[Reason]:
@@ -84,12 +83,13 @@ def _store_status(store: Store, checkpoints: Sequence[Checkpoint]) -> tuple[Cove
         return Coverage.NOT_EXERCISED, message("The application wrote nothing to it")
     if data.survived is None:
         return Coverage.NOT_EXERCISED, message("Its tasks still have it, but no restore was tested")
-    survivors = data.survived.get(store.name, ())
+    survivors = data.survived.get(store.name, ())  # the nodes whose copy the disaster spared
     in_place = message("It was in place on {machines:,} before the restore began", machines=survivors)
     if not (destroyed := data.destroyed_copies(store)):
         return Coverage.NOT_EXERCISED, in_place
     # Judge only the copies that the disaster destroyed.
-    checkpoint = replace(last, baseline=replace(last.baseline, data=replace(data, originals=tuple(destroyed))))
+    destroyed_data = replace(data, originals=tuple(destroyed))
+    checkpoint = replace(last, baseline=replace(last.baseline, data=destroyed_data))
     find_status = _status_by_files if store.compares_files else _status_by_queries
     status, detail = find_status(store, checkpoint)
     if status is Coverage.RESTORED and survivors:
@@ -117,7 +117,8 @@ def _status_by_queries(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, 
     data = checkpoint.baseline.data
     queries = [each for each in data.queries.values() if each.covers(store)]
     # A copy that only other services mount, such as a backup agent on every node, is not the one that is queried.
-    queried = [each for each in data.original_copies(store) if any(one.service in each.services for one in queries)]
+    queried_services = {query.service for query in queries}
+    queried = [copy for copy in data.original_copies(store) if queried_services.intersection(copy.services)]
     for original in queried or data.original_copies(store):
         if not is_confirmed_by_query(store, original, checkpoint.baseline, checkpoint.observation):
             problems = (each.problem for each in queries if each.problem and each.machine == original.machine)
@@ -127,17 +128,18 @@ def _status_by_queries(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, 
 
 
 def _is_read_by_application(store: Store, original: NodeCopy, checkpoint: Checkpoint) -> bool:
-    """Whether a query or a content probe shows that the application has read this copy."""
-    results = checkpoint.observation.probes or {}
-    services = checkpoint.baseline.data.probes
-    probes = [results.get(name) for name, service in services.items() if service in original.services]
-    is_served = any(each and each.good >= each.wanted for each in probes)
+    """Whether a query or a content probe (a request for a known page) shows that the application has read this copy."""
+    result_by_probe = checkpoint.observation.probes or {}
+    service_by_probe = checkpoint.baseline.data.probes
+    results = [result_by_probe.get(name) for name, service in service_by_probe.items() if service in original.services]
+    is_served = any(result and result.good >= result.wanted for result in results)
     return is_served or is_confirmed_by_query(store, original, checkpoint.baseline, checkpoint.observation)
 
 
 def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     """For a store without losses, return RESTORED if its files prove a restore, else NOT_CHECKED."""
-    files = files_in_use(store, checkpoint.baseline, checkpoint.observation)
+    baseline, now = checkpoint.baseline, checkpoint.observation
+    files = files_in_use(store, baseline, now)
     compared = [each for each in files if not is_volatile(each)]
     if not files:
         return Coverage.NOT_CHECKED, message("It had no files in the baseline")
@@ -145,14 +147,16 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
     if not any(each.kind == "marker" or each.inherited for each in compared):
         why = message("Its image or application may have recreated the files. List it under data.")
         return Coverage.NOT_CHECKED, why
-    copies = [*copies_in_use(store, checkpoint.baseline, checkpoint.observation)]
-    if elsewhere := sorted({place for original, _, _ in copies for place in original.elsewhere}):
+    copy_pairs = [(original, current) for original, _service, current in copies_in_use(store, baseline, now)]
+    originals = [original for original, _current in copy_pairs]
+    if elsewhere := sorted({place for original in originals for place in original.elsewhere}):
         why = message("It held only the drill's marker, while its service keeps data in {places:,}", places=elsewhere)
         return Coverage.NOT_CHECKED, why
     if not any(each.kind == "file" for each in files):
         return Coverage.RESTORED, message("It held only the drill's marker")
-    late_copies = ((original, copy) for original, _, copy in copies if copy.late)
-    late = {copy.machine for original, copy in late_copies if not _is_read_by_application(store, original, checkpoint)}
+    # A copy is `late` if its task started before its files were in place.
+    late_pairs = [(original, current) for original, current in copy_pairs if current.late]
+    late = {copy.machine for original, copy in late_pairs if not _is_read_by_application(store, original, checkpoint)}
     if late:
         return Coverage.NOT_CHECKED, message(
             "Its files match, but they arrived on {machines:,} after the task had started. No query or content probe "
@@ -160,9 +164,7 @@ def _status_by_files(store: Store, checkpoint: Checkpoint) -> tuple[Coverage, st
             machines=sorted(late),
         )
     matching = count_files(each for each in compared if each.kind == "file")
-    if not matching and not all(
-        is_confirmed_by_query(store, each, checkpoint.baseline, checkpoint.observation) for each, _, _ in copies
-    ):
+    if not matching and not all(is_confirmed_by_query(store, original, baseline, now) for original in originals):
         return Coverage.NOT_CHECKED, message("The application keeps changing all its files. Check them with a query.")
     parts = [message("matching files: {number}", number=matching)]
     if volatile := count_files(filter(is_volatile, files)):
@@ -175,7 +177,7 @@ def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
     data, services = checkpoint.baseline.data, checkpoint.observation.services or {}
     if image in data.excluded_images:
         return Coverage.EXCLUDED, ""
-    if not data.images[image]:
+    if not data.images[image]:  # no service ran this image
         return Coverage.NOT_CHECKED, message("A stand-in ran in its place")
     for each in check_registry(checkpoint.baseline, checkpoint.observation):
         if isinstance(each, NotChecked) and image in data.lost_images:
@@ -184,9 +186,9 @@ def _image_status(image: str, checkpoint: Checkpoint) -> tuple[Coverage, str]:
             return Coverage.LOST, each.text
     if image not in data.lost_images:
         return Coverage.NOT_EXERCISED, message("The nodes kept it, or the lab supplied it again")
-    users = [services[name] for name in data.images[image] if name in services]
-    if any(each.running or each.rerun for each in users):
+    image_services = [services[name] for name in data.images[image] if name in services]
+    if any(each.running or each.rerun for each in image_services):  # `rerun` tasks have completed since the restore
         return Coverage.RESTORED, message("A task runs it again")
-    if any(is_missing_image_error(each.error) for each in users):
+    if any(is_missing_image_error(each.error) for each in image_services):
         return Coverage.LOST, message("The nodes cannot pull it")
     return Coverage.NOT_CHECKED, message("No task has run it since the disaster")

@@ -56,12 +56,12 @@ def compare_store(store: Store, baseline: Baseline, now: Observation) -> Iterato
         return
     yield from compare_queries(store, baseline, now)
     originals = baseline.data.original_copies(store)
-    if not store.compares_files or (store.inside and not originals):
+    if not store.compares_files or (store.inside and not originals):  # `inside`: an anonymous volume in a listed store
         return
-    if {each.exists for each in originals} != {True}:
+    if not originals or not all(each.exists for each in originals):
         yield NotChecked(str(store), message("It was not found on its nodes before the backup"), required=True)
     for original, service, copy in copies_in_use(store, baseline, now):
-        if not original.written:
+        if not original.written:  # an anonymous volume that the application never wrote to
             continue
         if original.error or original.machine not in copy.files:
             yield NotChecked(str(store), original.error or copy.error, required=True)
@@ -80,7 +80,7 @@ def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterato
     why = message("Its files could not be read on the node")
     if store.is_anonymous:
         why = message("No running task mounts it")
-    unread = NodeCopy(store.name, "", error=why)
+    unread_placeholder = NodeCopy(store.name, machine="", error=why)
     for original in baseline.data.original_copies(store):
         if baseline.data.restore_has_begun and is_confirmed_by_query(store, original, baseline, now):
             copies = [_ignore_replaced_files(each, original) for each in copies]
@@ -91,8 +91,7 @@ def copies_in_use(store: Store, baseline: Baseline, now: Observation) -> Iterato
             fallback = [each for each in copies if each.error] or [*on_original_node, *copies]
             candidates = [each for each in mounted if each in on_original_node] or mounted or fallback
             intact = [each for each in candidates if _is_intact(each, original, baseline)]
-            # Prefer an intact copy, then any candidate, then the placeholder for a copy that was not read.
-            yield original, service, [*intact, *candidates, unread][0]
+            yield original, service, next(iter(intact or candidates), unread_placeholder)
 
 
 def _ignore_replaced_files(copy: NodeCopy, original: NodeCopy) -> NodeCopy:
@@ -107,8 +106,8 @@ def _ignore_replaced_files(copy: NodeCopy, original: NodeCopy) -> NodeCopy:
 def files_in_use(store: Store, baseline: Baseline, now: Observation) -> list[FileGroup]:
     """Return the files and markers of a store whose copies were all read."""
     in_use = copies_in_use(store, baseline, now)
-    copies = {original.machine: copy.files.get(original.machine, ()) for original, _, copy in in_use}
-    return [each for groups in copies.values() for each in groups if each.kind != "directory"]
+    groups_by_node = {original.machine: copy.files.get(original.machine, ()) for original, _service, copy in in_use}
+    return [group for groups in groups_by_node.values() for group in groups if group.kind != "directory"]
 
 
 def is_volatile(group: FileGroup) -> bool:
@@ -140,7 +139,7 @@ def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
     if not baseline.data.restore_has_begun:
         if markers := [each for each in groups if each.kind == "marker"]:
             return markers[0].content == "same"
-        if copy.volume != original.volume:
+        if copy.volume != original.volume:  # an anonymous volume was replaced
             return all(each.content == "same" for each in groups if each.kind == "file")
         if copy.machine == original.machine:
             return not _is_empty(groups)
@@ -150,9 +149,9 @@ def _is_intact(copy: NodeCopy, original: NodeCopy, baseline: Baseline) -> bool:
 def _is_empty(groups: Sequence[FileGroup]) -> bool:
     """Whether all the original files are gone, apart from those that an image or application recreates by itself."""
     present = [each for each in groups if each.kind != "directory" and each.content != "absent"]
-    lost = {each.kind for each in groups if each.kind != "directory" and each.content == "absent"}
-    is_recreated = lost == {"marker", "file"} and not any(each.inherited for each in present)
-    return bool(lost) and (not present or is_recreated)
+    lost_kinds = {each.kind for each in groups if each.kind != "directory" and each.content == "absent"}
+    is_recreated = lost_kinds == {"marker", "file"} and not any(each.inherited for each in present)
+    return bool(lost_kinds) and (not present or is_recreated)
 
 
 def _has_no_original_file(groups: Sequence[FileGroup]) -> bool:
@@ -187,8 +186,7 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
             marker=MARKER_FILE,
         )
         return _make_finding(Cause.DATA_MISSING, text, store, copy.machine)
-    kinds = ((_DAMAGE_DESCRIPTIONS[cause], affected) for cause, affected in damage.items())
-    lines = [line for description, affected in kinds for line in _describe_damage_kind(description, affected)]
+    lines = [line for cause, affected in damage.items() for line in _describe_damage_kind(cause, affected)]
     if _has_no_original_file(groups):
         text = message(
             "None of the files of {store} came back; its image or application may have filled it again ({details:;})",
@@ -200,8 +198,9 @@ def _describe_damage(store: Store, copy: NodeCopy, original: NodeCopy) -> Reason
     return _make_finding(next(iter(damage)), text, store, copy.machine)
 
 
-def _describe_damage_kind(fault: Message, groups: Sequence[FileGroup]) -> Iterator[Message]:
+def _describe_damage_kind(cause: Cause, groups: Sequence[FileGroup]) -> Iterator[Message]:
     """Describe how many files or directories have one kind of damage, and any change of their owner or mode."""
+    fault = _DAMAGE_DESCRIPTIONS[cause]
     if files := [each for each in groups if each.kind == "file"]:
         number, size = count_files(files), files[0].size
         yield message("{fault}: {number} of the files (one had {size} bytes)", fault=fault, number=number, size=size)
@@ -210,7 +209,8 @@ def _describe_damage_kind(fault: Message, groups: Sequence[FileGroup]) -> Iterat
     if any(each.kind == "marker" for each in groups):
         yield message("{name}: {why}", name=fault, why=MARKER_FILE)
     if access := next((each.access for each in (*files, *groups) if each.access), None):
-        yield message("{was} became {now}", was=access[0], now=access[1])
+        old_access, new_access = access
+        yield message("{was} became {now}", was=old_access, now=new_access)
 
 
 def _make_finding(cause: Cause, text: Message, store: Store, machine: str) -> Reason:

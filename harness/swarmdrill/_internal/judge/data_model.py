@@ -1,5 +1,4 @@
-"""Define the records with which a drill compares application data after a restore with the baseline. The baseline is
-the data at the last backup.
+"""Define the records with which a drill compares restored data with the baseline, which is the data at the last backup.
 
 The records describe stores (volumes and bind mounts) and queries (commands from drill.yaml that print an application's
 data). They hold no file names, file contents or query output.
@@ -15,8 +14,7 @@ from typing import Literal
 from swarmdrill._internal.base.serialization import Text
 
 MARKER_FILE = ".swarmdrill-marker"
-# The slot of a query that reads over the network, so that any task of its service will do.
-ANY_SLOT = "any"
+ANY_SLOT = "any"  # the slot (replica number) of a query that reads over the network, so that any task will do
 # How a file's content compares with the baseline. `earlier`: it is that of the previous backup. `shrunk`: a file that
 # only ever grew is now clearly shorter. `shorter`: it is smaller than in any scan. `other`: any other change.
 Content = Literal["same", "absent", "earlier", "emptied", "shrunk", "shorter", "other"]
@@ -115,8 +113,7 @@ class NodeCopy:
 
 @dataclass(frozen=True)
 class QueryResult:
-    """The result of a query in one task. `status` is its exit code. `digest` is the HMAC of its output, or empty if
-    there was no output.
+    """The result of a query in one task: its exit `status`, and the HMAC `digest` of its output (empty if none).
 
     Args:
         store: the store that holds the queried data; empty if there is none, or it is one of several `candidates`.
@@ -155,8 +152,7 @@ class DataState:
 
 @dataclass(frozen=True)
 class DataBaseline:
-    """The stores, query results and images at the start of the last backup, which a restore must recover. It also
-    records what the disaster left of them.
+    """The stores, query results and images at the start of the last backup, and what the disaster left of them.
 
     Args:
         originals: the copies that must survive: those in use, or all if no task mounts the store.

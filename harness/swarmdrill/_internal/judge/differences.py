@@ -3,13 +3,11 @@
 import json
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from itertools import takewhile
 from typing import Any
 
 from swarmdrill._internal.base.messages import Message, message
 
-# The maximum length of a value in a brief description, in characters.
-MAX_VALUE_LENGTH = 48
+MAX_VALUE_LENGTH = 48  # in characters, for a value in a brief description
 _ELLIPSIS = "…"
 _CONTEXT_CHARACTERS = 12
 
@@ -32,8 +30,9 @@ class Difference:
     def affects_field(self, field: str) -> bool:
         """Whether the difference is in `field` (such as `service/web Spec.Labels`), or in a child or parent of it."""
         # With a dot after each part, `Ports` is a prefix of `Ports[0]`, but `Port` is not.
-        own, other = (f"{each}.".replace("[", ".[") for each in (str(self), field))
-        return own.startswith(other) or (bool(self.path) and other.startswith(own))
+        own_path = f"{self}.".replace("[", ".[")
+        field_path = f"{field}.".replace("[", ".[")
+        return own_path.startswith(field_path) or (bool(self.path) and field_path.startswith(own_path))
 
     def describe(self) -> Message:
         """Describe it with full values: `service/web Spec.Mode.Replicated.Replicas: was 2, is 3`."""
@@ -41,7 +40,9 @@ class Difference:
 
     def describe_briefly(self) -> Message:
         was, now = _format_value(self.before), _format_value(self.after)
-        common_length = sum(1 for _ in takewhile(lambda pair: pair[0] == pair[1], zip(was, now, strict=False)))
+        common_length = 0
+        while common_length < min(len(was), len(now)) and was[common_length] == now[common_length]:
+            common_length += 1
         return _format_difference(self, _shorten(was, common_length), _shorten(now, common_length))
 
 

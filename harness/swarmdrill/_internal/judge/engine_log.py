@@ -20,12 +20,10 @@ FATAL_MARKERS = (
 )
 # Words in a fatal line that show a host without memory or threads.
 EXHAUSTION_MARKERS = ("out of memory", "cannot allocate memory", "newosproc", "resource temporarily unavailable")
-# dockerd logs this on SIGTERM and SIGINT.
-SHUTDOWN_LINE = "Processing signal"
+SHUTDOWN_LINE = "Processing signal"  # dockerd logs this on SIGTERM and SIGINT
 # The lab's systemd unit logs this if the signal did not come from systemd (docker.service.d/lab.conf).
 EXTERNAL_SIGNAL_LINE = "ended without a stop of its unit"
-# swarmdrill writes this to the log when it kills an engine on purpose.
-KILLED_BY_DRILL_LINE = "ended by the drill"
+KILLED_BY_DRILL_LINE = "ended by the drill"  # swarmdrill writes this to the log when it kills an engine on purpose
 # An engine that rejects its configuration prints the reason without a timestamp (`time=` or a year, 20xx).
 _STARTUP_ERROR_PATTERN = re.compile(r"(?!time=|20).*(error|failed|unable|invalid|incompatible)", re.IGNORECASE)
 
@@ -53,22 +51,24 @@ class EngineExit:
 def classify_exit(log: str, *, restarted: bool = False) -> EngineExit:
     """Return how one dockerd process ended, from its part of the log. Without any sign of a cause, it was killed."""
     lines = log.splitlines()
-    if fatal := next((line for line in lines if any(marker in line for marker in FATAL_MARKERS)), ""):
+    if fatal_lines := [line for line in lines if any(marker in line for marker in FATAL_MARKERS)]:
+        fatal = fatal_lines[0]
         if any(marker in fatal for marker in EXHAUSTION_MARKERS):
             return EngineExit(ExitKind.EXHAUSTED, fatal, restarted)
         return EngineExit(ExitKind.NO_CONTAINERD if "containerd" in fatal else ExitKind.CRASHED, fatal, restarted)
     if EXTERNAL_SIGNAL_LINE in log:
-        return EngineExit(ExitKind.SIGNALLED, "", restarted)
+        return EngineExit(ExitKind.SIGNALLED, restarted=restarted)
     if SHUTDOWN_LINE in log:
-        return EngineExit(ExitKind.STOPPED, "", restarted)
+        return EngineExit(ExitKind.STOPPED, restarted=restarted)
     if lines and _STARTUP_ERROR_PATTERN.match(lines[-1]):
         return EngineExit(ExitKind.CRASHED, lines[-1], restarted)
-    return EngineExit(ExitKind.KILLED, "", restarted)
+    return EngineExit(ExitKind.KILLED, restarted=restarted)
 
 
 def engine_exits(log: str, *, running: bool) -> tuple[EngineExit, ...]:
     """Return the exits since swarmdrill last killed the engine on purpose, oldest first."""
-    process_logs = log.rpartition(KILLED_BY_DRILL_LINE)[2].split(STARTUP_LINE)[1:]
+    _, _, log_since_kill = log.rpartition(KILLED_BY_DRILL_LINE)
+    _before_first_start, *process_logs = log_since_kill.split(STARTUP_LINE)
     earlier_exits = tuple(classify_exit(each, restarted=True) for each in process_logs[:-1])
     if running:
         return earlier_exits

@@ -13,13 +13,13 @@ from swarmdrill._internal.base.serialization import Text
 
 @dataclass(frozen=True)
 class ExpectedService:
-    """A service's expected state after the restore, allowing for the lab's limits. `lacks` names what the service
-    needs and the lab does not have, such as its image. `unplaceable` counts the tasks that wait only because the lab is
-    smaller than production.
+    """A service's expected state after the restore, allowing for the lab's limits.
 
     Args:
         has_replicas: whether its stack file asks for any task.
         may_exit: whether it has neither ports nor a health check, so that its tasks may be meant to finish.
+        lacks: something that the service needs and the lab does not have, such as its image.
+        unplaceable: the number of tasks that wait only because the lab is smaller than production.
         has_completed: whether the managers list a task that exited 0, perhaps before the backup.
     """
 

@@ -40,23 +40,23 @@ def _check_tasks(
 ) -> Iterator[Reason | NotChecked]:
     """Fail a service with too few stable tasks. A job, or a service too large for the lab, is "not checked"."""
     what = message("service {service}", service=name)
-    stable = len(stable_tasks(service, stable_seconds))
-    if stable >= max(service.wanted, 1):
+    stable_count = len(stable_tasks(service, stable_seconds))
+    minimum = max(service.wanted, 1)  # `wanted` is the replica count
+    if stable_count >= minimum:
         return
     if _is_batch(expected, service):
         yield NotChecked(what, message("It is a job, or its tasks finish by themselves"))
-    elif stable and stable >= service.wanted - expected.unplaceable:
-        why = message("The lab has room for {now} of its {count} tasks", now=stable, count=service.wanted)
+    elif stable_count and stable_count >= service.wanted - expected.unplaceable:
+        why = message("The lab has room for {now} of its {count} tasks", now=stable_count, count=service.wanted)
         yield NotChecked(what, why)
     elif service.mode == "replicated" and not service.wanted:
         text = message("{service} is scaled to 0, although its stack file has replicas", service=name)
         yield Reason(Cause.NOT_SERVING, text, subject=name, final_after=SETTLE_SECONDS)
     else:
-        count = max(service.wanted, 1)
-        parts = [message("{service} has {now} of {count} stable tasks", service=name, now=stable, count=count)]
-        parts += [message("last task error: {error}", error=service.error)] if service.error else []
+        text = message("{service} has {now} of {count} stable tasks", service=name, now=stable_count, count=minimum)
+        errors = [message("last task error: {error}", error=service.error)] if service.error else []
         cause = Cause.SERVICE_DEGRADED if service.running or service.crashed else Cause.NOT_SERVING
-        yield Reason(cause, join_messages(parts), subject=name)
+        yield Reason(cause, join_messages([text, *errors]), subject=name)
 
 
 def _is_batch(expected: ExpectedService, service: Service) -> bool:

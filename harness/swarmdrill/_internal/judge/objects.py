@@ -10,7 +10,7 @@ from swarmdrill._internal.judge.reasons import Cause, Reason
 from swarmdrill._internal.judge.state import VXLAN_ID_OPTION, ClusterState, SwarmObject
 from swarmdrill._internal.judge.volatile import Field
 
-_FIELDS_SET_AT_CREATION = (
+_FIELDS_SET_AT_CREATION = (  # each has a kind of object (empty for all), a path, and why it is ignored
     Field("", "ID", "is random"),
     Field("", "Id", "is random"),
     Field("", "CreatedAt", "is the time of its creation"),
@@ -23,25 +23,25 @@ _MAX_FIELDS_SHOWN = 3
 
 def compare_states(before: ClusterState, after: ClusterState, *, same_ids: bool) -> Iterator[Reason]:
     """Report each lost, changed or new object, except nodes. Without `same_ids`, objects may have been recreated."""
-    was, now = (_comparable_fields(state, same_ids=same_ids) for state in (before, after))
-    for name, earlier in was.items():
-        if name not in now:
+    old_objects = _comparable_fields(before, same_ids=same_ids)
+    new_objects = _comparable_fields(after, same_ids=same_ids)
+    for name, old_fields in old_objects.items():
+        if name not in new_objects:
             text = message("{object} is lost", object=name)
-            yield Reason(Cause.OBJECTS_LOST, text, evidence=_list_same_kind(name, was, now))
-        elif changed := _describe_changes(name, earlier, now[name]):
-            evidence = tuple(each.describe_briefly() for each in find_differences(name, earlier, now[name]))
-            yield Reason(Cause.OBJECTS_CHANGED, changed, evidence=evidence)
-    for name in sorted(now.keys() - was.keys()):
+            yield Reason(Cause.OBJECTS_LOST, text, evidence=_list_same_kind(name, old_objects, new_objects))
+        elif changes := _describe_changes(name, old_fields, new_objects[name]):
+            evidence = tuple(each.describe_briefly() for each in find_differences(name, old_fields, new_objects[name]))
+            yield Reason(Cause.OBJECTS_CHANGED, changes, evidence=evidence)
+    for name in sorted(new_objects.keys() - old_objects.keys()):
         text = message("{object} did not exist at backup time", object=name)
-        yield Reason(Cause.OBJECTS_EXTRA, text, evidence=_list_same_kind(name, was, now))
+        yield Reason(Cause.OBJECTS_EXTRA, text, evidence=_list_same_kind(name, old_objects, new_objects))
 
 
 def _list_same_kind(name: str, before: Collection[str], now: Collection[str]) -> tuple[str, ...]:
     """Return two lines of evidence: the objects of the same kind as `name` at the backup, and now."""
     kind = name.partition("/")[0] + "/"
-    names_before, names_now = (
-        sorted(each for each in names if each.startswith(kind)) or [message("none")] for names in (before, now)
-    )
+    names_before = sorted(each for each in before if each.startswith(kind)) or [message("none")]
+    names_now = sorted(each for each in now if each.startswith(kind)) or [message("none")]
     return message("at the backup: {objects:,}", objects=names_before), message("now: {objects:,}", objects=names_now)
 
 
@@ -100,7 +100,8 @@ def find_new_members(
 
 
 def _find_member_changes(before: ClusterState, after: ClusterState) -> Iterator[Reason]:
-    was, now = (Counter(each.name for each in state.beginning("node/")) for state in (before, after))
+    was = Counter(node.name for node in before.beginning("node/"))
+    now = Counter(node.name for node in after.beginning("node/"))
     for name in sorted(was.keys() | now.keys()):
         if was[name] != now[name]:
             text = message(
@@ -123,6 +124,7 @@ def _compare_node_specs(
     old_specs = {each.name: spec_of(each) for each in before.beginning("node/")}
     for node in after.beginning("node/"):
         old_spec = old_specs.get(former_names.get(node.name, node.name))
-        if old_spec is not None and (changes := list(find_differences(str(node), old_spec, spec_of(node)))):
+        changes = [] if old_spec is None else list(find_differences(str(node), old_spec, spec_of(node)))
+        if changes:
             text = message("{changes:;}", changes=[each.describe_briefly() for each in changes[:_MAX_FIELDS_SHOWN]])
             yield Reason(Cause.OBJECTS_CHANGED, text, node.name)

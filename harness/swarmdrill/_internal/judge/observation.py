@@ -11,8 +11,7 @@ from swarmdrill._internal.judge.expectation_model import Expectations
 from swarmdrill._internal.judge.results import NotChecked
 from swarmdrill._internal.judge.state import ClusterState
 
-# The prefix of the objects that swarmdrill creates for its own checks.
-OWN_PREFIX = "swarmdrill-"
+OWN_PREFIX = "swarmdrill-"  # starts the name of each object that swarmdrill creates for its own checks
 PROBE_SERVICE = f"{OWN_PREFIX}probe"
 # A task is stable once it has run for this long: twice Docker's default `--update-monitor`.
 STABLE_SECONDS = 10
@@ -23,16 +22,12 @@ class MachineReport:
     """The state of a machine, read from the machine itself instead of from a manager."""
 
     manager: bool
-    # Whether Docker runs; None if the machine could not be read.
-    running: bool | None
+    running: bool | None  # whether Docker runs; None if the machine could not be read
     node_id: str = ""
-    # The engine's swarm state, such as `active`, `inactive` or `locked`.
-    swarm: str = ""
-    # The node id of the leader as this manager sees it; empty if it knows none.
-    leader: str = ""
+    swarm: str = ""  # the engine's swarm state, such as `active`, `inactive` or `locked`
+    leader: str = ""  # the node id of the leader as this manager sees it; empty if it knows none
     error: Text = ""
-    # The path of a state directory that was copied into the real one instead of replacing it.
-    nested: Text = ""
+    nested: Text = ""  # the path of a state directory that was copied into the real one instead of replacing it
 
     @property
     def is_outside_swarm(self) -> bool:

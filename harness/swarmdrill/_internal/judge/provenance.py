@@ -1,7 +1,4 @@
-"""Downgrade the findings "empty backup" and "incomplete backup" to warnings if the restore disproves them. These
-findings are inferred from the backup's files alone. A checkpoint is an observation of the swarm after a backup or after
-the restore.
-"""
+"""Downgrade findings that were inferred from a backup's files alone to warnings, if the restore disproves them."""
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
@@ -24,7 +21,7 @@ def downgrade_disproved_findings(findings: Sequence[Reason], checkpoints: Sequen
     """
     refuted = set[Cause]()
     if checkpoints:
-        checkpoint = checkpoints[-1]
+        checkpoint = checkpoints[-1]  # the observation of the swarm after the restore
         has_recovered = not checkpoint.assess().problems
         from_backup = [*_parts_came_from_backup(checkpoint, has_recovered=has_recovered)]
         if any(from_backup):
@@ -32,8 +29,11 @@ def downgrade_disproved_findings(findings: Sequence[Reason], checkpoints: Sequen
             if has_recovered and all(from_backup):
                 refuted.add(Cause.INCOMPLETE_BACKUP)
     for each in findings:
-        text = message("{finding}. However, data that only the backup held was restored.", finding=each.text)
-        yield replace(each, text=text, allowed=True) if each.cause in refuted else each  # `allowed` means a warning
+        if each.cause in refuted:
+            text = message("{finding}. However, data that only the backup held was restored.", finding=each.text)
+            yield replace(each, text=text, allowed=True)  # `allowed` makes it a warning
+        else:
+            yield each
 
 
 def _parts_came_from_backup(checkpoint: Checkpoint, *, has_recovered: bool) -> Iterator[bool]:
@@ -41,7 +41,7 @@ def _parts_came_from_backup(checkpoint: Checkpoint, *, has_recovered: bool) -> I
 
     A volume or bind mount without such proof is skipped, unless the drill lists it and has a query for it.
     """
-    if checkpoint.state_source != "untouched":
+    if checkpoint.state_source != "untouched":  # the disaster destroyed the swarm state
         yield has_recovered and checkpoint.state_source == "backup"
     data = checkpoint.baseline.data
     for store in filter(data.destroyed_copies, data.stores):

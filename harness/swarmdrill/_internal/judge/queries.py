@@ -2,8 +2,8 @@
 drill.yaml that prints an application's data. A store is a volume or bind mount. A query runs in every task of its
 service, because each task may have its own copy of the store.
 
-A slot is a task's replica number. `was` is always a result in the baseline. Such a result is `trivial` if the query
-prints the same without the restored data, and has a `problem` if it cannot serve for comparison.
+A slot is a task's replica number. A result in the baseline is `trivial` if the query prints the same without the
+restored data, and has a `problem` if it cannot serve for comparison.
 """
 
 from collections.abc import Iterator, Mapping
@@ -24,19 +24,19 @@ def find_counterpart(key: str, results: Mapping[str, QueryResult], baseline: Bas
     Copies are paired by slot, or by node for a global service. Tasks that have swapped nodes are paired by node
     too, because each now mounts the other's copy of the named volume.
     """
-    was = baseline.data.queries[key]
-    if not was.query or was.slot == ANY_SLOT:  # not tied to one task, so there is only one result
+    old = baseline.data.queries[key]
+    if not old.query or old.slot == ANY_SLOT:  # not tied to one task, so there is only one result
         return results.get(key)
-    same_query = [each for each in results.values() if each.query == was.query and each.status is not None]
-    same_node = [each for each in same_query if baseline.old_name(each.machine) == was.machine]
-    if not was.slot:  # a global service
+    same_query = [each for each in results.values() if each.query == old.query and each.status is not None]
+    same_node = [each for each in same_query if baseline.old_name(each.machine) == old.machine]
+    if not old.slot:  # a global service
         return next(iter(same_node), None)
-    in_slot = next((each for each in same_query if each.slot == was.slot), None)
-    nodes_with_copy = {each.machine for each in baseline.data.queries.values() if _reads_same_store(each, was)}
+    same_slot = next((each for each in same_query if each.slot == old.slot), None)
+    nodes_with_copy = {each.machine for each in baseline.data.queries.values() if _reads_same_store(each, old)}
     # The slot's task reads another copy only if it moved to a node that had its own copy of the same volume.
-    if in_slot and (in_slot in same_node or baseline.old_name(in_slot.machine) not in nodes_with_copy):
-        return in_slot
-    return next((each for each in same_node if _reads_same_store(each, was)), in_slot)
+    if same_slot and (same_slot in same_node or baseline.old_name(same_slot.machine) not in nodes_with_copy):
+        return same_slot
+    return next((each for each in same_node if _reads_same_store(each, old)), same_slot)
 
 
 def _reads_same_store(one: QueryResult, other: QueryResult) -> bool:
@@ -50,56 +50,56 @@ def matches_baseline(baseline_result: QueryResult, result: QueryResult | None) -
 def is_confirmed_by_query(store: Store, original: NodeCopy, baseline: Baseline, now: Observation) -> bool:
     """Whether queries show that the application has the data of `original`, one node's copy of the store."""
     results = now.data.queries if now.data else {}
-    queries = baseline.data.queries
-    covering = {key: was for key, was in queries.items() if was.covers(store) or store.name in was.candidates}
-    reliable = {key: was for key, was in covering.items() if not was.problem and not was.trivial}
-    usable = [key for key, was in reliable.items() if was.machine == original.machine or was.slot == ANY_SLOT]
-    return bool(usable) and all(
-        matches_baseline(covering[key], find_counterpart(key, results, baseline)) for key in usable
-    )
+    matches = []
+    for key, old in baseline.data.queries.items():
+        reads_store = old.covers(store) or store.name in old.candidates
+        reads_this_copy = old.machine == original.machine or old.slot == ANY_SLOT
+        if reads_store and reads_this_copy and not old.problem and not old.trivial:
+            matches.append(matches_baseline(old, find_counterpart(key, results, baseline)))
+    return bool(matches) and all(matches)
 
 
 def compare_queries(store: Store | None, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """Compare the queries that read `store` with the baseline. None selects those that read no known store."""
-    for key, was in baseline.data.queries.items():
-        is_selected = was.covers(store) if store else not was.store
+    for key, old in baseline.data.queries.items():
+        is_selected = old.covers(store) if store else not old.store
         if is_selected:
-            yield from _compare(key, store, baseline, now)
+            yield from _check_query(key, store, baseline, now)
 
 
-def _compare(key: str, store: Store | None, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
+def _check_query(key: str, store: Store | None, baseline: Baseline, now: Observation) -> Iterator[Reason | NotChecked]:
     """Compare a query's result with the baseline. Report what a match does not prove, such as the data's age."""
-    data, was = baseline.data, baseline.data.queries[key]
-    subject = str(store or f"service {was.service}")
-    name = message("{query} ({subject})", query=_describe_query_run(key, was), subject=subject)
-    if was.problem:
-        yield NotChecked(name, was.problem)
+    old = baseline.data.queries[key]
+    subject = str(store or f"service {old.service}")
+    name = message("{query} ({subject})", query=_describe_query_run(key, old), subject=subject)
+    if old.problem:
+        yield NotChecked(name, old.problem)
         return
     result = find_counterpart(key, now.data.queries if now.data else {}, baseline)
     # The result at the previous backup. The new `Baseline` has no renamed machines, as none was replaced then.
-    earlier = find_counterpart(key, data.earlier, Baseline(now, data=data))
+    earlier = find_counterpart(key, baseline.data.earlier, Baseline(now, data=baseline.data))
 
     def failure(cause: Cause, text: Message, machine: str) -> Reason:
         return Reason(cause, text, machine, evidence=(text,), subject=subject, final_after=QUERY_SECONDS)
 
     if result is None or result.status is None:
-        # A global service has no task on a drained node.
-        needs_task = not was.query or bool(was.slot) or was.machine in map(baseline.old_name, now.eligible_machines)
-        yield NotChecked(name, message("{service} has no running task", service=was.service), required=needs_task)
-    elif matches_baseline(was, result):
-        if len(was.candidates) > 1:
-            text = message("{service} has several mounts. Name the one that it reads in volume.", service=was.service)
-            yield NotChecked(message("The volume behind {query}", query=was.query), text)
-        if was.trivial and store is None:
+        is_global = bool(old.query) and not old.slot  # a global service has no task on a drained node
+        needs_task = not is_global or old.machine in map(baseline.old_name, now.eligible_machines)
+        yield NotChecked(name, message("{service} has no running task", service=old.service), required=needs_task)
+    elif matches_baseline(old, result):
+        if len(old.candidates) > 1:
+            text = message("{service} has several mounts. Name the one that it reads in volume.", service=old.service)
+            yield NotChecked(message("The volume behind {query}", query=old.query), text)
+        if old.trivial and store is None:
             yield NotChecked(name, message("It gives the same output without the backup. Query what data.seed writes."))
-        elif matches_baseline(was, earlier) and (store is None or store.policy == "query"):
+        elif matches_baseline(old, earlier) and (store is None or store.policy == "query"):
             age = message("The age of the data behind {query}", query=name)
             yield NotChecked(age, message("An outdated dump would pass. Alter the query's output in data.change."))
     elif earlier and earlier.digest and matches_baseline(earlier, result):
         text = message("{query} returns the data of an earlier backup", query=name)
         yield failure(Cause.DATA_STALE, text, result.machine)
-    elif store and _is_left_behind(store, was, baseline) and baseline.old_name(result.machine) != was.machine:
-        text = describe_task_move(store, was.service, result.machine, [was.machine])
+    elif store and _is_left_behind(store, old, baseline) and baseline.old_name(result.machine) != old.machine:
+        text = describe_task_move(store, old.service, result.machine, [old.machine])
         yield failure(Cause.DATA_WRONG_NODE, text, result.machine)
     else:
         text = message("{query} returns different output than in the baseline", query=name)

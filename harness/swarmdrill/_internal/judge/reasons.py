@@ -434,14 +434,14 @@ def causal_rank(reason_id: str) -> int:
 
 @dataclass(frozen=True)
 class Reason:
-    """One finding: a failed check, or a warning. A failure is conclusive once it has lasted `final_after` seconds; if
-    that field is None, the failure can heal until the deadline.
+    """One finding: a failed check, or a warning.
 
     Args:
         machine: the node concerned; empty for the whole swarm.
         allowed: the drill file allows this failure, so it is only a warning.
         evidence: what the check saw. `commands.certify.evidence` supplies it where this is empty.
         subject: the service, network or probe concerned.
+        final_after: the seconds after which the failure is conclusive; None if it can heal until the deadline.
     """
 
     cause: Cause

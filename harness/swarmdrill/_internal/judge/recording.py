@@ -22,8 +22,7 @@ from swarmdrill._internal.judge.results import BeforeAfter
 from swarmdrill._internal.judge.services import compare_service, stable_tasks
 
 OBSERVATIONS_FILE = "observations.json"
-# The key is never saved, so a digest cannot be tested against guesses.
-_HMAC_KEY = secrets.token_bytes()
+_HMAC_KEY = secrets.token_bytes()  # never saved, so that a digest cannot be tested against guesses
 # These fields are saved only as digests: a report shows just their differences, but a recording holds every value.
 _PRIVATE_WHEN_SAVED = ("Args", "Command", "Test", "Labels", "Options", "JoinTokens", "UnlockKey", "problems")
 
@@ -42,7 +41,8 @@ def conceal_secrets(value: Any, fields: Collection[str] = ("Env", "Data"), enclo
     if isinstance(value, list | tuple):
         return [conceal_secrets(each, fields, enclosing_field) for each in value]
     if isinstance(value, str) and enclosing_field:
-        return (value.partition("=")[0] + "=" if enclosing_field == "Env" else "") + hmac_digest(value)
+        variable_name, _, _ = value.partition("=")
+        return f"{variable_name}={hmac_digest(value)}" if enclosing_field == "Env" else hmac_digest(value)
     return value
 
 
@@ -75,21 +75,21 @@ class Checkpoint:
 
     def service_task_counts(self) -> list[BeforeAfter]:
         """Return a report row for each of the user's services, with its task count before and after."""
-        now = self.observation.services
+        services = self.observation.services
         rows = []
         failed = {each.subject for each in self.assess().failures}
-        for name, was in sorted((self.baseline.seen.services or {}).items()):
+        for name, old_service in sorted((self.baseline.seen.services or {}).items()):
             if name.startswith(OWN_PREFIX):
                 continue
-            if now is None:
-                rows.append(BeforeAfter(name, _format_task_count(was), "?", None))
-            elif name not in now:
-                rows.append(BeforeAfter(name, _format_task_count(was), message("lost"), False))
+            if services is None:
+                rows.append(BeforeAfter(name, _format_task_count(old_service), after="?", ok=None))
+            elif name not in services:
+                rows.append(BeforeAfter(name, _format_task_count(old_service), after=message("lost"), ok=False))
             else:
-                has_findings = any(compare_service(name, was, now[name], self.baseline, self.observation))
+                has_findings = any(compare_service(name, old_service, services[name], self.baseline, self.observation))
                 ok = _row_status(has_failed=name in failed, is_confirmed=not has_findings)
-                after = _format_task_count(now[name], failed=name in failed)
-                rows.append(BeforeAfter(name, _format_task_count(was), after, ok))
+                after = _format_task_count(services[name], failed=name in failed)
+                rows.append(BeforeAfter(name, _format_task_count(old_service), after, ok))
         return rows
 
     def node_statuses(self) -> list[BeforeAfter]:
@@ -116,7 +116,7 @@ def _format_task_count(service: Service, *, failed: bool = False) -> str:
         return "job"
     if service.completed and not service.running and not service.crashed and not failed:
         return message("completed")
-    return f"{len(stable_tasks(service, 0))}/{service.wanted}"
+    return f"{len(stable_tasks(service, min_seconds=0))}/{service.wanted}"
 
 
 def _format_node_status(observation: Observation, name: str) -> str:
@@ -143,19 +143,22 @@ class Recording:
 
     def dump(self) -> str:
         """Return the recording as JSON, with the values that may be private replaced by HMACs."""
-        plain = TypeAdapter(type(self)).dump_python(self, mode="json")
-        for checkpoint in _find_checkpoints(plain):
+        document = TypeAdapter(type(self)).dump_python(self, mode="json")
+        for checkpoint in _find_checkpoints(document):
             for observation in checkpoint["baseline"]["seen"], checkpoint["observation"]:
                 for name in ("state", "probes"):
                     observation[name] = conceal_secrets(observation[name], _PRIVATE_WHEN_SAVED)
-        return json.dumps(sanitize_json(plain), ensure_ascii=False)
+        return json.dumps(sanitize_json(document), ensure_ascii=False)
 
 
-def _find_checkpoints(plain: Any) -> list[dict[str, Any]]:
+def _find_checkpoints(document: Any) -> list[dict[str, Any]]:
     """Return the checkpoints anywhere in a dumped recording. In that of a fault drill they are nested deeper."""
-    if isinstance(plain, dict):
-        return [plain] if {"baseline", "observation"} <= plain.keys() else _find_checkpoints([*plain.values()])
-    return [found for each in plain for found in _find_checkpoints(each)] if isinstance(plain, list) else []
+    if isinstance(document, dict):
+        is_checkpoint = "baseline" in document and "observation" in document
+        return [document] if is_checkpoint else _find_checkpoints(list(document.values()))
+    if isinstance(document, list):
+        return [checkpoint for child in document for checkpoint in _find_checkpoints(child)]
+    return []
 
 
 def write_recordings(directory: Path, serialized: Iterable[str]) -> str:

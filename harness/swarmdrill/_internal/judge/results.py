@@ -9,10 +9,10 @@ from pydantic.dataclasses import dataclass
 from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.serialization import RedactedText
 
-_CLOSED = ConfigDict(extra="forbid")
+_NO_EXTRA_FIELDS = ConfigDict(extra="forbid")
 
 
-@dataclass(frozen=True, config=_CLOSED)
+@dataclass(frozen=True, config=_NO_EXTRA_FIELDS)
 class NotChecked:
     """Something that could not be checked. If it is `required`, the verdict cannot be a pass."""
 
@@ -24,7 +24,7 @@ class NotChecked:
         return message("{what} could not be checked: {why}", what=self.what, why=self.why)
 
 
-@dataclass(frozen=True, config=_CLOSED)
+@dataclass(frozen=True, config=_NO_EXTRA_FIELDS)
 class BeforeAfter:
     """A service or node in the baseline and at the end. `ok` is None if it was not checked."""
 
@@ -53,7 +53,7 @@ class Coverage(StrEnum):
         }[self]
 
 
-@dataclass(frozen=True, config=_CLOSED)
+@dataclass(frozen=True, config=_NO_EXTRA_FIELDS)
 class CoverageRow:
     """A volume, bind mount or image. `nodes` are those that held the data at the last backup."""
 

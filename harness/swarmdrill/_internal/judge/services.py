@@ -22,11 +22,11 @@ _CRASH_LOOP_THRESHOLD = 2
 
 
 def stable_tasks(service: Service, min_seconds: float) -> list[TaskRun]:
-    """Return one task for each slot that has run for `min_seconds` and outlived the slot's recent crashes."""
+    """Return one task for each slot that has run for `min_seconds`, and clearly longer than its crashed ones."""
 
     def is_stable(task: TaskRun) -> bool:
-        crash_ages = [each.seconds for each in service.crashed if each.slot == task.slot]
-        return task.seconds >= max([min_seconds, *(each + STABLE_SECONDS for each in crash_ages)])
+        crashes = [each for each in service.crashed if each.slot == task.slot]
+        return task.seconds >= min_seconds and all(task.seconds >= each.seconds + STABLE_SECONDS for each in crashes)
 
     return _one_per_slot(filter(is_stable, service.running))
 
@@ -141,19 +141,18 @@ def _find_shortfall(
 
 def _describe_shortfall(name: str, service: Service, shortfall: _Shortfall, *, quit_early: bool) -> Reason:
     """Return the failure for a shortfall. It is final if Swarm will not start the missing tasks."""
-    count, now = shortfall.expected_count, shortfall.stable_count
-    parts = [message("{service} has {now} of {count} stable tasks", service=name, now=now, count=count)]
+    expected, stable = shortfall.expected_count, shortfall.stable_count
+    parts = [message("{service} has {now} of {count} stable tasks", service=name, now=stable, count=expected)]
     if shortfall.missing_on:
         parts.append(message("missing on {machines:,}", machines=shortfall.missing_on))
     if quit_early:
         parts.append(message("a task exited 0 early; if it is a one-shot task, set judge.stable_for to its run time"))
     if service.error:
         parts.append(message("last task error: {error}", error=service.error))
-    scaled_down = service.mode == "replicated" and service.wanted < count
-    # Swarm will not start the missing tasks, so waiting longer cannot help.
-    abandoned = scaled_down or (not service.always_restarts and service.scheduled < count)
+    scaled_down = service.mode == "replicated" and service.wanted < expected
+    swarm_gave_up = scaled_down or (not service.always_restarts and service.scheduled < expected)
     # A crash loop gets the same reason whether or not its task happens to be up.
-    is_down = not service.running and not shortfall.stable_count and (abandoned or not service.crashed)
+    is_down = not service.running and not stable and (swarm_gave_up or not service.crashed)
     cause = Cause.NOT_SERVING if is_down else Cause.SERVICE_DEGRADED
-    final_after = SETTLE_SECONDS if abandoned else None
+    final_after = SETTLE_SECONDS if swarm_gave_up else None
     return Reason(cause, join_messages(parts), evidence=tuple(parts), subject=name, final_after=final_after)

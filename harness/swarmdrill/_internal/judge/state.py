@@ -66,11 +66,11 @@ class ClusterState:
         """Return a copy whose objects lack `fields`, so that comparisons ignore those fields."""
         ignored = tuple(fields)
 
-        def reduced(swarm_object: SwarmObject) -> SwarmObject:
+        def strip_fields(swarm_object: SwarmObject) -> SwarmObject:
             applicable = (each for each in ignored if each.name in ("", swarm_object.name))
             return replace(swarm_object, fields=without_fields(applicable, swarm_object.kind, swarm_object.fields))
 
-        return ClusterState(tuple(map(reduced, self.objects)))
+        return ClusterState(tuple(map(strip_fields, self.objects)))
 
     def without_members(self, names: Collection[str]) -> "ClusterState":
         """Return a copy without the status and tasks of the named nodes."""
@@ -88,5 +88,5 @@ def _without_members(swarm_object: SwarmObject, node_ids: Collection[str]) -> Sw
     if swarm_object.id in node_ids:
         fields = {name: value for name, value in fields.items() if name not in ("Status", "ManagerStatus")}
     elif "Tasks" in fields:
-        fields["Tasks"] = {place: state for place, state in fields["Tasks"].items() if place not in node_ids}
+        fields["Tasks"] = {node_id: state for node_id, state in fields["Tasks"].items() if node_id not in node_ids}
     return replace(swarm_object, fields=normalize(fields))

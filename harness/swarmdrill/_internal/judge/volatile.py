@@ -35,8 +35,7 @@ VERSION_SPECIFIC_FIELDS = (
     Field("node", "Description.Engine", "is the engine's version, and the plugins that are built into it"),
     Field("network", "EnableIPv4", "is reported by engines from 28 on"),
 )
-# An empty value is meaningful below this key: `{"Global": {}}`.
-_KEY_WITH_EMPTY_VALUES = "Mode"
+_KEY_WITH_EMPTY_VALUES = "Mode"  # an empty value is meaningful below this key: `{"Global": {}}`
 # Lists whose order has no effect, each with its unique key. `docker service update` reorders them.
 _LIST_SORT_KEYS = {"Mounts": "Target", "Ulimits": "Name"}
 

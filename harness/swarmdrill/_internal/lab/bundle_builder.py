@@ -30,7 +30,7 @@ def build_bundle(file: Path, engines: Sequence[EngineRelease], host: Host) -> li
             (staging_dir / name).mkdir()
         (staging_dir / "__main__.py").write_text(bootstrap.LAUNCHER_SCRIPT, encoding="utf-8")
         _collect_wheels(staging_dir / contents.WHEELS)
-        left_out = [
+        omissions = [
             *_download_debs(staging_dir / contents.DEBS),
             *_pack_allure_generator(staging_dir / contents.GENERATOR),
             *_copy_engine_packages(staging_dir, engines),
@@ -42,13 +42,14 @@ def build_bundle(file: Path, engines: Sequence[EngineRelease], host: Host) -> li
         with steps.step("pack {file}", file=file):
             contents.pack(staging_dir, staging_dir / "packed", swarmdrill.__version__, images)
             shutil.move(staging_dir / "packed", file)
-    return left_out
+    return omissions
 
 
 def _collect_wheels(directory: Path) -> None:
     """Build wheels of swarmdrill and its dependencies, at the versions that are installed here."""
     with steps.step("collect the wheels of swarmdrill and its dependencies"):
-        own_wheel, constraints = package.build_wheel(directory), directory / "constraints.txt"
+        own_wheel = package.build_wheel(directory)
+        constraints = directory / "constraints.txt"
         constraints.write_text(package.pinned_constraints(), encoding="utf-8")
         options = ("--quiet", f"--wheel-dir={directory}", f"--constraint={constraints}")
         steps.run(
@@ -62,8 +63,9 @@ def _download_debs(directory: Path) -> Iterator[Message]:
     names: list[str] = []
     for requirement in requirements.list_requirements("docker"):
         if requirement.packages and requirement.name not in offline.UNNEEDED_REQUIREMENTS:
-            available, absent = apt.resolve_alternatives(requirement.packages)
-            if absent or (requirement.minimum_version and _offered_version(available[0]) < requirement.minimum_version):
+            available, unavailable = apt.resolve_alternatives(requirement.packages)
+            minimum = requirement.minimum_version  # of the first package
+            if unavailable or (minimum and _offered_version(available[0]) < minimum):
                 yield message("not in the bundle: {name}; apt has no suitable version", name=requirement.name)
             else:
                 names += [name for name in available if name not in names]
@@ -97,7 +99,6 @@ def _pack_allure_generator(directory: Path) -> Iterator[Message]:
     if allure_install.check_allure().ok:
         archive = str(directory / "allure.tar")
         generator = locations.tool_path(allure_install.TARGET_SUBDIRECTORY)
-        command = ["tar", "-cf", archive, "-C", str(generator.parent), generator.name]
-        steps.run(command, timeout=TIMEOUT_SECONDS)
+        steps.run(["tar", "-cf", archive, "-C", str(generator.parent), generator.name], timeout=TIMEOUT_SECONDS)
     else:
         yield message("not in the bundle: the HTML report generator, which setup has not installed")

@@ -29,7 +29,8 @@ def test_root_raises_the_limit(monkeypatch: pytest.MonkeyPatch, capsys: pytest.C
 
 def test_user_with_sudo_raises_the_limit(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     # The fake sudo gets `sh -c COMMAND`, and runs the command.
-    sudo = only_shims(tmp_path / "bin", monkeypatch)("sudo", 'eval "$3"')
+    write_fake_program = only_shims(tmp_path / "bin", monkeypatch)
+    sudo = write_fake_program("sudo", 'eval "$3"')
     monkeypatch.setattr(apt, "root_prefix", lambda: (str(sudo),))
     raise_inotify_limit()
     assert inotify.instance_limit() == inotify.RECOMMENDED_LIMIT

@@ -1,4 +1,7 @@
-"""Setup loads kernel modules and refuses unsupported hosts. `make stock-host` tests loading on a real kernel."""
+"""Setup loads kernel modules and refuses unsupported hosts. `make stock-host` tests loading on a real kernel.
+
+A module counts as loaded if its file in the fake /proc, `kernel.proc_file(name)`, exists.
+"""
 
 import socket
 from pathlib import Path
@@ -25,15 +28,16 @@ def shim(a_bare_host: None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> 
     """Act as root on a kernel with no module loaded, and return a function that writes a fake program."""
     for name in MODULES:
         kernel.proc_file(name).parent.mkdir(parents=True)
-    (kernel.PROC / "modules").touch()
+    (kernel.PROC / "modules").touch()  # the kernel supports modules
     monkeypatch.setattr(apt, "root_prefix", lambda: ())
     monkeypatch.setattr(socket, "if_nametoindex", lambda _: 0)
     return only_shims(tmp_path / "bin", monkeypatch)
 
 
-def set_up(*also: str) -> None:
-    """Set up the kernel modules, and the other requirements named in `also`."""
-    install.set_up([each for each in requirements.list_requirements("docker") if each.name in (*MODULES, *also)])
+def set_up(*other_names: str) -> None:
+    """Set up the kernel modules, and the other requirements named in `other_names`."""
+    names = (*MODULES, *other_names)
+    install.set_up([each for each in requirements.list_requirements("docker") if each.name in names])
 
 
 def test_a_container_loads_modules_by_an_interface_lookup(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -43,12 +47,11 @@ def test_a_container_loads_modules_by_an_interface_lookup(monkeypatch: pytest.Mo
     assert all(map(kernel.is_loaded, MODULES))
 
 
-# The command prefix for root, and for a user without sudo.
-@pytest.mark.parametrize("prefix", [(), None])
+@pytest.mark.parametrize("root_prefix", [(), None], ids=["root", "user without sudo"])
 def test_only_br_netfilter_is_required(
-    prefix: object, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    root_prefix: object, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(apt, "root_prefix", lambda: prefix)
+    monkeypatch.setattr(apt, "root_prefix", lambda: root_prefix)
     with pytest.raises(UserMustAct, match="sudo modprobe br_netfilter"):
         set_up()
     kernel.proc_file(kernel.BR_NETFILTER).touch()
@@ -71,22 +74,27 @@ def test_a_lab_is_refused_without_br_netfilter(shim: Shim) -> None:
         privilege_probe.load_modules("image", host())
 
 
+def supports_service_vips() -> bool:
+    is_supported, _reason = Containers(host()).can(SERVICE_VIPS)
+    return is_supported
+
+
 def test_installed_ip_vs_module_is_assumed_to_work_until_a_lab_has_tried_it(monkeypatch: pytest.MonkeyPatch) -> None:
     (kernel.PROC / "sys/kernel").mkdir()
     (kernel.PROC / "sys/kernel/osrelease").write_text("6.12\n")
     index = kernel.MODULES_DIRECTORY / "6.12" / "modules.dep"
     index.parent.mkdir(parents=True)
     index.write_text("kernel/net/netfilter/ipvs/ip_vs_rr.ko.xz:\n")
-    assert not Containers(host()).can(SERVICE_VIPS)[0], "ip_vs_rr is another module"
+    assert not supports_service_vips(), "ip_vs_rr is another module"
     index.write_text("kernel/net/netfilter/ipvs/ip_vs.ko.zst:\n")
-    assert Containers(host()).can(SERVICE_VIPS)[0]
+    assert supports_service_vips()
     # A lab has now run, and ip_vs is still not loaded.
     monkeypatch.setattr(
         privilege_probe,
         "cached_privileges",
         lambda _: privilege_probe.ContainerPrivileges(privileged=True, own_disk=True),
     )
-    assert not Containers(host()).can(SERVICE_VIPS)[0]
+    assert not supports_service_vips()
 
 
 @pytest.mark.parametrize(

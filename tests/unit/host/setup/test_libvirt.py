@@ -8,6 +8,7 @@ import socket
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
+from typing import NoReturn
 
 import pytest
 
@@ -20,14 +21,18 @@ from swarmdrill._internal.host.tools import ToolStatus
 SOCKET_MISSING = "error: Failed to connect socket to '/var/run/libvirt/libvirt-sock': No such file or directory"
 
 
+def find_no_group(name: str) -> NoReturn:
+    """Replace `grp.getgrnam` on a host without groups."""
+    raise KeyError(name)
+
+
 @pytest.fixture
 def shim(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Shim:
     """Fake programs only, run as root without systemd or a kvm group."""
     monkeypatch.setattr(service, "SYSTEMD", tmp_path / "no-systemd")
     monkeypatch.setattr(apt, "root_prefix", lambda: ())
     monkeypatch.setattr(libvirt, "KVM", tmp_path / "no-kvm")
-    # Every group lookup raises KeyError, as for an unknown group.
-    monkeypatch.setattr(libvirt.grp, "getgrnam", {}.__getitem__)
+    monkeypatch.setattr(libvirt.grp, "getgrnam", find_no_group)
     return only_shims(tmp_path / "bin", monkeypatch)
 
 
@@ -48,28 +53,31 @@ def daemons(shim: Shim, tmp_path: Path) -> Iterator[tuple[Daemon, Daemon]]:
     for name in ("virtlogd", "libvirtd"):
         program = shim(name, f"echo > {tmp_path}/{name}-runs; while :; do sleep 0.05; done")
         fakes.append(Daemon(str(program), tmp_path / "state", project_dir=tmp_path))
-    virsh(shim, f"[ -e {tmp_path}/libvirtd-runs ] || {{ echo {SOCKET_MISSING!r} >&2; exit 1; }}; echo qemu:///system")
-    yield fakes[0], fakes[1]
+    fake_virsh(
+        shim, f"[ -e {tmp_path}/libvirtd-runs ] || {{ echo {SOCKET_MISSING!r} >&2; exit 1; }}; echo qemu:///system"
+    )
+    virtlogd, libvirtd = fakes
+    yield virtlogd, libvirtd
     for daemon in fakes:
         daemon.stop(timeout=10)
 
 
-def virsh(shim: Shim, connected: str, running: str = "") -> None:
-    """Install a fake virsh that lists the machines `running`, and runs the shell code `connected` otherwise."""
-    lists = f"*list*) printf '%s\\n' {running} '';;"
-    shim("virsh", f'case "$*" in --version) echo 9.0.0;; {lists} *) {connected};; esac')
+def fake_virsh(shim: Shim, on_connect: str, running: str = "") -> None:
+    """Install a fake virsh that lists the machines `running`, and runs the shell code `on_connect` otherwise."""
+    list_case = f"*list*) printf '%s\\n' {running} '';;"
+    shim("virsh", f'case "$*" in --version) echo 9.0.0;; {list_case} *) {on_connect};; esac')
 
 
 def test_check_reports_the_version_or_the_error(shim: Shim) -> None:
     assert host_libvirt.check_libvirt() == ToolStatus(problem="virsh is missing")
-    virsh(shim, f"echo {SOCKET_MISSING!r} >&2; exit 1")
+    fake_virsh(shim, f"echo {SOCKET_MISSING!r} >&2; exit 1")
     assert host_libvirt.check_libvirt() == ToolStatus(problem=SOCKET_MISSING)
-    virsh(shim, "echo qemu:///system")
+    fake_virsh(shim, "echo qemu:///system")
     assert host_libvirt.check_libvirt() == ToolStatus("9.0.0")
 
 
 def test_running_libvirt_is_reused(shim: Shim, daemons: tuple[Daemon, Daemon]) -> None:
-    virsh(shim, "echo qemu:///system")
+    fake_virsh(shim, "echo qemu:///system")
     libvirt.start(daemons)
     assert not libvirt.started_by_us(daemons)
     assert not libvirt.stop(daemons), "a libvirt that setup did not start must not be stopped"
@@ -90,7 +98,9 @@ def test_without_systemd_the_daemons_are_started_recognised_and_stopped(
 
 def test_running_virtlogd_is_reused(daemons: tuple[Daemon, Daemon], virtlogd_socket: socket.socket) -> None:
     libvirt.start(daemons)
-    assert [daemon.pid() is not None for daemon in daemons] == [False, True]
+    virtlogd, libvirtd = daemons
+    assert virtlogd.pid() is None
+    assert libvirtd.pid() is not None
 
 
 def test_a_libvirtd_that_dies_leaves_no_virtlogd(
@@ -108,37 +118,47 @@ def test_libvirt_is_not_stopped_while_any_machine_runs(
     shim: Shim, daemons: tuple[Daemon, Daemon], virtlogd_socket: socket.socket
 ) -> None:
     libvirt.start(daemons)
-    virsh(shim, "echo qemu:///system", running="someone-elses")
+    fake_virsh(shim, "echo qemu:///system", running="someone-elses")
     assert host_libvirt.list_running_domains() == ("someone-elses",)
     assert not libvirt.stop(daemons)
     assert libvirt.started_by_us(daemons)
-    virsh(shim, "echo qemu:///system")
+    fake_virsh(shim, "echo qemu:///system")
     assert libvirt.stop(daemons)
 
 
 @pytest.mark.parametrize(
     "error",
     [
-        "error: Failed to connect socket to '/var/run/libvirt/libvirt-sock': Permission denied",
-        "error: authentication unavailable: no polkit agent available to authenticate action 'org.libvirt.unix.manage'",
+        pytest.param(
+            "error: Failed to connect socket to '/var/run/libvirt/libvirt-sock': Permission denied",
+            id="socket permission",
+        ),
+        pytest.param(
+            "error: authentication unavailable: no polkit agent available to authenticate action "
+            "'org.libvirt.unix.manage'",
+            id="polkit",
+        ),
     ],
 )
 def test_permission_error_suggests_joining_the_libvirt_group(shim: Shim, error: str) -> None:
-    virsh(shim, f'echo "{error}" >&2; exit 1')
+    fake_virsh(shim, f'echo "{error}" >&2; exit 1')
     with pytest.raises(steps.UserMustAct, match="sudo usermod -aG libvirt"):
         libvirt.start()
 
 
 @pytest.mark.parametrize(
     ("program", "units"),
-    [("libvirtd", "virtlogd libvirtd"), ("virtqemud", "virtlogd virtqemud virtnetworkd virtstoraged")],
+    [
+        pytest.param("libvirtd", "virtlogd libvirtd", id="monolithic daemon"),
+        pytest.param("virtqemud", "virtlogd virtqemud virtnetworkd virtstoraged", id="modular daemons"),
+    ],
 )
 def test_with_systemd_the_installed_units_are_started(
     shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, program: str, units: str
 ) -> None:
     monkeypatch.setattr(service, "SYSTEMD", tmp_path)
     shim(program, "exit 1")
-    virsh(shim, f"[ -e {tmp_path}/ready ] || {{ echo {SOCKET_MISSING!r} >&2; exit 1; }}; echo qemu:///system")
+    fake_virsh(shim, f"[ -e {tmp_path}/ready ] || {{ echo {SOCKET_MISSING!r} >&2; exit 1; }}; echo qemu:///system")
     shim("systemctl", f'[ "$*" = "start {units}" ] && echo > {tmp_path}/ready')
     libvirt.start()
     assert (tmp_path / "ready").exists()
@@ -149,7 +169,7 @@ def test_without_root_the_command_that_starts_it_is_shown(
 ) -> None:
     monkeypatch.setattr(apt, "root_prefix", lambda: None)
     shim("libvirtd", "exit 1")
-    virsh(shim, f"echo {SOCKET_MISSING!r} >&2; exit 1")
+    fake_virsh(shim, f"echo {SOCKET_MISSING!r} >&2; exit 1")
     with pytest.raises(steps.UserMustAct, match="sudo service virtlogd start && sudo service libvirtd start"):
         libvirt.start()
     monkeypatch.setattr(service, "SYSTEMD", tmp_path)
@@ -180,14 +200,14 @@ class TestKvmGroupAccess:
         assert device.stat().st_mode & 0o777 == 0o666
         assert capsys.readouterr().out == ""
 
-    def test_without_device_or_group_nothing_happens(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-        # The group exists, but the device does not.
-        monkeypatch.setattr(libvirt.grp, "getgrnam", {"kvm": SimpleNamespace(gr_gid=os.getgid())}.__getitem__)
+    def test_missing_device_is_ignored(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        monkeypatch.setattr(libvirt.grp, "getgrnam", lambda _: SimpleNamespace(gr_gid=os.getgid()))
         monkeypatch.setattr(libvirt, "KVM", tmp_path / "none")
         libvirt.grant_kvm_group_access()
-        # The device exists, but the group does not.
+
+    def test_device_is_unchanged_without_a_kvm_group(self, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(libvirt, "KVM", tmp_path / "kvm")
-        monkeypatch.setattr(libvirt.grp, "getgrnam", {}.__getitem__)
+        monkeypatch.setattr(libvirt.grp, "getgrnam", find_no_group)
         (tmp_path / "kvm").touch(0o600)
         libvirt.grant_kvm_group_access()
         assert (tmp_path / "kvm").stat().st_mode & 0o777 == 0o600

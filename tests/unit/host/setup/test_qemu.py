@@ -1,6 +1,6 @@
 """A QEMU that is too old for emulation is replaced from backports, without changing apt's sources.
 
-`shim(name, code)` writes a fake program. `STANZAS` and `LINES` are apt sources in the deb822 and one-line formats.
+`shim(name, code)` writes a fake program.
 """
 
 import os
@@ -16,9 +16,9 @@ from swarmdrill._internal.host.setup.requirements import Requirement
 from swarmdrill._internal.host.tools import ToolStatus
 
 EMULATED = emulated_acceleration("no /dev/kvm")
-KVM = Acceleration("kvm", "host-passthrough", "booted a kernel", 30)
+KVM = Acceleration(driver="kvm", cpu="host-passthrough", reason="booted a kernel", boot_seconds=30)
 
-STANZAS = """\
+DEB822_SOURCES = """\
 # the archive
 Types: deb deb-src
 URIs: https://archive.example/debian
@@ -46,7 +46,7 @@ Signed-By:
  .
  mQINBF
 """
-LINES = """\
+ONE_LINE_SOURCES = """\
 # deb https://archive.example/old bookworm main
 deb-src https://archive.example/debian bookworm main
 deb https://archive.example/debian bookworm-updates main
@@ -65,33 +65,42 @@ class FakeApt:
     """A fake apt for Debian 12 with QEMU 7.2 and optional backports. `log` records the apt-get calls."""
 
     def __init__(self, shim: Shim, directory: Path) -> None:
-        self.shim, self.log, self.installed = shim, directory / "apt.log", directory / "installed"
-        self.parts, self.lists = directory / "sources.list.d", directory / "lists"
-        self.parts.mkdir()
-        self.lists.mkdir()
-        (self.parts / "debian.sources").write_text(STANZAS)
-        (self.parts / "other.list").write_text("deb https://other.example/apt stable main\n")
-        (self.lists / "archive_bookworm_Packages.lz4").touch()
-        self.offer("1:10.0.2+ds-2~bpo12+1")
+        self.shim = shim
+        self.log = directory / "apt.log"
+        self.installed = directory / "installed"  # holds the QEMU version that apt-get installed
+        self.sources_dir = directory / "sources.list.d"
+        self.lists_dir = directory / "lists"
+        self.sources_dir.mkdir()
+        self.lists_dir.mkdir()
+        (self.sources_dir / "debian.sources").write_text(DEB822_SOURCES)
+        (self.sources_dir / "other.list").write_text("deb https://other.example/apt stable main\n")
+        (self.lists_dir / "archive_bookworm_Packages.lz4").touch()
+        self.offer_backport("1:10.0.2+ds-2~bpo12+1")
 
-    def offer(self, newer: str) -> None:
-        """Offer the version `newer` in backports; an empty string means that the mirror has no backports."""
-        entry = f"{self.parts / 'debian.sources'}:1"
+    def offer_backport(self, backport_version: str) -> None:
+        """Offer this QEMU version in backports. An empty string means that the mirror has no backports."""
+        # The output of `apt-get indextargets`: origin/label, codename, suite, and the file and line of the source.
+        entry = f"{self.sources_dir / 'debian.sources'}:1"
         targets = f"Debian/Debian-Security bookworm-security bookworm-security {entry}\\n"
         targets += f"Debian/Debian bookworm-updates bookworm-updates {entry}\\nDebian/Debian bookworm bookworm {entry}"
-        update = "exit 0" if newer else "echo 'E: The repository does not have a Release file' >&2; exit 100"
+        update = "exit 0" if backport_version else "echo 'E: The repository does not have a Release file' >&2; exit 100"
         self.shim(
             "apt-get",
             f'[ $1 = indextargets ] && {{ printf "{targets}\\n"; exit 0; }}; echo "$@" >> {self.log}\n'
             f'case "$*" in update*Source*) {update};;\n'
             f"install*-t*qemu*) echo 10.0.2 > {self.installed};; install*qemu*) echo 7.2.18 > {self.installed};; esac",
         )
-        own = "1:7.2+dfsg-7"
+        stable_version = "1:7.2+dfsg-7"
         self.shim(
             "apt-cache",
-            f'case "$*" in *bookworm-backports*) v={newer};; *) v={own};; esac\n'
+            f'case "$*" in *bookworm-backports*) v={backport_version};; *) v={stable_version};; esac\n'
             'printf "%s:\\n  Installed: (none)\\n  Candidate: %s\\n" "$2" "$v"',
         )
+
+    def modification_times(self) -> dict[Path, int]:
+        """Return the modification times of apt's sources and package lists, and of their directories."""
+        paths = [self.sources_dir, *self.sources_dir.iterdir(), self.lists_dir, *self.lists_dir.iterdir()]
+        return {path: path.stat().st_mtime_ns for path in paths}
 
     def calls(self) -> list[str]:
         return self.log.read_text().splitlines() if self.log.exists() else []
@@ -105,28 +114,32 @@ class FakeApt:
             self.shim("qemu-img", f"echo qemu-img version {version}")
             return qemu.check_qemu(acceleration)
 
-        minimum, because = qemu.minimum_qemu_version(acceleration), qemu.minimum_version_reason(acceleration)
         return Requirement(
-            "QEMU", "runs machines", check, qemu.PACKAGES, minimum_version=minimum, minimum_reason=because
+            "QEMU",
+            "runs machines",
+            check,
+            qemu.PACKAGES,
+            minimum_version=qemu.minimum_qemu_version(acceleration),
+            minimum_reason=qemu.minimum_version_reason(acceleration),
         )
 
 
 @pytest.fixture
 def fake_apt(shim: Shim, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> FakeApt:
     fake = FakeApt(shim, tmp_path)
-    monkeypatch.setattr(backports, "SOURCE_PARTS", fake.parts)
-    monkeypatch.setattr(apt, "LISTS", fake.lists)
+    monkeypatch.setattr(backports, "SOURCE_PARTS", fake.sources_dir)
+    monkeypatch.setattr(apt, "LISTS", fake.lists_dir)
     return fake
 
 
 @pytest.mark.parametrize(
     ("version", "acceleration", "is_accepted"),
     [
-        ("7.2.18", EMULATED, False),
-        ("9.2.4", EMULATED, False),
-        ("10.0.2", EMULATED, True),
-        ("7.2.18", KVM, True),
-        ("5.2.0", KVM, False),
+        pytest.param("7.2.18", EMULATED, False, id="7.2 emulated"),
+        pytest.param("9.2.4", EMULATED, False, id="9.2 emulated"),
+        pytest.param("10.0.2", EMULATED, True, id="10.0 emulated"),
+        pytest.param("7.2.18", KVM, True, id="7.2 with KVM"),
+        pytest.param("5.2.0", KVM, False, id="5.2 with KVM"),
     ],
 )
 def test_minimum_version_depends_on_the_acceleration(
@@ -151,33 +164,38 @@ def test_qemu_img_is_required(shim: Shim) -> None:
     assert qemu.check_qemu(EMULATED).problem == "qemu-img is missing"
 
 
-def test_requirement_uses_the_minimum_for_this_host(monkeypatch: pytest.MonkeyPatch) -> None:
-    for acceleration, minimum in ((EMULATED, (10, 0)), (KVM, (7, 2))):
-        monkeypatch.setattr(
-            requirements.acceleration, "detect_acceleration", lambda acceleration=acceleration: acceleration
-        )
-        assert (
-            next(each for each in requirements.list_requirements("libvirt") if each.name == "QEMU").minimum_version
-            == minimum
-        )
+@pytest.mark.parametrize(("acceleration", "minimum"), [(EMULATED, (10, 0)), (KVM, (7, 2))], ids=["emulated", "kvm"])
+def test_requirement_uses_the_minimum_for_this_host(
+    monkeypatch: pytest.MonkeyPatch, acceleration: Acceleration, minimum: tuple[int, int]
+) -> None:
+    monkeypatch.setattr(requirements.acceleration, "detect_acceleration", lambda: acceleration)
+    by_name = {each.name: each for each in requirements.list_requirements("libvirt")}
+    assert by_name["QEMU"].minimum_version == minimum
 
 
-def test_backports_source_is_the_debian_source_with_another_suite(fake_apt: FakeApt) -> None:
+def test_deb822_backports_source_is_the_debian_source_with_another_suite(fake_apt: FakeApt) -> None:
     assert backports.backports_source() == backports.AptSource("bookworm-backports", ".sources", BACKPORTS_STANZA)
-    lines = fake_apt.parts / "debian.list"
-    lines.write_text(LINES)
-    fake_apt.shim("apt-get", f'echo "Debian/Debian bookworm bookworm {lines}:4"')
+
+
+def test_one_line_backports_source_is_the_debian_source_with_another_suite(fake_apt: FakeApt) -> None:
+    sources_file = fake_apt.sources_dir / "debian.list"
+    sources_file.write_text(ONE_LINE_SOURCES)
+    fake_apt.shim("apt-get", f'echo "Debian/Debian bookworm bookworm {sources_file}:4"')
     assert backports.backports_source().text == (
         "deb [arch=amd64 signed-by=/usr/share/keyrings/k.gpg] https://archive.example/debian"
         " bookworm-backports main contrib\n"
     )
 
 
-def test_suite_alias_is_resolved_and_other_distributions_have_no_backports(fake_apt: FakeApt) -> None:
-    sources_file = fake_apt.parts / "debian.sources"
+def test_suite_alias_is_resolved_to_its_codename(fake_apt: FakeApt) -> None:
+    sources_file = fake_apt.sources_dir / "debian.sources"
     sources_file.write_text("Types: deb\nURIs: https://archive.example/debian\nSuites: stable\nComponents: main\n")
     fake_apt.shim("apt-get", f'echo "Debian/Debian trixie stable {sources_file}:1"')
     assert "Suites: trixie-backports\n" in backports.backports_source().text
+
+
+def test_other_distributions_have_no_backports(fake_apt: FakeApt) -> None:
+    sources_file = fake_apt.sources_dir / "debian.sources"
     fake_apt.shim("apt-get", f'echo "Ubuntu/Ubuntu noble noble {sources_file}:1"; echo "/   {sources_file}:1"')
     with pytest.raises(backports.BackportsUnavailable, match="no Debian mirror is configured"):
         backports.backports_source()
@@ -186,40 +204,40 @@ def test_suite_alias_is_resolved_and_other_distributions_have_no_backports(fake_
 def test_emulation_installs_from_backports_without_changing_apt(
     fake_apt: FakeApt, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    before = {
-        path: path.stat().st_mtime_ns for top in (fake_apt.parts, fake_apt.lists) for path in (top, *top.iterdir())
-    }
+    times_before = fake_apt.modification_times()
     install.set_up((fake_apt.requirement(EMULATED),))
     output = capsys.readouterr().out
     assert "missing: QEMU, which runs machines (QEMU 7.2.18 is installed, but 10.0 or later is needed" in output
     assert "✓ install qemu-system-x86, qemu-utils from bookworm-backports" in output
-    ordinary_update, update, installed = fake_apt.calls()
+    ordinary_update, backports_update, install_call = fake_apt.calls()
     assert ordinary_update == "update --quiet"
-    for line in (update, installed):
+    for line in (backports_update, install_call):
         private_lists = line.split("Dir::State::Lists=")[1].split()[0]
-        assert Path(private_lists) != fake_apt.lists
+        assert Path(private_lists) != fake_apt.lists_dir
         assert "APT::Get::List-Cleanup=false" in line
         assert not Path(private_lists).exists(), "the private package lists were left behind"
-    assert "-t bookworm-backports" in installed
-    after = {
-        path: path.stat().st_mtime_ns for top in (fake_apt.parts, fake_apt.lists) for path in (top, *top.iterdir())
-    }
-    assert after == before
+    assert "-t bookworm-backports" in install_call
+    assert fake_apt.modification_times() == times_before
 
 
 def test_kvm_installs_from_the_ordinary_archive(fake_apt: FakeApt) -> None:
-    (fake_apt.parts.parent / "installed").write_text("5.2.0")
+    fake_apt.installed.write_text("5.2.0")
     install.set_up((fake_apt.requirement(KVM),))
     assert [line.split()[0] for line in fake_apt.calls()] == ["update", "install"]
     assert "-t" not in fake_apt.calls()[-1].split()
 
 
 @pytest.mark.parametrize(
-    ("newer", "why"),
-    [("", "bookworm-backports is unavailable"), ("1:8.2.1+ds-1~bpo12+1", r"available in bookworm-backports: 8\.2\.1")],
+    ("backport_version", "why"),
+    [
+        pytest.param("", "bookworm-backports is unavailable", id="no backports"),
+        pytest.param("1:8.2.1+ds-1~bpo12+1", r"available in bookworm-backports: 8\.2\.1", id="backport is too old"),
+    ],
 )
-def test_unusable_backports_install_nothing_and_give_the_reason(fake_apt: FakeApt, newer: str, why: str) -> None:
-    fake_apt.offer(newer)
+def test_unusable_backports_install_nothing_and_give_the_reason(
+    fake_apt: FakeApt, backport_version: str, why: str
+) -> None:
+    fake_apt.offer_backport(backport_version)
     with pytest.raises(steps.UserMustAct, match=why) as refused:
         install.set_up((fake_apt.requirement(EMULATED),))
     output = str(refused.value)
@@ -237,6 +255,6 @@ def test_without_root_the_line_that_adds_backports_is_shown(fake_apt: FakeApt, m
         install.set_up((fake_apt.requirement(EMULATED),))
     line = str(refused.value)
     assert "Suites: bookworm-backports" in line
-    assert f"| sudo tee {fake_apt.parts}/bookworm-backports.sources && sudo apt-get update" in line
+    assert f"| sudo tee {fake_apt.sources_dir}/bookworm-backports.sources && sudo apt-get update" in line
     assert line.endswith("-t bookworm-backports qemu-system-x86 qemu-utils")
     assert fake_apt.calls() == []

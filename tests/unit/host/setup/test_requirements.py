@@ -9,12 +9,12 @@ from swarmdrill._internal.host.setup import requirements
 
 
 @pytest.mark.parametrize("provider", ["libvirt", "virtualbox"])
-@pytest.mark.parametrize(("user", "is_required"), [(0, False), (1000, True)])
+@pytest.mark.parametrize(("uid", "is_required"), [(0, False), (1000, True)], ids=["root", "ordinary user"])
 def test_fakeroot_is_required_only_without_root(
-    monkeypatch: pytest.MonkeyPatch, provider: str, user: int, is_required: bool
+    monkeypatch: pytest.MonkeyPatch, provider: str, uid: int, is_required: bool
 ) -> None:
     """A box build without root calls fakeroot (lab/machines/build/box.py)."""
-    monkeypatch.setattr(os, "geteuid", lambda: user)
+    monkeypatch.setattr(os, "geteuid", lambda: uid)
     monkeypatch.setattr(
         acceleration,
         "detect_acceleration",

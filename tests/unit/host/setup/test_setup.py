@@ -16,7 +16,7 @@ from swarmdrill._internal.base.errors import ExitStatus
 from swarmdrill._internal.base.messages import message
 from swarmdrill._internal.base.settings import PROVIDERS
 from swarmdrill._internal.host import client, tools
-from swarmdrill._internal.host.setup import __main__ as command, apt, engine, install, requirements, steps
+from swarmdrill._internal.host.setup import __main__ as setup_command, apt, engine, install, requirements, steps
 from swarmdrill._internal.host.setup.requirements import Requirement
 from swarmdrill._internal.host.tools import ToolStatus
 
@@ -73,18 +73,29 @@ def test_version_is_parsed_from_program_output(output: str, version: str | None)
     assert tools.extract_version(output) == version
 
 
-def test_program_check_reports_missing_broken_old_and_good(shim: Shim) -> None:
+def test_missing_program_is_reported(shim: Shim) -> None:
     assert tools.check_program("vagrant").problem == "vagrant is missing"
+
+
+def test_broken_program_is_reported_with_its_output(shim: Shim) -> None:
     shim("vagrant", "echo no libruby >&2; exit 127")
     assert "exited with status 127: no libruby" in tools.check_program("vagrant").problem
+
+
+def test_old_program_is_reported(shim: Shim) -> None:
     shim("vagrant", "echo Vagrant 2.2.14")
     assert "is version 2.2.14, but 2.3 or later is needed" in tools.check_program("vagrant", minimum=(2, 3)).problem
+
+
+def test_versions_are_compared_as_numbers(shim: Shim) -> None:
     shim("vagrant", "echo Vagrant 2.10.0")
     assert tools.check_program("vagrant", minimum=(2, 3)) == ToolStatus("2.10.0")
 
 
 def test_first_available_package_alternative_is_chosen(apt_log: Path) -> None:
-    assert apt.resolve_alternatives(["docker-cli|docker.io", "docker.io", "vagrant"]) == (["docker.io"], ["vagrant"])
+    available, unavailable = apt.resolve_alternatives(["docker-cli|docker.io", "docker.io", "vagrant"])
+    assert available == ["docker.io"]
+    assert unavailable == ["vagrant"]
     assert apt.candidate_version("docker.io") == "20.10.24+dfsg1-1"
 
 
@@ -95,13 +106,19 @@ def test_apt_is_noninteractive_and_skips_recommended_packages() -> None:
     assert argv[-1] == "vagrant"
 
 
-@pytest.mark.parametrize("sudo", [None, "echo sudo: a password is required >&2; exit 1"])
+@pytest.mark.parametrize(
+    "sudo_script",
+    [
+        pytest.param(None, id="no sudo"),
+        pytest.param("echo sudo: a password is required >&2; exit 1", id="sudo needs a password"),
+    ],
+)
 def test_without_root_the_install_command_is_shown(
-    apt_log: Path, shim: Shim, monkeypatch: pytest.MonkeyPatch, sudo: str | None
+    apt_log: Path, shim: Shim, monkeypatch: pytest.MonkeyPatch, sudo_script: str | None
 ) -> None:
     monkeypatch.setattr(os, "geteuid", lambda: 1000)
-    if sudo:
-        shim("sudo", sudo)
+    if sudo_script:
+        shim("sudo", sudo_script)
     with pytest.raises(steps.UserMustAct) as refused:
         apt.require_root_prefix(["docker-cli|docker.io", "tool"])
     line = str(refused.value).splitlines()[-1]
@@ -149,13 +166,15 @@ def test_unusable_package_stops_the_setup(apt_log: Path) -> None:
 def test_unavailable_optional_requirement_is_skipped_with_a_reason(
     apt_log: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    def never() -> None:
+    def must_not_run() -> None:
         raise AssertionError("installed although its dependency is missing")
 
     missing = ToolStatus(problem="is missing")
     node = Requirement("Node.js", "", lambda: missing, ("nodejs",), optional=True, minimum_version=(20, 19))
-    page = Requirement("page", "", lambda: missing, custom_installer=never, optional=True, depends_on="Node.js")
-    install.set_up((met_requirement("Python"), node, page))
+    report_page = Requirement(
+        "page", "", lambda: missing, custom_installer=must_not_run, optional=True, depends_on="Node.js"
+    )
+    install.set_up((met_requirement("Python"), node, report_page))
     output = capsys.readouterr().out
     assert (
         "Node.js is unavailable: version 20.19 or later is needed, but this system's package sources have 18.20.4"
@@ -172,12 +191,12 @@ def test_an_optional_step_that_fails_does_not_stop_the_others(
     def fail() -> None:
         raise steps.StepFailed(message("npm ci\n  ended with status 1"))
 
-    made: list[str] = []
+    installed: list[str] = []
     missing = ToolStatus(problem="is missing")
-    page = Requirement("page", "", lambda: missing, custom_installer=fail, optional=True)
-    last = Requirement("last", "", lambda: missing, custom_installer=lambda: made.append("last"))
-    install.set_up((page, last))
-    assert made == ["last"]
+    report_page = Requirement("page", "", lambda: missing, custom_installer=fail, optional=True)
+    last = Requirement("last", "", lambda: missing, custom_installer=lambda: installed.append("last"))
+    install.set_up((report_page, last))
+    assert installed == ["last"]
     assert "skipped: page: npm ci" in capsys.readouterr().out
 
 
@@ -188,7 +207,7 @@ def test_a_failed_step_shows_the_command_and_the_end_of_its_output(shim: Shim) -
     output = str(failed.value)
     assert output.startswith("A='b c' 'make it' so\n  exited with status 7\n")
     assert output.endswith("line 99")
-    assert "line 84" not in output
+    assert "line 84" not in output, "only the last 15 lines are shown"
 
 
 def test_a_step_that_hangs_is_ended(shim: Shim) -> None:
@@ -199,7 +218,11 @@ def test_a_step_that_hangs_is_ended(shim: Shim) -> None:
 
 @pytest.mark.parametrize(
     ("problem", "status"),
-    [(steps.UserMustAct(message("run this")), 2), (steps.StepFailed(message("that")), 1), (None, 0)],
+    [
+        pytest.param(steps.UserMustAct(message("run this")), 2, id="user must act"),
+        pytest.param(steps.StepFailed(message("that")), 1, id="step failed"),
+        pytest.param(None, 0, id="success"),
+    ],
 )
 def test_exit_status_reflects_the_kind_of_failure(
     monkeypatch: pytest.MonkeyPatch,
@@ -212,7 +235,7 @@ def test_exit_status_reflects_the_kind_of_failure(
             raise problem
 
     monkeypatch.setattr(install, "set_up", fake_set_up)
-    assert command.main([]) == status
+    assert setup_command.main([]) == status
     assert str(problem or "") in capsys.readouterr().err
 
 
@@ -220,16 +243,16 @@ def test_exit_status_reflects_the_kind_of_failure(
 def test_check_needs_only_the_standard_library_and_changes_nothing(tmp_path: Path, provider: str) -> None:
     # -S hides site-packages, and an empty PATH hides the host's programs.
     before = sorted(path for path in ROOT.iterdir())
-    done = subprocess.run(
+    result = subprocess.run(
         [sys.executable, "-S", "-B", "-m", "swarmdrill._internal.host.setup", "--check"],
         cwd=ROOT,
         env={"PATH": str(tmp_path), "PYTHONPATH": "harness", "PYTHONUTF8": "1", "SWARMDRILL_PROVIDER": provider},
         capture_output=True,
         text=True,
     )
-    assert done.stderr == ""
-    assert done.returncode == 1, "missing requirements must give status 1, as in `swarmdrill doctor`"
-    assert [line for line in done.stdout.splitlines() if line.startswith("✗  Vagrant ")]
+    assert result.stderr == ""
+    assert result.returncode == 1, "missing requirements must give status 1, as in `swarmdrill doctor`"
+    assert [line for line in result.stdout.splitlines() if line.startswith("✗  Vagrant ")]
     assert sorted(path for path in ROOT.iterdir()) == before
 
 
@@ -248,7 +271,8 @@ def test_requirements_are_unique_complete_and_ordered(provider: str, service: st
 
 def test_each_provider_has_only_its_own_requirements() -> None:
     assert set(requirements.REQUIREMENTS_BY_PROVIDER) == set(PROVIDERS)
-    docker, libvirt = ({each.name for each in requirements.list_requirements(name)} for name in ("docker", "libvirt"))
+    docker = {each.name for each in requirements.list_requirements("docker")}
+    libvirt = {each.name for each in requirements.list_requirements("libvirt")}
     assert docker - libvirt == {"dockerd", "iptables", "br_netfilter", "ip_vs", "inotify instances", "Docker Engine"}
     assert {"QEMU", "libvirtd", "vagrant-libvirt", "dnsmasq", "mke2fs"} < libvirt - docker
     assert {"Docker client", "mmdebstrap", "Vagrant"} < docker & libvirt
@@ -256,16 +280,27 @@ def test_each_provider_has_only_its_own_requirements() -> None:
     assert virtualbox - libvirt == {"qemu-img", "syslinux", "VirtualBox"}
 
 
-def test_selected_provider_is_set_up(monkeypatch: pytest.MonkeyPatch) -> None:
+@pytest.mark.parametrize(
+    ("provider", "service", "next_command"),
+    [
+        pytest.param("", "Docker Engine", "make quickstart", id="default"),
+        pytest.param("docker", "Docker Engine", "make quickstart", id="docker"),
+        pytest.param("libvirt", "libvirt", "make quickstart PROVIDER=libvirt", id="libvirt"),
+    ],
+)
+def test_selected_provider_is_set_up(
+    monkeypatch: pytest.MonkeyPatch, provider: str, service: str, next_command: str
+) -> None:
+    """A provider is recognised by its last requirement, which is its service."""
     calls: list[tuple[str, str]] = []
-    monkeypatch.setattr(
-        install, "set_up", lambda table, suggested_command: calls.append((table[-1].name, suggested_command))
-    )
-    for provider in ("", "docker", "libvirt"):
-        monkeypatch.setenv("SWARMDRILL_PROVIDER", provider)
-        assert command.main([]) == 0
-    libvirt = ("libvirt", "make quickstart PROVIDER=libvirt")
-    assert calls == [("Docker Engine", "make quickstart"), ("Docker Engine", "make quickstart"), libvirt]
+
+    def fake_set_up(required: list[Requirement], suggested_command: str) -> None:
+        calls.append((required[-1].name, suggested_command))
+
+    monkeypatch.setattr(install, "set_up", fake_set_up)
+    monkeypatch.setenv("SWARMDRILL_PROVIDER", provider)
+    assert setup_command.main([]) == 0
+    assert calls == [(service, next_command)]
 
 
 @pytest.mark.parametrize("arguments", [[], ["--check"]])
@@ -274,7 +309,7 @@ def test_unknown_provider_gives_a_one_line_error_and_changes_nothing(
 ) -> None:
     monkeypatch.setattr(install, "set_up", lambda *_, **__: pytest.fail("setup ran with an unknown provider"))
     monkeypatch.setenv("SWARMDRILL_PROVIDER", "lbvirt")
-    assert command.main(arguments) == 2
+    assert setup_command.main(arguments) == 2
     output = capsys.readouterr()
     assert output.out == ""
     assert output.err == "make setup: SWARMDRILL_PROVIDER 'lbvirt': choose one of docker, libvirt, virtualbox\n"
@@ -285,7 +320,7 @@ def test_directory_with_user_files_is_refused_as_state_directory(
 ) -> None:
     (tmp_path / "thesis.txt").touch()
     monkeypatch.setenv("SWARMDRILL_STATE_DIR", str(tmp_path))
-    assert command.main([]) == ExitStatus.BAD_REQUEST
+    assert setup_command.main([]) == ExitStatus.BAD_REQUEST
     assert "contains files that swarmdrill did not create" in capsys.readouterr().err
 
 

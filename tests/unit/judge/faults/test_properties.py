@@ -39,66 +39,90 @@ from swarmdrill._internal.judge.reasons import DrillVerdict
 from swarmdrill._internal.judge.recording import Recording, read_recordings
 
 # A backup that fails, but has written one file.
-LEFT_FILES = BackupObservation(EXIT_1, 1, swarm=RUNNING)
+PARTIAL_BACKUP = BackupObservation(EXIT_1, new_files=1, swarm=RUNNING)
 FAILED_RESTORE = RestoreObservation(EXIT_1, RUNNING)
 
 
-def restored(attempt, last_good, steps=EXIT_0):
+def restore_with(attempt, last_good, steps=EXIT_0):
     """Return a restore, given how each volume compares with the backup under test and with the last good one."""
     return RestoreObservation(steps, RUNNING, {"attempt": volumes(**attempt), "last-good": volumes(**last_good)})
 
 
-OLD_DATA = restored({"db": "earlier"}, {"db": "same"})
-NO_DATA = restored({"db": "absent"}, {"db": "absent"})
+OLD_DATA_RESTORE = restore_with(attempt={"db": "earlier"}, last_good={"db": "same"})
+EMPTY_RESTORE = restore_with(attempt={"db": "absent"}, last_good={"db": "absent"})
 
 
-def damaged(live, after_disaster=None):
+def damaged_backup_trial(live, after_disaster=None):
     """Return a trial that restores a damaged backup on the `live` swarm, and optionally again after a disaster."""
-    return FaultTrial(Fault.BACKUP_DAMAGED, "truncated", live_restore=live, restore=after_disaster)
+    return FaultTrial(Fault.BACKUP_DAMAGED, effect="truncated", live_restore=live, restore=after_disaster)
 
 
-def refused(live="same", stopped=()):
+def refused_restore(live="same", stopped=()):
     """Return a restore that exits 1. `live` says how the volume compares with its data before the restore."""
     return RestoreObservation(EXIT_1, RUNNING, {"live": volumes(db=live)}, stopped)
 
 
+# Each value is a trial and the ids of its violations.
 CASES = {
     "fails and changes nothing": (trial(), []),
     "succeeds in spite of the fault": (trial(backup=GOOD_BACKUP, restore=GOOD_RESTORE), []),
     "exits 0 without writing": (trial(backup=replace(HARMLESS_FAILURE, steps=EXIT_0)), ["false-success"]),
-    "exits 0 with old data": (trial(backup=GOOD_BACKUP, restore=OLD_DATA), ["false-success"]),
-    "exits 0 with no data": (trial(backup=GOOD_BACKUP, restore=NO_DATA), ["false-success", "last-backup-lost"]),
-    "fails and the old data restores": (trial(backup=LEFT_FILES, restore=OLD_DATA), []),
+    "exits 0 with old data": (trial(backup=GOOD_BACKUP, restore=OLD_DATA_RESTORE), ["false-success"]),
+    "exits 0 with no data": (trial(backup=GOOD_BACKUP, restore=EMPTY_RESTORE), ["false-success", "last-backup-lost"]),
+    "fails and the old data restores": (trial(backup=PARTIAL_BACKUP, restore=OLD_DATA_RESTORE), []),
     "fails after it completed one volume": (
-        trial(backup=LEFT_FILES, restore=restored({"a": "same", "b": "earlier"}, {"a": "other", "b": "same"})),
+        trial(
+            backup=PARTIAL_BACKUP,
+            restore=restore_with(attempt={"a": "same", "b": "earlier"}, last_good={"a": "other", "b": "same"}),
+        ),
         [],
     ),
     "fails and one volume is in neither backup": (
-        trial(backup=LEFT_FILES, restore=restored({"a": "same", "b": "absent"}, {"a": "other", "b": "absent"})),
+        trial(
+            backup=PARTIAL_BACKUP,
+            restore=restore_with(attempt={"a": "same", "b": "absent"}, last_good={"a": "other", "b": "absent"}),
+        ),
         ["last-backup-lost"],
     ),
-    "fails and breaks the restore": (trial(backup=LEFT_FILES, restore=FAILED_RESTORE), ["last-backup-lost"]),
+    "fails and breaks the restore": (trial(backup=PARTIAL_BACKUP, restore=FAILED_RESTORE), ["last-backup-lost"]),
     "leaves Docker stopped": (trial(backup=replace(HARMLESS_FAILURE, swarm=STOPPED)), ["left-down-after-fault"]),
-    "is killed and the next run starts Docker": (trial(Fault.KILLED, replace(HARMLESS_FAILURE, swarm=None)), []),
+    "is killed and the next run starts Docker": (trial(Fault.KILLED, backup=replace(HARMLESS_FAILURE, swarm=None)), []),
     "is killed and the next run does not": (
-        trial(Fault.KILLED, replace(HARMLESS_FAILURE, swarm=None), replace(GOOD_BACKUP, swarm=STOPPED)),
+        trial(
+            Fault.KILLED, backup=replace(HARMLESS_FAILURE, swarm=None), next_backup=replace(GOOD_BACKUP, swarm=STOPPED)
+        ),
         ["left-down-after-fault"],
     ),
     "next backup fails": (trial(next_backup=HARMLESS_FAILURE), ["next-backup-failed"]),
     "next backup silently skips": (trial(next_backup=replace(GOOD_BACKUP, new_files=0)), ["next-backup-failed"]),
-    "next backup has nothing left to write": (trial(backup=LEFT_FILES, restore=GOOD_RESTORE, had_idle_backup=True), []),
+    "next backup has nothing left to write": (
+        trial(backup=PARTIAL_BACKUP, restore=GOOD_RESTORE, had_idle_backup=True),
+        [],
+    ),
     "next backup skips once, and leaves old data": (
-        trial(backup=LEFT_FILES, restore=OLD_DATA, had_idle_backup=True),
+        trial(backup=PARTIAL_BACKUP, restore=OLD_DATA_RESTORE, had_idle_backup=True),
         ["next-backup-failed"],
     ),
     "next backup stops Docker": (trial(next_backup=replace(GOOD_BACKUP, swarm=STOPPED)), ["next-backup-failed"]),
-    "restore refuses at once": (damaged(refused()), []),
-    "restore stops Docker, then gives up": (damaged(refused(stopped=("Docker stopped",))), ["unsafe-restore"]),
-    "restore deletes data, then gives up": (damaged(refused(live="absent")), ["unsafe-restore"]),
-    "restore falls back": (damaged(replace(OLD_DATA, stopped=("Docker stopped",)), OLD_DATA), []),
-    "restore exits 0 and loses data": (damaged(NO_DATA), ["unsafe-restore"]),
-    "restore exits 0 and does nothing": (damaged(GOOD_RESTORE, NO_DATA), ["unsafe-restore"]),
-    "restore skips a live swarm, and fails on an empty one": (damaged(GOOD_RESTORE, FAILED_RESTORE), []),
+    "restore refuses at once": (damaged_backup_trial(refused_restore()), []),
+    "restore stops Docker, then gives up": (
+        damaged_backup_trial(refused_restore(stopped=("Docker stopped",))),
+        ["unsafe-restore"],
+    ),
+    "restore deletes data, then gives up": (damaged_backup_trial(refused_restore(live="absent")), ["unsafe-restore"]),
+    "restore falls back": (
+        damaged_backup_trial(replace(OLD_DATA_RESTORE, stopped=("Docker stopped",)), after_disaster=OLD_DATA_RESTORE),
+        [],
+    ),
+    "restore exits 0 and loses data": (damaged_backup_trial(EMPTY_RESTORE), ["unsafe-restore"]),
+    "restore exits 0 and does nothing": (
+        damaged_backup_trial(GOOD_RESTORE, after_disaster=EMPTY_RESTORE),
+        ["unsafe-restore"],
+    ),
+    "restore skips a live swarm, and fails on an empty one": (
+        damaged_backup_trial(GOOD_RESTORE, after_disaster=FAILED_RESTORE),
+        [],
+    ),
 }
 
 
@@ -110,22 +134,21 @@ def test_trial_has_exactly_these_violations(observed, expected):
     assert (judgement.verdict is DrillVerdict.RESTORES) == (not expected)
 
 
-UNKNOWN = {
+# The swarm has a leader, but it is unknown whether Docker runs on its node.
+UNREADABLE_SWARM = replace(RUNNING, observation=replace(swarm(is_running=None).observation, leader="manager1"))
+INCONCLUSIVE_TRIALS = {
     "no effect": FaultTrial(Fault.KILLED, doubts=("no signal was delivered",)),
     "the backup fit on the full disk": trial(backup=GOOD_BACKUP, restore=GOOD_RESTORE, blocks_every_write=True),
     "the lab failed during the backup": trial(backup=replace(HARMLESS_FAILURE, swarm=STOPPED), doubts=("no disk",)),
-    "the lab failed during the restore": trial(backup=LEFT_FILES, restore=replace(NO_DATA, doubts=("no disk",))),
-    "changed files were never restored": trial(backup=LEFT_FILES),
-    "a node could not be read": trial(
-        backup=replace(
-            HARMLESS_FAILURE,
-            swarm=replace(RUNNING, observation=replace(swarm(is_running=None).observation, leader="manager1")),
-        )
+    "the lab failed during the restore": trial(
+        backup=PARTIAL_BACKUP, restore=replace(EMPTY_RESTORE, doubts=("no disk",))
     ),
+    "changed files were never restored": trial(backup=PARTIAL_BACKUP),
+    "a node could not be read": trial(backup=replace(HARMLESS_FAILURE, swarm=UNREADABLE_SWARM)),
 }
 
 
-@pytest.mark.parametrize("observed", UNKNOWN.values(), ids=UNKNOWN)
+@pytest.mark.parametrize("observed", INCONCLUSIVE_TRIALS.values(), ids=INCONCLUSIVE_TRIALS)
 def test_missing_evidence_is_neither_a_pass_nor_a_failure(observed):
     assert judge_faults(recording(observed)).verdict is DrillVerdict.UNKNOWN
 
@@ -144,20 +167,31 @@ def test_nothing_passes_without_a_restore():
 
 
 def test_restore_that_fails_without_a_fault_is_not_blamed_on_one():
-    judgement = judge_faults(recording(trial(), final_restore=NO_DATA, first_restore=NO_DATA))
+    judgement = judge_faults(recording(trial(), final_restore=EMPTY_RESTORE, first_restore=EMPTY_RESTORE))
     assert [each.cause.value for each in judgement.failures] == ["data-empty"]
     assert judgement.trials[0].results[Property.LAST_BACKUP_SAFE].status is CheckStatus.NOT_CHECKED
     assert not judgement.trials[0].violations
 
 
 def test_backup_that_restores_only_before_the_faults_violates_the_next_backup_property():
-    judgement = judge_faults(recording(trial(), trial(), final_restore=OLD_DATA, first_restore=GOOD_RESTORE))
-    assert [[each.cause.value for each in one.violations] for one in judgement.trials] == [[], ["next-backup-failed"]]
+    judgement = judge_faults(recording(trial(), trial(), final_restore=OLD_DATA_RESTORE, first_restore=GOOD_RESTORE))
+    first_trial, last_trial = judgement.trials
+    assert first_trial.violations == []
+    assert [each.cause.value for each in last_trial.violations] == ["next-backup-failed"]
 
 
-@pytest.mark.parametrize(("doubts", "verdict"), [((), "restores-with-losses"), (("no disk",), "unknown")])
+@pytest.mark.parametrize(
+    ("doubts", "verdict"),
+    [
+        pytest.param((), "restores-with-losses", id="healthy lab"),
+        pytest.param(("no disk",), "unknown", id="broken lab"),
+    ],
+)
 def test_first_backup_that_fails_is_the_procedures_failure_unless_the_lab_broke(doubts, verdict):
-    assert judge_faults(FaultRecording((), first_backups=(HARMLESS_FAILURE,), doubts=doubts)).verdict == verdict
+    assert (
+        judge_faults(FaultRecording(checkpoints=(), first_backups=(HARMLESS_FAILURE,), doubts=doubts)).verdict
+        == verdict
+    )
 
 
 def test_data_that_the_disaster_spared_is_named():
@@ -166,7 +200,7 @@ def test_data_that_the_disaster_spared_is_named():
 
 
 def test_fault_recording_is_read_from_a_file_that_also_has_disaster_recordings():
-    observed = recording(trial(backup=LEFT_FILES, restore=OLD_DATA))
+    observed = recording(trial(backup=PARTIAL_BACKUP, restore=OLD_DATA_RESTORE))
     content = f"[{Recording((RUNNING,)).dump()},{observed.dump()}]".encode()
     assert read_fault_recordings(content) == [observed]
     assert [len(each.checkpoints) for each in read_recordings(content)] == [1, 0]
@@ -176,10 +210,10 @@ def test_fault_recording_is_read_from_a_file_that_also_has_disaster_recordings()
     ("after_disaster", "expected"),
     [
         pytest.param(GOOD_RESTORE, True, id="newest backup came back whole"),
-        pytest.param(OLD_DATA, False, id="fell back on an older backup"),
+        pytest.param(OLD_DATA_RESTORE, False, id="fell back on an older backup"),
         pytest.param(FAILED_RESTORE, False, id="failed"),
         pytest.param(None, False, id="refused before any disaster"),
     ],
 )
 def test_damage_is_unnoticed_only_if_the_newest_backup_restores(after_disaster, expected):
-    assert is_damage_unnoticed(damaged(GOOD_RESTORE, after_disaster)) is expected
+    assert is_damage_unnoticed(damaged_backup_trial(GOOD_RESTORE, after_disaster)) is expected

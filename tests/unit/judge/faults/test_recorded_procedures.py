@@ -40,4 +40,5 @@ def test_wrong_expectation_is_reported():
 def test_unproven_volume_makes_the_strict_verdict_unknown(is_strict, verdict):
     """pull-every-node restores app_site while its service runs, so the drill cannot prove that restore."""
     judgement = judge_faults(replace(CASES["pull-every-node"].read_recording(), is_strict=is_strict))
-    assert (judgement.unproven, judgement.verdict) == (("volume app_site",), verdict)
+    assert judgement.unproven == ("volume app_site",)
+    assert judgement.verdict == verdict

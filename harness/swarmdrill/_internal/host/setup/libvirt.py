@@ -104,7 +104,7 @@ def grant_kvm_group_access() -> None:
         status = KVM.stat()
     except (KeyError, FileNotFoundError):
         return
-    if status.st_gid == kvm_group and status.st_mode & 0o060 == 0o060:
+    if status.st_gid == kvm_group and status.st_mode & 0o060 == 0o060:  # the group can read and write
         return
     with steps.step("set the group of {device} to kvm", device=KVM):
         os.chown(KVM, -1, kvm_group)

@@ -28,10 +28,9 @@ from swarmdrill._internal.host.virtualbox import check_boot_loader_tools, check_
 # Minimum versions. The Vagrantfile was tested from Vagrant 2.3 on. Allure 3.18's dependencies require Node.js 20.19.
 MINIMUM_VAGRANT = (2, 3)
 MINIMUM_NODEJS = (20, 19)
-# The oldest version tested.
-MINIMUM_VAGRANT_LIBVIRT = (0, 11)
-# The first version with -d, which populates a file system (e2fsprogs' release notes).
-MINIMUM_MKE2FS = (1, 43)
+MINIMUM_VAGRANT_LIBVIRT = (0, 11)  # the oldest version tested
+MINIMUM_MKE2FS = (1, 43)  # the first version with -d, which populates a file system (e2fsprogs' release notes)
+_PACKAGES_FOR_NON_ROOT = ("uidmap",) if os.geteuid() != 0 else ()
 
 
 @dataclass(frozen=True)
@@ -103,7 +102,8 @@ def _check_libvirtd() -> ToolStatus:
 def _check_vagrant_libvirt() -> ToolStatus:
     path = tools.find_program("vagrant")
     plugins = tools.command_output([path, "plugin", "list"]) if path else ""
-    version = next((line.split("(")[1] for line in plugins.splitlines() if line.startswith("vagrant-libvirt (")), "")
+    plugin_lines = [line for line in plugins.splitlines() if line.startswith("vagrant-libvirt (")]
+    version = plugin_lines[0].split("(")[1] if plugin_lines else ""  # from "vagrant-libvirt (0.11.2, system)"
     if tools.parse_version(version) >= MINIMUM_VAGRANT_LIBVIRT:
         return ToolStatus(tools.extract_version(version) or version)
     needed = tools.format_version(MINIMUM_VAGRANT_LIBVIRT)
@@ -154,7 +154,7 @@ _COMMON_REQUIREMENTS: tuple[Requirement, ...] = (
         "mmdebstrap",
         message("builds the machines' root file system from Debian packages"),
         _check_mmdebstrap,
-        ("mmdebstrap", "debian-archive-keyring", *(("uidmap",) if os.geteuid() != 0 else ())),
+        ("mmdebstrap", "debian-archive-keyring", *_PACKAGES_FOR_NON_ROOT),
     ),
     Requirement(
         "Node.js",
@@ -180,7 +180,6 @@ _COMMON_REQUIREMENTS: tuple[Requirement, ...] = (
     ),
 )
 
-
 # Needed only in a checkout, which has the tests.
 _BUBBLEWRAP = _program_requirement(
     "bubblewrap", message("isolates the unit tests from this host"), "bubblewrap", "bwrap"
@@ -189,12 +188,13 @@ _BUBBLEWRAP = _program_requirement(
 
 def load_kernel_module(module: str) -> None:
     """Load a kernel module, on a host or from a privileged container. Raises UserMustAct or StepFailed."""
-    prefix, modprobe = apt.root_prefix(), tools.find_program("modprobe")
-    if prefix is None:
+    sudo_prefix = apt.root_prefix()
+    modprobe = tools.find_program("modprobe")
+    if sudo_prefix is None:
         raise UserMustAct(message("root is needed: {command}", command=f"sudo modprobe {module}"))
     with steps.step("load the kernel module {module}", module=module):
         if modprobe and kernel.is_installed(module):
-            steps.run([*prefix, modprobe, module], timeout=CALL_TIMEOUT_SECONDS)
+            steps.run([*sudo_prefix, modprobe, module], timeout=CALL_TIMEOUT_SECONDS)
         else:
             # For a caller with CAP_SYS_MODULE, the kernel passes an unknown interface name to the host's modprobe
             # (dev_load in net/core/dev_ioctl.c). The lookup itself fails either way.
@@ -205,7 +205,8 @@ def load_kernel_module(module: str) -> None:
 
 
 def _module_requirement(name: str, purpose: Message, *, optional: bool = False) -> Requirement:
-    check, load = partial(kernel.check_module, name), partial(load_kernel_module, name)
+    check = partial(kernel.check_module, name)
+    load = partial(load_kernel_module, name)
     return Requirement(
         name, purpose, check, custom_installer=load, optional=optional, unavailable_reason=kernel.module_support_problem
     )
@@ -214,15 +215,15 @@ def _module_requirement(name: str, purpose: Message, *, optional: bool = False) 
 def _docker_requirements(docker_host: str) -> tuple[Requirement, ...]:
     """Return the `docker` provider's requirements. The host is resolved lazily, as setup may first pin its client."""
 
-    def dockerd() -> ToolStatus:
+    def check_dockerd() -> ToolStatus:
         return _waive_if_engine_runs(tools.check_program("dockerd", minimum=engine.MINIMUM_VERSION), docker_host)
 
-    def iptables() -> ToolStatus:
+    def check_iptables() -> ToolStatus:
         return _waive_if_engine_runs(tools.check_program("iptables"), docker_host)
 
     return (
-        Requirement("dockerd", message("provides this host's Docker Engine"), dockerd, ("docker.io",)),
-        Requirement("iptables", message("connects container nodes"), iptables, ("iptables",)),
+        Requirement("dockerd", message("provides this host's Docker Engine"), check_dockerd, ("docker.io",)),
+        Requirement("iptables", message("connects container nodes"), check_iptables, ("iptables",)),
         _module_requirement(kernel.BR_NETFILTER, message("lets tasks join overlay networks")),
         _module_requirement(kernel.IP_VS, message("provides service VIPs and ingress ports"), optional=True),
         Requirement(
@@ -309,7 +310,7 @@ def _virtualbox_requirements() -> tuple[Requirement, ...]:
     )
 
 
-# Each provider's service comes last, so that an earlier failure leaves nothing running.
+# Each function takes the Docker host. A provider's service comes last, so that a failure leaves nothing running.
 REQUIREMENTS_BY_PROVIDER: Mapping[str, Callable[[str], tuple[Requirement, ...]]] = {
     "docker": _docker_requirements,
     "libvirt": lambda _: _libvirt_requirements(),

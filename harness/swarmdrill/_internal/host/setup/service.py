@@ -8,7 +8,7 @@ from swarmdrill._internal.base.messages import Message, message
 from swarmdrill._internal.base.programs import HOST_TIMEOUT_SCALE
 from swarmdrill._internal.host.setup import apt, steps
 
-SYSTEMD = Path("/run/systemd/system")
+SYSTEMD = Path("/run/systemd/system")  # exists only if systemd runs
 START_SECONDS = round(90 * HOST_TIMEOUT_SCALE)
 
 
@@ -17,15 +17,15 @@ def start(name: Message, units: Sequence[str], launch: Callable[[], None]) -> No
 
     Raises UserMustAct with the command to run if the user lacks permission, and StepFailed if the start fails.
     """
-    prefix = apt.root_prefix()
+    sudo_prefix = apt.root_prefix()
     if SYSTEMD.exists():
         command = ("systemctl", "start", *units)
-        if prefix is None:
+        if sudo_prefix is None:  # neither root nor allowed to use sudo
             raise _root_needed_error(name, shlex.join(("sudo", *command)))
         with steps.step("start {name}", name=name):
             # The units are of type notify: systemctl returns when the service answers.
-            steps.run([*prefix, *command], timeout=START_SECONDS)
-    elif prefix == ():  # this process is root
+            steps.run([*sudo_prefix, *command], timeout=START_SECONDS)
+    elif sudo_prefix == ():  # this process is root
         with steps.step("start {name}", name=name):
             launch()
     else:

@@ -46,10 +46,11 @@ def run(command: Sequence[str], *, timeout: float, env: Mapping[str, str] | None
 
     Raises StepFailed with the command and its last output if it fails, cannot start or exceeds `timeout` seconds.
     """
-    extra = dict(env or {})
-    command_line = " ".join([*(f"{key}={shlex.quote(value)}" for key, value in extra.items()), shlex.join(command)])
+    extra_env = dict(env or {})
+    assignments = [f"{key}={shlex.quote(value)}" for key, value in extra_env.items()]
+    command_line = " ".join([*assignments, shlex.join(command)])
     try:
-        result = programs.run(command, timeout=timeout, more=extra, merged=True)
+        result = programs.run(command, timeout=timeout, more=extra_env, merged=True)
     except OSError as problem:
         summary = message("{command}\n  cannot start: {problem}", command=command_line, problem=problem)
         raise StepFailed(summary) from problem

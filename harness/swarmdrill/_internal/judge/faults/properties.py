@@ -3,9 +3,6 @@
 Five properties must hold: the exit status is truthful, the swarm keeps running, the last good backup survives, the next
 backup works, and restoring a damaged backup is safe. A trial is one backup under one fault. A doubt is a reason, such
 as a lab failure, why a result cannot be trusted.
-
-`AS_NEW_BACKUP`, `AS_ANY_BACKUP` and `AS_BEFORE` say which data a restore may yield: that of the backup under test, that
-of this or the last good backup, or only what the swarm had before the restore.
 """
 
 from collections.abc import Callable, Iterator
@@ -27,7 +24,7 @@ from swarmdrill._internal.judge.faults.runs import (
 from swarmdrill._internal.judge.reasons import Cause, DrillVerdict, Reason, derive_verdict
 from swarmdrill._internal.judge.recording import Checkpoint
 
-# The reason for a violation of each property, in their order.
+# The cause that is reported for a violation of each `Property`, in the same order.
 FAULT_CAUSES = (
     Cause.FALSE_SUCCESS,
     Cause.LEFT_DOWN,
@@ -38,7 +35,7 @@ FAULT_CAUSES = (
 _NO_DESTINATION = message("The drill has no keep path or server, so the backup's files are unknown")
 _NOT_REACHED = message("The drill ended before this check")
 _NOTHING_RESTORES = message("No backup was seen to restore, even without a fault")
-_SHOWN_FAILURES = 2
+_MAX_QUOTED_FAILURES = 2
 
 
 @dataclass(frozen=True)
@@ -50,7 +47,8 @@ class PropertyResult:
     reason: Reason | None = None
 
 
-_NOT_APPLICABLE, _HOLDS = PropertyResult(CheckStatus.NOT_APPLICABLE), PropertyResult(CheckStatus.HOLDS)
+_NOT_APPLICABLE = PropertyResult(CheckStatus.NOT_APPLICABLE)
+_HOLDS = PropertyResult(CheckStatus.HOLDS)
 
 
 @dataclass(frozen=True)
@@ -81,38 +79,35 @@ class FaultJudgement:
 
     @property
     def verdict(self) -> DrillVerdict:
-        """The drill's verdict. A later lab failure cannot undo a violation, because each violation was recorded only
-        after a lab failure had been ruled out.
-        """
+        """The verdict. Violations outweigh doubts, as each was recorded only after a lab failure had been ruled out."""
         reasons = [*self.failures, *(reason for each in self.trials for reason in each.violations)]
         doubts = [*self.doubts, *(doubt for each in self.trials for doubt in each.doubts)]
         return derive_verdict(reasons, doubts, failure_confirmed=True)
 
 
-def _property_result(assessment: Assessment, cause: Cause, wording: Callable[[Message], Message]) -> PropertyResult:
-    """Convert an assessment to a property's result. If a check failed, return a violation that quotes the first
-    problems. Otherwise return UNKNOWN if required data is missing, or else HOLDS.
-    """
+def _property_result(assessment: Assessment, cause: Cause, describe: Callable[[Message], Message]) -> PropertyResult:
+    """Return VIOLATED if a check failed, with its text from `describe`; else UNKNOWN for missing data; else HOLDS."""
     if not assessment.problems:
         return _HOLDS
     if not assessment.failures:
         return PropertyResult(CheckStatus.UNKNOWN, join_messages(assessment.problems))
-    text = wording(join_messages(assessment.problems[:_SHOWN_FAILURES]))
+    text = describe(join_messages(assessment.problems[:_MAX_QUOTED_FAILURES]))
     lines = (line for each in assessment.failures for line in (each.text, *each.evidence))
     return PropertyResult(CheckStatus.VIOLATED, text, Reason(cause, text, evidence=tuple(dict.fromkeys(lines))))
 
 
 def _restore_result(
-    restore: RestoreObservation, assessment: Assessment, cause: Cause, wording: Callable[[Message], Message]
+    restore: RestoreObservation, assessment: Assessment, cause: Cause, describe: Callable[[Message], Message]
 ) -> PropertyResult:
     if restore.doubts:
         return PropertyResult(CheckStatus.UNKNOWN, join_messages(map(quoted, restore.doubts)))
-    return _property_result(assessment, cause, wording)
+    return _property_result(assessment, cause, describe)
 
 
 def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResult:
-    """Check that a backup that exits 0 wrote new data and can be restored. `restore_works` is whether a backup that had
-    no fault can be restored.
+    """Check that a backup that exits 0 wrote new data and can be restored.
+
+    `restore_works` is whether a backup that had no fault can be restored.
     """
     if (backup := trial.backup) is None:
         return _NOT_APPLICABLE
@@ -124,8 +119,10 @@ def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResu
         text = message("The backup exited 0, but wrote no new data")
         reason = Reason(Cause.FALSE_SUCCESS, text, evidence=(text, *backup.steps.output))
         return PropertyResult(CheckStatus.VIOLATED, text, reason)
-    if not restore_works or trial.restore is None:
-        return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED if restore_works else _NOTHING_RESTORES)
+    if not restore_works:
+        return PropertyResult(CheckStatus.NOT_CHECKED, _NOTHING_RESTORES)
+    if trial.restore is None:
+        return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
     return _restore_result(
         trial.restore,
         assess_restore(trial.restore, AS_NEW_BACKUP),
@@ -135,21 +132,20 @@ def check_honest_exit(trial: FaultTrial, *, restore_works: bool) -> PropertyResu
 
 
 def check_swarm_runs(trial: FaultTrial) -> PropertyResult:
-    """Check that Docker and the services run after the backup. A backup cannot trap SIGKILL, so for that fault they
-    only have to run after the next backup.
-    """
+    """Check that Docker and the services run after the backup."""
     if trial.backup is None:
         return _NOT_APPLICABLE
 
-    def wording(why: Message) -> Message:
+    def describe(why: Message) -> Message:
         if trial.fault is Fault.KILLED:
             return message("The next backup did not bring the swarm back: {why}", why=why)
         return message("The backup did not leave the swarm running: {why}", why=why)
 
+    # A backup cannot trap SIGKILL, so for that fault the services only have to run after the next backup.
     backup = trial.next_backup if trial.fault is Fault.KILLED else trial.backup
     if backup is None or backup.swarm is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    result = _property_result(backup.swarm.assess(), Cause.LEFT_DOWN, wording)
+    result = _property_result(backup.swarm.assess(), Cause.LEFT_DOWN, describe)
     if result.reason is None:
         return result
     evidence = (*result.reason.evidence, *backup.steps.failures, *backup.steps.output)
@@ -207,21 +203,22 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
     """Check that the restore of a damaged backup recovers from an older one, or fails without touching the swarm."""
     if trial.fault is not Fault.BACKUP_DAMAGED:
         return _NOT_APPLICABLE
-    if (live := trial.live_restore) is None:
+    if (live_restore := trial.live_restore) is None:
         return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
-    if live.steps.failures:
-        harm = assess_restore(replace(live, steps=replace(live.steps, failures=())), AS_BEFORE)
-        evidence = (*live.steps.failures, *live.steps.output)
-        stops = (Reason(Cause.NOT_SERVING, quoted(each), evidence=evidence) for each in live.stopped)
+    if live_restore.steps.failures:
+        ignoring_exit_status = replace(live_restore, steps=replace(live_restore.steps, failures=()))
+        harm = assess_restore(ignoring_exit_status, AS_BEFORE)
+        evidence = (*live_restore.steps.failures, *live_restore.steps.output)
+        outages = (Reason(Cause.NOT_SERVING, quoted(each), evidence=evidence) for each in live_restore.stopped)
         return _restore_result(
-            live,
-            replace(harm, failures=(*stops, *harm.failures)),
+            live_restore,
+            replace(harm, failures=(*outages, *harm.failures)),
             Cause.UNSAFE_RESTORE,
             lambda why: message("The restore failed only after it had touched the running swarm: {why}", why=why),
         )
     # On a running swarm, a restore that did nothing looks as good as one that worked. So it also runs after a disaster,
     # where it is free to fail as long as it says so.
-    for restore in (live, trial.restore):
+    for restore in (live_restore, trial.restore):
         if restore is None:
             return PropertyResult(CheckStatus.NOT_CHECKED, _NOT_REACHED)
         result = _restore_result(
@@ -238,7 +235,7 @@ def check_safe_restore(trial: FaultTrial) -> PropertyResult:
 def judge_trial(trial: FaultTrial, *, restore_works: bool) -> JudgedTrial:
     """Check every property. If the fault had no effect or the lab failed, no property holds and none is violated."""
     if trial.skipped or trial.doubts:
-        return JudgedTrial(trial, {}, trial.doubts)
+        return JudgedTrial(trial, results={}, doubts=trial.doubts)
     results = {
         Property.HONEST_EXIT: check_honest_exit(trial, restore_works=restore_works),
         Property.SWARM_RUNS: check_swarm_runs(trial),
@@ -258,26 +255,28 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
     # A failure of the first backups ends the drill. If it has doubts as well, the lab is the suspect.
     first_backups = () if recording.doubts else recording.first_backups
     failures = [failure for each in first_backups for failure in assess_backup(each).failures]
-    # The results of restoring the backup from after all faults, and the one from before them.
-    after, before = _check_good_restore(recording.final_restore), _check_good_restore(recording.first_restore)
-    doubts = [*recording.doubts, *(each.detail for each in (after, before) if each.status is CheckStatus.UNKNOWN)]
-    restore_works = _HOLDS in (after, before)
+    final_result = _check_good_restore(recording.final_restore)  # of the backup made after all faults
+    first_result = _check_good_restore(recording.first_restore)  # of the backup made before them
+    doubts = [*recording.doubts]
+    doubts += [each.detail for each in (final_result, first_result) if each.status is CheckStatus.UNKNOWN]
+    restore_works = _HOLDS in (final_result, first_result)
     trials = [judge_trial(each, restore_works=restore_works) for each in recording.trials]
-    # If only the backup from before the faults restores, blame the last trial whose next backup had seemed to work.
-    # If no backup restores, the failure belongs to no trial.
     suspect_indexes = [i for i, each in enumerate(trials) if each.results.get(Property.NEXT_BACKUP_WORKS) == _HOLDS]
-    if after.reason and restore_works and suspect_indexes:
-        blamed = trials[suspect_indexes[-1]]
-        trials[suspect_indexes[-1]] = replace(blamed, results={**blamed.results, Property.NEXT_BACKUP_WORKS: after})
-    elif after.reason and before.status is not CheckStatus.UNKNOWN:
-        failed_restore = recording.first_restore if before.reason else recording.final_restore
+    if final_result.reason and restore_works and suspect_indexes:
+        # Only the backup from before the faults restores: blame the last trial whose next backup had seemed to work.
+        last = suspect_indexes[-1]
+        trials[last] = replace(trials[last], results={**trials[last].results, Property.NEXT_BACKUP_WORKS: final_result})
+    elif final_result.reason and first_result.status is not CheckStatus.UNKNOWN:
+        # No backup restores, or no trial is a suspect, so the failure belongs to the whole drill.
+        failed_restore = recording.first_restore if first_result.reason else recording.final_restore
         failures += assess_restore(failed_restore, AS_NEW_BACKUP).failures if failed_restore else ()
     # "attempt" is the comparison with the data that the swarm had when the restored backup was taken.
     restored = recording.final_restore.contents.get("attempt") if recording.final_restore else None
     unproven = tuple(each.subject for each in find_unproven_data([restored] if restored else []))
     if unproven and recording.is_strict:
         doubts.append(message("Strict mode requires evidence for {names:,}", names=unproven))
-    judgement = FaultJudgement((*trials,), (*failures,), (*doubts,), (*_list_unexercised_data(restored),), unproven)
+    not_exercised = tuple(_list_unexercised_data(restored))
+    judgement = FaultJudgement(tuple(trials), tuple(failures), tuple(doubts), not_exercised, unproven)
     is_cut_short = any(result.detail == _NOT_REACHED for each in trials for result in each.results.values())
     if judgement.verdict is DrillVerdict.RESTORES and (is_cut_short or not restore_works):
         return replace(judgement, doubts=(_NOT_REACHED,))
@@ -285,9 +284,7 @@ def judge_faults(recording: FaultRecording) -> FaultJudgement:
 
 
 def _check_good_restore(restore: RestoreObservation | None) -> PropertyResult:
-    """Check the restore of a backup that had no fault. The message of a violation assumes that this backup was made
-    after the faults.
-    """
+    """Check the restore of a backup that had no fault. A violation is worded for the backup made after the faults."""
     if restore is None:
         return _NOT_APPLICABLE
     return _restore_result(

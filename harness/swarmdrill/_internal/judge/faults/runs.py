@@ -1,7 +1,7 @@
-"""Find the failures of one backup or restore in a fault drill, which tests a procedure under faults such as a full
-disk. A generation is the data at one point in time: at the backup under test ("attempt"), at the good backup before it
-("last-good"), or just before the disaster ("live"). Each `AS_` tuple lists the generations that a restore may bring
-back in one situation.
+"""Find the failures of one backup or restore in a fault drill, which tests a procedure under faults like a full disk.
+
+A generation is the data at one point in time: at the backup under test ("attempt"), at the good backup before it
+("last-good"), or just before the disaster ("live"). Each constant lists the generations that a restore may bring back.
 """
 
 from collections.abc import Collection, Mapping
@@ -29,7 +29,7 @@ def assess_backup(backup: BackupObservation) -> Assessment:
     if not failures and backup.new_files == 0:
         text = message("It exited 0 without writing a new backup")
         failures.append(Reason(Cause.STALE_BACKUP, text, evidence=backup.steps.output))
-    swarm = backup.swarm.assess() if backup.swarm else Assessment((), ())
+    swarm = backup.swarm.assess() if backup.swarm else Assessment(failures=(), not_checked=())
     return Assessment((*failures, *swarm.failures), swarm.not_checked)
 
 
@@ -58,8 +58,9 @@ def assess_contents(contents: Mapping[Generation, Checkpoint], accepted: Collect
     """
     assessments = [contents[each].assess() for each in accepted if each in contents]
     if not assessments:
-        return Assessment((), ())
-    never_matching = set.intersection(*({*map(_part_of, each.failures)} for each in assessments))
+        return Assessment(failures=(), not_checked=())
+    mismatches_per_generation = [set(map(_part_of, each.failures)) for each in assessments]
+    never_matching = set.intersection(*mismatches_per_generation)
     failures = tuple(each for each in assessments[0].failures if _part_of(each) in never_matching)
     return Assessment(failures, assessments[0].not_checked)
 

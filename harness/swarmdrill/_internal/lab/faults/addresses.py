@@ -28,14 +28,14 @@ def extra_addresses(cluster: Cluster, addresses: Mapping[str, str]) -> Iterator[
     machines = [cluster.machine(name) for name in addresses]
 
     # `set --` splits ip's output into words, so that "$2" is the name of the interface.
-    def add(machine: Machine) -> None:
+    def add_address(machine: Machine) -> None:
         machine.run(
             f"set -- $(ip -4 -oneline address show to {machine.address}) && "
             f'ip address add {addresses[machine.name]}/24 dev "$2"',
             why=message("add an IP address"),
         )
 
-    def drop(machine: Machine) -> None:
+    def remove_address(machine: Machine) -> None:
         machine.run(
             f"set -- $(ip -4 -oneline address show to {addresses[machine.name]}); "
             f'[ -z "$2" ] || ip address delete {addresses[machine.name]}/24 dev "$2"',
@@ -45,11 +45,11 @@ def extra_addresses(cluster: Cluster, addresses: Mapping[str, str]) -> Iterator[
     labels = [f"{name} {address}" for name, address in addresses.items()]
     try:
         with trace.step("addresses: {addresses:,}", addresses=labels):
-            cluster.on_each(add, machines)
+            cluster.on_each(add_address, machines)
         yield cluster.at(addresses)
     finally:
         with trace.step("remove the addresses {addresses:,}", addresses=addresses.values()):
-            cluster.on_each(drop, machines)
+            cluster.on_each(remove_address, machines)
 
 
 def use_source_addresses(cluster: Cluster) -> None:
@@ -59,7 +59,7 @@ def use_source_addresses(cluster: Cluster) -> None:
     advertised one (docs/findings.md). Raises CommandFailed if a route cannot be set.
     """
 
-    def route(machine: Machine) -> None:
+    def set_routes(machine: Machine) -> None:
         peers = " ".join(each.address for each in cluster.machines if each != machine)
         machine.run(
             f"set -- $(ip -4 -oneline address show to {machine.address}) && "
@@ -67,4 +67,4 @@ def use_source_addresses(cluster: Cluster) -> None:
             why=message("send from the advertised address"),
         )
 
-    cluster.on_each(route, cluster.machines)
+    cluster.on_each(set_routes, cluster.machines)

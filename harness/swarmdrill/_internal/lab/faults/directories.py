@@ -13,8 +13,7 @@ from swarmdrill._internal.lab.faults.interface import AlwaysAvailable
 from swarmdrill._internal.lab.swarm.cluster import Cluster
 from swarmdrill._internal.lab.swarm.machine import Machine
 
-# The length of the prefix of a WAL segment that is searched for a record.
-READ_BYTES = 1 << 16
+READ_BYTES = 64 * 1024  # the length of the prefix of a WAL segment that is searched for a record
 
 
 @dataclass(frozen=True)

@@ -45,7 +45,6 @@ def mask_docker(machine: Machine) -> None:
 
 
 def unmask_docker(machine: Machine) -> None:
-    """Undo `mask_docker`."""
     machine.run("systemctl unmask docker.service docker.socket", why=message("allow Docker to start again"))
 
 
@@ -54,7 +53,8 @@ def with_daemon_settings(machine: Machine, settings: Mapping[str, object]) -> It
     """Temporarily add `settings` to `daemon.json`. Docker reads them at its next start."""
     original = machine.shell.quietly(f"[ ! -e {DAEMON_FILE} ] || cat {DAEMON_FILE}")
     why = message("write the daemon configuration")
-    machine.run(f"cat > {DAEMON_FILE}", why=why, stdin=json.dumps({**json.loads(original or "{}"), **settings}))
+    original_settings = json.loads(original or "{}")
+    machine.run(f"cat > {DAEMON_FILE}", why=why, stdin=json.dumps({**original_settings, **settings}))
     try:
         yield
     finally:

@@ -16,6 +16,7 @@ IMAGE = "images/26.1.5.tar"
 
 @pytest.fixture
 def bundle(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A valid bundle for this host with one node image, whose tag is not the one that this version builds."""
     monkeypatch.setattr(contents, "this_system", lambda: "debian 12")
     monkeypatch.setattr("platform.machine", lambda: "x86_64")
     (tmp_path / "parts" / "images").mkdir(parents=True)
@@ -35,14 +36,19 @@ def rewrite_bundle(bundle: Path, files: dict[str, bytes | None], **fields: objec
                 archive.writestr(name, content)
 
 
-@pytest.mark.parametrize("files", [{IMAGE: b"others"}, {IMAGE: None}, {"debs/more.deb": b""}])
-def test_changed_missing_or_added_file_is_refused(bundle: Path, files: dict[str, bytes | None]) -> None:
-    rewrite_bundle(bundle, files)
-    with pytest.raises(UsageProblem, match=f"{next(iter(files))} failed its integrity check"):
+@pytest.mark.parametrize(
+    ("name", "content"),
+    [(IMAGE, b"others"), (IMAGE, None), ("debs/more.deb", b"")],
+    ids=["changed", "missing", "added"],
+)
+def test_changed_missing_or_added_file_is_refused(bundle: Path, name: str, content: bytes | None) -> None:
+    rewrite_bundle(bundle, {name: content})
+    with pytest.raises(UsageProblem, match=f"{name} failed its integrity check"):
         contents.verify_bundle(bundle)
 
 
 def test_path_traversal_is_refused(bundle: Path) -> None:
+    """The file is renamed in both the archive and its index, so that only its path is wrong."""
     name = "engines/../../x"
     rewrite_bundle(bundle, {IMAGE: None, name: b"layers"})
     with zipfile.ZipFile(bundle) as archive:
@@ -59,7 +65,11 @@ def test_truncated_bundle_is_refused(bundle: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("fields", "error"), [({"format": 2}, "another version"), ({"processor": "vax"}, "is for vax")]
+    ("fields", "error"),
+    [
+        pytest.param({"format": 2}, "another version", id="format"),
+        pytest.param({"processor": "vax"}, "is for vax", id="architecture"),
+    ],
 )
 def test_other_format_or_architecture_is_refused(bundle: Path, fields: dict[str, object], error: str) -> None:
     rewrite_bundle(bundle, {}, **fields)
